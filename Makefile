@@ -111,6 +111,11 @@ bench-web: setup js $(INSTALLED)/ready ## measure the web app: pages, live updat
 bench-attachments: setup js chromium ## measure files: over the network, and until a picture is seen
 	$(BIN)/python bench/attachments.py
 
+.PHONY: bench-rooms
+bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
+	$(BIN)/python bench/rooms.py
+	$(BIN)/python bench/friend_links.py
+
 .PHONY: bench-search
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py

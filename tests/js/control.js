@@ -126,6 +126,8 @@ function blobMethods (ssb) {
 function commonMethods (ssb, clock, publish) {
   return {
     whoami: () => ssb.id,
+    // Any async method of a plug-in.
+    invoke: (plugin, method, ...args) => call(ssb[plugin], method, ...args),
     publish: async (content) => (await publish(content)).key,
     publishMany: async (contents) => {
       let last

@@ -3,7 +3,7 @@
 // A peer of the former JavaScript stack: ssb-server 16 with its plug-ins. {"ebt": false} leaves
 // ssb-ebt out, as peers of the first years were: they replicate with createHistoryStream only.
 // {"blobs": false} leaves ssb-blobs out, as rooms and bots do. {"viewer": port} adds the web pages of
-// ssb-viewer.
+// ssb-viewer. {"invites": true} adds ssb-invite, which makes it a pub.
 
 const createServer = require("ssb-server")
 const { Clock, call, commonMethods, configure, readValues, serve, settings } = require("./control")
@@ -20,6 +20,10 @@ if (settings.ebt !== false) createServer.use(require("ssb-ebt"))
 if (settings.viewer) {
   config.viewer = { host: "127.0.0.1", port: settings.viewer }
   createServer.use(require("ssb-viewer"))
+}
+if (settings.invites) {
+  config.allowPrivate = true
+  createServer.use(require("ssb-invite"))
 }
 const ssb = createServer(config)
 

@@ -2,6 +2,7 @@
 
 // A peer of the present JavaScript stack: secret-stack 6, ssb-db2, ssb-ebt, ssb-conn. {"blobs": false}
 // leaves ssb-blobs out, as rooms and bots do. {"groups": true} adds private groups: ssb-tribes.
+// {"invites": true} adds the clients of rooms and invites that Manyverse has.
 
 const pull = require("pull-stream")
 const SecretStack = require("secret-stack")
@@ -33,6 +34,13 @@ stack
 if (settings.host) stack.use(require("ssb-lan"))
 if (settings.blobs !== false) stack.use(require("ssb-blobs"))
 if (settings.groups) stack.use(require("ssb-tribes"))
+if (settings.invites) {
+  config.connections.incoming.tunnel = [{ scope: "public", transform: "shs" }]
+  config.connections.outgoing.tunnel = [{ transform: "shs" }]
+  for (const name of ["room", "invite", "http-invite", "http-auth"]) {
+    stack.use(require(`ssb-${name}-client`))
+  }
+}
 const ssb = stack(config)
 
 const clock = new Clock()

@@ -103,7 +103,7 @@ class JsPeer:
     """A JavaScript peer of one of these kinds.
 
     ``modern``, ``legacy``, ``legacy-without-ebt``; ``viewer``, a ``legacy`` peer with web pages at
-    ``web``; ``tribes``, a ``modern`` peer with private groups.
+    ``web``; ``tribes``, a ``modern`` peer with private groups; ``room``, ssb-room.
     """
 
     def __init__(
@@ -118,10 +118,13 @@ class JsPeer:
         within: Sequence[str] = (),
         host: str | None = None,
         blobs: bool = True,
+        invites: bool = False,
+        environment: Mapping[str, str] | None = None,
     ) -> None:
         """``host``: an address on a network that the test has made, to be announced there."""
         self.kind = kind
         self._within = within
+        self._environment = environment or {}
         self.home = home
         self.feed = ""
         self.address = ""
@@ -133,6 +136,7 @@ class JsPeer:
             "ebt": kind != "legacy-without-ebt",
             "sympathy": sympathy,
             "blobs": blobs,
+            "invites": invites,
             # The same one after a restart, so that others find the peer again.
             "port": free_port(),
         }
@@ -165,20 +169,20 @@ class JsPeer:
 
     def start(self) -> Self:
         """Start it, again after ``stop`` or ``kill``; return once it answers."""
-        packages = self.kind if self.kind in {"modern", "tribes", "viewer"} else "legacy"
+        packages = self.kind if self.kind in {"modern", "tribes", "viewer", "room"} else "legacy"
         install.install(packages)
         self.home.mkdir(parents=True, exist_ok=True)
         self._ready = Future()
-        script = "peer-modern.js" if packages in {"modern", "tribes"} else "peer-legacy.js"
+        script = {"tribes": "modern", "viewer": "legacy"}.get(packages, packages)
         self._process = Process(
             [
                 *self._within,
                 str(install.NODE),
-                str(install.SOURCE / script),
+                str(install.SOURCE / f"peer-{script}.js"),
                 json.dumps(self._settings),
             ],
             self.home / "printed.txt",
-            {"NODE_PATH": str(install.modules(packages))},
+            {"NODE_PATH": str(install.modules(packages)), **self._environment},
         )
         threading.Thread(target=self._read, args=(self._process,), daemon=True).start()
         ready = self._ready.result(START_S_MAX)

@@ -29,3 +29,5 @@ IMPORT_BLOCKS_AHEAD = 4  # blocks of lines that are read before they are needed:
 LAN_ANNOUNCE_S = 2.0  # as often as the JavaScript peers: one unseen for 10 s counts as gone
 DATAGRAMS_PER_S_MAX = 200  # announcements read in a second: a hundred peers say two each
 DATAGRAMS_PER_SENDER_S_MAX = 20  # of these from one machine, so that one cannot drown the others
+GUESTS_PER_INVITE_MAX = 8  # connections at once with the key of one invite: a use takes a moment
+GUEST_S_MAX = 30.0  # a guest has one call to make

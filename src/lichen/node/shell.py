@@ -24,9 +24,11 @@ from lichen.gossip.node import Node
 from lichen.node import limits
 from lichen.node.hub import Hub, tell_ingested
 from lichen.node.keyring import Keyring
+from lichen.node.meeting.guests import Guests
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.dialling import Dialling
 from lichen.node.net.links import Handshakes, Link
+from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.runs import Run, is_short, read_run, report_run
 from lichen.node.secret_contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews
@@ -70,6 +72,8 @@ class Shell:
         self.brain = brain
         self.hub = hub
         self.accept_local: Callable[[Link], None] | None = None
+        self.guests: Guests | None = None
+        self.transports = list(TRANSPORTS)
         self.is_guarded = True
         self.handshakes = Handshakes()
         self._is_stopped = False
@@ -81,7 +85,9 @@ class Shell:
         self._dirty: dict[Link, None] = {}
         self._connection_last = 0
         self._timer: asyncio.TimerHandle | None = None
-        self._dialling = Dialling(keyring, self, self.handshakes, self._dial_failed)
+        self._dialling = Dialling(
+            keyring, self, self.handshakes, self._dial_failed, self.transports
+        )
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
@@ -198,6 +204,8 @@ class Shell:
 
     async def stop(self) -> None:
         """Close every connection, with goodbye, and wait for what is under way."""
+        if self.guests is not None:
+            await self.guests.close()
         self._dialling.stop()
         if self._timer is not None:
             self._timer.cancel()
@@ -220,6 +228,8 @@ class Shell:
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
+        if self.guests is not None and self.guests.host.expects(peer):
+            return self.guests.identified(link, peer)
         link.allow_calls(self.brain.calls_max(peer))
         return self.brain.may_connect(peer)
 
@@ -230,6 +240,9 @@ class Shell:
         if link.peer == self.keyring.id:
             if self.accept_local is not None:
                 self.accept_local(link)
+            return
+        if self.guests is not None and self.guests.host.expects(link.peer):
+            self.guests.ready(link)
             return
         self._connection_last += 1
         connection = ConnectionId(self._connection_last)

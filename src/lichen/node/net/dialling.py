@@ -8,7 +8,7 @@ answered there), the others have their turn again.
 
 import asyncio
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from lichen.feed.message import FeedId
@@ -62,7 +62,8 @@ class Dial:
         reasons = []
         try:
             async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
-                reasons = await self._try_all(find_parts(self.address, self.peer))
+                parts = find_parts(self.address, self.peer, self._dialling.transports)
+                reasons = await self._try_all(parts)
         except (OSError, ValueError) as error:
             reasons = [dial_reason(error)]
         finally:
@@ -180,11 +181,13 @@ class Dialling:
         owner: LinkOwner,
         handshakes: Handshakes,
         failed: Callable[[str, FeedId, str], None],
+        transports: Sequence[Transport],
     ) -> None:
         """``owner`` gets each link that is ready, ``failed`` hears address, peer and reason."""
         self.keyring = keyring
         self.owner = owner
         self.handshakes = handshakes
+        self.transports = transports
         self._failed = failed
         self._dials: dict[str, Dial] = {}
 

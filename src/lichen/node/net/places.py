@@ -5,6 +5,7 @@ An address may have several parts. Each is dialled by the first transport that s
 
 import errno
 import socket
+from collections.abc import Sequence
 
 from lichen.feed.addresses import NetAddress, parse_addresses
 from lichen.feed.message import FeedId
@@ -30,7 +31,9 @@ _NO_WAY_ERRORS = frozenset(
 )
 
 
-def find_parts(address: str, peer: FeedId) -> list[tuple[Transport, AnyAddress]]:
+def find_parts(
+    address: str, peer: FeedId, transports: Sequence[Transport] = TRANSPORTS
+) -> list[tuple[Transport, AnyAddress]]:
     """Return each part of an address that can be dialled, with its transport.
 
     Raises ValueError: with ``NEEDS_TOR`` or ``NOT_SUPPORTED`` if there is none, or for no address.
@@ -39,7 +42,7 @@ def find_parts(address: str, peer: FeedId) -> list[tuple[Transport, AnyAddress]]
     found = [
         (transport, part)
         for part in parts
-        if (transport := next((each for each in TRANSPORTS if each.dials(part)), None)) is not None
+        if (transport := next((each for each in transports if each.dials(part)), None)) is not None
     ]
     if not found:
         has_onion = any(isinstance(part, NetAddress) and part.is_onion for part in parts)

@@ -1,0 +1,91 @@
+"""Guests: connections made with the key of an invite. They may call ``invite.use``, nothing else.
+
+Rules: ssb-invite. A guest never reaches the brain, so it learns no feed and no clock.
+"""
+
+import asyncio
+from typing import Protocol
+
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.gossip.calls.part import first_option
+from lichen.node import limits
+from lichen.node.errors import ApiError
+from lichen.node.net.links import Link
+from lichen.wire.events import Answer, BodyType, CallKind, CallReceived, EndCall, MuxrpcEvent
+from lichen.wire.packets import missing_method
+
+INVITE_USE = ("invite", "use")
+_MANIFEST = b'{"manifest":"sync","invite":{"use":"async"}}'
+
+
+class Host(Protocol):
+    """Who gave out invites."""
+
+    def expects(self, key: FeedId) -> bool:
+        """Tell whether a key is that of an invite, even a used or expired one."""
+        ...
+
+    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+        """Follow a feed for an invite; return the answer as JSON text.
+
+        Raises ApiError; the guest is sent its message.
+        """
+        ...
+
+
+class Guests:
+    """Owns the links of guests (``LinkOwner``)."""
+
+    def __init__(self, host: Host) -> None:
+        self.host = host
+        self._links: dict[Link, asyncio.TimerHandle] = {}
+        self._uses: dict[Link, asyncio.Task[None]] = {}
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Let a guest in unless too many are here with the same invite."""
+        return sum(each.peer == peer for each in self._links) < limits.GUESTS_PER_INVITE_MAX
+
+    def ready(self, link: Link) -> None:
+        """Take over a link for a short while."""
+        link.owner = self
+        loop = asyncio.get_running_loop()
+        self._links[link] = loop.call_later(limits.GUEST_S_MAX, link.close, "idle")
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        """Serve a call."""
+        if not isinstance(event, CallReceived):
+            return
+        name = event.name if event.kind is CallKind.ASYNC else ()
+        feed = first_option(event.args).get("feed")
+        if name == ("manifest",):
+            link.perform(Answer(event.call, BodyType.JSON, _MANIFEST))
+        elif name != INVITE_USE or link in self._uses:
+            link.perform(EndCall(event.call, missing_method(event.name)))
+        elif not is_feed_id(feed):
+            link.perform(EndCall(event.call, "feed to follow is missing"))
+        else:
+            self._uses[link] = asyncio.create_task(self._use(link, event.call, feed))
+
+    async def _use(self, link: Link, call: int, feed: FeedId) -> None:
+        assert link.peer is not None, "a handshake ends with a peer"
+        try:
+            link.perform(Answer(call, BodyType.JSON, await self.host.use(link.peer, feed)))
+        except ApiError as error:
+            link.perform(EndCall(call, str(error.message)))
+        finally:
+            del self._uses[link]
+        link.flush()
+
+    def drained(self, link: Link) -> None:
+        """Do nothing: one answer fills no pipe."""
+
+    def lost(self, link: Link, reason: str) -> None:
+        """Forget a link."""
+        self._links.pop(link).cancel()
+
+    async def close(self) -> None:
+        """Close all links, and finish the uses that have begun."""
+        for link in list(self._links):
+            link.abort("stopping")
+        await asyncio.gather(*self._uses.values())

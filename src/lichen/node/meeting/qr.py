@@ -1,0 +1,23 @@
+"""A link as a QR code, for pages and terminals. Dark on light in every theme, for scanners."""
+
+import segno
+
+_BLOCKS = {(0, 0): " ", (1, 0): "▀", (0, 1): "▄", (1, 1): "█"}
+_BLACK_ON_WHITE = "\x1b[30;107m{}\x1b[0m"
+
+
+def qr_svg(text: str) -> str:
+    """Return an SVG document that scales to its place."""
+    code = segno.make_qr(text, error="l")
+    inline = code.svg_inline(omitsize=True, light="#fff", svgclass=None, lineclass=None)
+    return inline.replace("<svg", '<svg xmlns="http://www.w3.org/2000/svg"', 1)
+
+
+def qr_lines(text: str) -> list[str]:
+    """Return lines for a terminal, each with two rows of the code."""
+    rows = [list(row) for row in segno.make_qr(text, error="l").matrix_iter(border=2)]
+    rows.append([0] * len(rows))  # a code has an odd number of rows
+    return [
+        _BLACK_ON_WHITE.format("".join(_BLOCKS[pair] for pair in zip(upper, lower, strict=True)))
+        for upper, lower in zip(rows[::2], rows[1::2], strict=True)
+    ]
