@@ -23,7 +23,7 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.gossip.events import ConnectionId
-from lichen.wire.events import Command
+from lichen.wire.events import Command, MuxrpcEvent
 
 
 class Send(msgspec.Struct, frozen=True):
@@ -69,6 +69,20 @@ class Reached(msgspec.Struct, frozen=True):
     """Tell whoever waits for a peer that its connection was in doubt, and that it has answered."""
 
     peer: FeedId
+
+
+class CallOpened(msgspec.Struct, frozen=True):
+    """Use this number for the call that was just requested."""
+
+    connection: ConnectionId
+    call: int
+
+
+class Relay(msgspec.Struct, frozen=True):
+    """Handle what came on a call whose content is for the shell, or serve a new one."""
+
+    connection: ConnectionId
+    event: MuxrpcEvent
 
 
 class Close(msgspec.Struct, frozen=True):
@@ -136,6 +150,7 @@ class Notify(msgspec.Struct, frozen=True):
     """Tell the people around what happened.
 
     ``topic`` is ``connected``, ``disconnected``, ``dial-failed``, ``nearby``, ``nearby-gone``,
+    ``room`` (its state or its attendants changed),
     ``guard-set``, ``guard-lifted``, ``taken-back`` (messages of a peer failed their audit) or
     ``blob`` (one that a person wanted is here); ``detail`` the words, the reason, the address or
     the id that belong to it.
@@ -201,6 +216,8 @@ Effect = (
     | AwaitRoom
     | Dial
     | Reached
+    | CallOpened
+    | Relay
     | Close
     | PauseReading
     | ResumeReading

@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
-from lichen.wire.events import MuxrpcEvent
+from lichen.wire.events import CallKind, MuxrpcEvent
 
 ConnectionId = NewType("ConnectionId", int)
 """One connection of this run; never used again after it has closed."""
@@ -16,6 +16,10 @@ FROM_ADDRESS = "address"
 """How a peer was met: a person typed its address."""
 FROM_LAN = "lan"
 """How a peer was met: it announced itself on the local network."""
+FROM_ROOM = "room"
+"""How a peer was met: it is in a room."""
+FROM_INVITE = "invite"
+"""How a peer was met: a person used its invite."""
 CALLED_US = "called-us"
 """How a peer was met: it dialled."""
 
@@ -191,6 +195,36 @@ class PeerSeen(msgspec.Struct, frozen=True):
     is_verified: bool
 
 
+class RoomsChanged(msgspec.Struct, frozen=True):
+    """The rooms that the person has joined, and those of them in which they have an alias."""
+
+    rooms: tuple[FeedId, ...]
+    with_alias: tuple[FeedId, ...] = ()
+
+
+class TunnelRefused(msgspec.Struct, frozen=True):
+    """A stranger proved its identity in a tunnel and was not let in."""
+
+    room: FeedId
+    peer: FeedId
+
+
+class CallRequested(msgspec.Struct, frozen=True):
+    """The shell wants to call a peer. ``CallOpened`` follows if the peer is connected."""
+
+    peer: FeedId
+    name: tuple[str, ...]
+    args: bytes
+    kind: CallKind
+
+
+class CallDropped(msgspec.Struct, frozen=True):
+    """The shell has finished with a call that was relayed to it."""
+
+    connection: ConnectionId
+    call: int
+
+
 class HopsChanged(msgspec.Struct, frozen=True):
     """A person changed how far to replicate."""
 
@@ -294,6 +328,10 @@ Event = (
     | PeerDismissed
     | PeerTrusted
     | PeerSeen
+    | RoomsChanged
+    | TunnelRefused
+    | CallRequested
+    | CallDropped
     | HopsChanged
     | MembersChanged
     | GuardLifted

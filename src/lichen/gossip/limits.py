@@ -282,3 +282,23 @@ BLOB_RETRY_S = 60.0
 
 BLOB_FRESH_S = 3_600.0
 """A blob that came within this time is thrown away after all others: it may be on an open page."""
+
+# Rooms
+
+ATTENDANTS_MAX = 20_000
+"""Attendants remembered of one room: about 3 MB, and twenty times what our server is sized for."""
+
+ATTENDANCE_REPORT_S = 1.0
+"""Changes in rooms are reported together, because open pages are drawn again for each report."""
+
+METADATA_BYTES_MAX = 64 * 1024
+"""What a room says of itself: a name, a description and a few features."""
+
+NOTICE_BYTES_PER_CALL = 8 * 1024
+"""So much of a room's list counts as one call: ssb-room sends the whole list at every change."""
+
+REFUSED_TUNNELS_MAX = 20
+"""Strangers shown as having tried to connect through one room; the oldest is dropped."""
+
+ROOM_QUIET_S_MAX = 60.0
+"""Between tests of a quiet room. Routers drop idle connections, and then nobody can reach us."""

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.table import Calls
+from lichen.gossip.connections.attendance import Room, RoomStatus
 from lichen.gossip.connections.doubts import Doubts
 from lichen.gossip.connections.guard import Guard
 from lichen.gossip.connections.lifecycle import Lifecycle
@@ -75,8 +76,9 @@ class Node:
     ) -> None:
         """Without ``blobs`` the node keeps none, and offers no calls about them."""
         self._parts = Parts(own, log, parse, blobs)
-        self._calls = Calls(self._parts)
-        self._lifecycle = Lifecycle(self._parts, self._calls, Schedule(rng))
+        schedule = Schedule(rng)
+        self._calls = Calls(self._parts, schedule)
+        self._lifecycle = Lifecycle(self._parts, self._calls, schedule)
         self._doubts = Doubts(self._parts, self._lifecycle, self._calls.whoami)
         self._guard = Guard(self._parts, self._calls.history)
         self._armed_at: float | None = None
@@ -178,6 +180,14 @@ class Node:
         """Tell whether to accept a peer that dials us: not blocked, and there is room."""
         return self._lifecycle.may_connect(peer)
 
+    def may_tunnel(self, room: FeedId, peer: FeedId) -> bool:
+        """Tell whether to accept a peer through a room: followed, asked for, or by an alias."""
+        return self._calls.rooms.may_tunnel(room, peer)
+
+    def room(self, room: FeedId) -> RoomStatus:
+        """Describe a room. It is not in ``snapshot``, because its list may be long."""
+        return (self._parts.rooms.get(room) or Room()).status()
+
     def is_reached(self, peer: FeedId) -> bool:
         """Tell whether a peer is connected and not being tested: ``Reached`` ends a test."""
         session = self._lifecycle.session_with(peer)
@@ -272,6 +282,7 @@ class Node:
             parts.ebt.allow(author, peer, now)
             if author == parts.own:
                 self._lifecycle.dial(now)
+        self._calls.rooms.follows_changed(now)
         if not (changes.added or changes.removed):
             return
         for peer in (*changes.added, *changes.removed):

@@ -6,6 +6,7 @@
 from collections.abc import Callable
 
 from lichen.feed.message import FeedId, RawMessage, Rejected
+from lichen.gossip.connections.attendance import Room
 from lichen.gossip.connections.session import Session
 from lichen.gossip.effects import Effect, SaveGuard
 from lichen.gossip.events import ConnectionId
@@ -37,6 +38,7 @@ class Parts:
         "own_feed",
         "parse",
         "replication",
+        "rooms",
         "sessions",
         "timers",
     )
@@ -54,6 +56,7 @@ class Parts:
         self.blobs = BlobExchange(blobs, self.ebt.dirty)
         self.own_feed = OwnFeed()
         self.sessions: dict[ConnectionId, Session] = {}
+        self.rooms: dict[FeedId, Room] = {}
         self.close_reasons: dict[str, int] = {}
         self.distrusted: dict[FeedId, None] = {}
         """Peers that sent what its author had not signed: all that they send is checked at once."""
@@ -78,6 +81,10 @@ class Parts:
         session.received_count += len(batch)
         verifies_all = not self.is_trusted(session.peer)
         session.ingest(self.out, batch, session.peer, verifies_all=verifies_all)
+
+    def is_stranger(self, peer: FeedId) -> bool:
+        """Tell whether a peer is neither replicated nor a room of ours."""
+        return not self.replication.is_wanted(peer) and peer not in self.rooms
 
     def is_trusted(self, peer: FeedId) -> bool:
         """Tell whether signatures of what a peer sends may be checked later.

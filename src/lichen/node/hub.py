@@ -7,7 +7,8 @@ hears single messages while it is calm, counts in a flood, and every refusal and
 import asyncio
 import time
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from contextlib import aclosing
 
 import msgspec
 
@@ -74,7 +75,13 @@ class Hub:
             waiting.append(notice)
             event.set()
 
-    async def notices(self) -> AsyncIterator[Notice]:
+    async def until(self, is_so: Callable[[], bool]) -> None:
+        """Return once something is true; it is checked at every notice."""
+        async with aclosing(self.notices()) as notices:
+            while not is_so():
+                await anext(notices)
+
+    async def notices(self) -> AsyncGenerator[Notice, None]:
         """Yield every notice from now on."""
         waiting: deque[Notice] = deque(maxlen=limits.NOTICES_WAITING_MAX)
         event = asyncio.Event()

@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from lichen.feed.boxes.groups import Group
 from lichen.feed.boxes.opener import Opener, Unsealed
 from lichen.feed.boxes.recipients import Recipient
-from lichen.feed.identity import Identity
+from lichen.feed.identity import Identity, generate_identity
+from lichen.feed.room_claims import alias_claim, encode_signature, sign_in_claim
 from lichen.feed.message import FeedId, MsgId
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
@@ -62,6 +63,19 @@ class Keyring:
             ephemeral_seed=os.urandom(32),
             remote=remote,
         )
+
+    def for_invite(self, seed: bytes) -> "Keyring":
+        """Return the keys of an invite, for the same network."""
+        return Keyring(generate_identity(seed), self._network_key)
+
+    def sign_alias(self, room: FeedId, alias: str) -> str:
+        """Return the signature that registers an alias."""
+        return encode_signature(self._identity.sign(alias_claim(room, self.id, alias)))
+
+    def sign_in(self, room: FeedId, room_challenge: str, own_challenge: str) -> str:
+        """Return the signature that signs a browser in to a room's website."""
+        claim = sign_in_claim(room, self.id, room_challenge, own_challenge)
+        return encode_signature(self._identity.sign(claim))
 
     def sign_announcement(self, address: str) -> bytes:
         """Return what tells the local network that we listen at an address."""

@@ -31,3 +31,6 @@ DATAGRAMS_PER_S_MAX = 200  # announcements read in a second: a hundred peers say
 DATAGRAMS_PER_SENDER_S_MAX = 20  # of these from one machine, so that one cannot drown the others
 GUESTS_PER_INVITE_MAX = 8  # connections at once with the key of one invite: a use takes a moment
 GUEST_S_MAX = 30.0  # a guest has one call to make
+ANSWER_S_MAX = 15.0  # a room or a pub that does not answer a person's request is given up
+TUNNEL_FRAME_BYTES = 64 * 1024  # one item of a tunnel: a room passes on only whole items
+TUNNEL_HELD_BYTES_MAX = 1 << 20  # kept for a paused tunnel before its whole room is paused

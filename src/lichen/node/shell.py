@@ -30,6 +30,8 @@ from lichen.node.net.dialling import Dialling
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.runs import Run, is_short, read_run, report_run
+from lichen.node.net.relays import Relays
+from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.secret_contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews
 from lichen.store.errors import StoreError
@@ -91,6 +93,8 @@ class Shell:
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
+        self.relays = Relays(self)
+        self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self.deliver)
 
     def deliver(self, event: Event) -> None:
@@ -181,6 +185,16 @@ class Shell:
         self._waiters.setdefault(peer, []).append(waiter)
         await waiter
 
+    def link_of(self, connection: ConnectionId) -> Link:
+        """Return the link of an open connection."""
+        return self._remotes[connection].link
+
+    def send_now(self, connection: ConnectionId, command: Command) -> None:
+        """Send on a relayed call, behind what the brain has sent."""
+        if connection in self._remotes:
+            self._send(connection, command)
+            self.link_of(connection).flush()
+
     def remote_hosts(self) -> set[str]:
         """Return the IP addresses of the connected peers."""
         return {remote.link.host for remote in self._remotes.values()} - {""}
@@ -209,7 +223,7 @@ class Shell:
         self._dialling.stop()
         if self._timer is not None:
             self._timer.cancel()
-        for remote in list(self._remotes.values()):
+        for remote in list(reversed(self._remotes.values())):  # tunnels before their rooms
             remote.link.close("stopping")
         self.handshakes.abort("stopping")
         if self.link_count:
@@ -231,7 +245,7 @@ class Shell:
         if self.guests is not None and self.guests.host.expects(peer):
             return self.guests.identified(link, peer)
         link.allow_calls(self.brain.calls_max(peer))
-        return self.brain.may_connect(peer)
+        return self.brain.may_connect(peer) and self.relays.admits(link, peer)
 
     def ready(self, link: Link) -> None:
         """Introduce a peer to the brain, or one's own program to the local API."""
@@ -270,6 +284,7 @@ class Shell:
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.Drained(connection, link.queued_bytes))
+            self.relays.drained(connection)
 
     def lost(self, link: Link, reason: str) -> None:
         """Forget a socket."""
@@ -280,6 +295,7 @@ class Shell:
             del self._remotes[connection]
             log.info("disconnected", peer=(link.peer or "")[:9], reason=reason)
             self.deliver(events.Disconnected(connection, reason))
+            self.relays.lost(connection)
         if self._all_lost is not None and not self.link_count:
             self._all_lost.set()
 
@@ -304,6 +320,8 @@ class Shell:
                 self._dialling.begin(effect.address, effect.peer)
             case effects.Reached():
                 self._settle(effect.peer, None)
+            case effects.CallOpened() | effects.Relay():
+                self.relays.perform(effect)
             case effects.Notify():
                 self.hub.tell(**msgspec.structs.asdict(effect))
             case effects.SaveClock():

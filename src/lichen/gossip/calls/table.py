@@ -15,7 +15,10 @@ from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
+from lichen.gossip.calls.relay import RelayedCalls
+from lichen.gossip.calls.rooms import RoomCalls
 from lichen.gossip.calls.whoami import Whoami
+from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.parts import Parts
@@ -43,16 +46,18 @@ class Calls:
         "events",
         "history",
         "methods",
+        "rooms",
         "timers",
         "whoami",
     )
 
-    def __init__(self, parts: Parts) -> None:
+    def __init__(self, parts: Parts, schedule: Schedule) -> None:
         self._parts = parts
         self.history = HistoryCalls(parts)
         self.blobs = BlobCalls(parts)
         self.downloads = BlobDownloads(parts)
         self.whoami = Whoami(parts)
+        self.rooms = RoomCalls(parts, schedule, self.whoami)
         self._table: tuple[CallPart, ...] = (
             EbtCalls(parts, self.history),
             self.history,
@@ -60,6 +65,8 @@ class Calls:
             self.blobs,
             self.downloads,
             self.whoami,
+            self.rooms,
+            RelayedCalls(parts),
         )
         self.methods: dict[CallName, Method] = {
             ("manifest",): Method(CallKind.ASYNC, self._answer_manifest, is_sync=True)

@@ -80,12 +80,12 @@ class Lifecycle:
             return False
         if peer in self._by_peer or len(parts.sessions) < CONNECTIONS_MAX:
             return True
-        return parts.replication.is_wanted(peer) and self._oldest_stranger() is not None
+        return not parts.is_stranger(peer) and self._oldest_stranger() is not None
 
     def _oldest_stranger(self) -> Session | None:
         """Return who gives way to a peer whose feed we carry."""
-        is_wanted = self._parts.replication.is_wanted
-        strangers = (each for each in self._parts.sessions.values() if not is_wanted(each.peer))
+        is_stranger = self._parts.is_stranger
+        strangers = (each for each in self._parts.sessions.values() if is_stranger(each.peer))
         return next(strangers, None)
 
     # Open and close

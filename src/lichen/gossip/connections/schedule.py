@@ -46,7 +46,7 @@ class AddressStatus(msgspec.Struct, frozen=True):
     address: str
     peer: FeedId
     source: str
-    """How the peer was met: ``address`` (a person typed it) or ``lan``."""
+    """How the peer was met: ``address`` (a person typed it), ``lan``, ``room`` or ``invite``."""
     autoconnect: bool
     failures: int
     next_at: float | None
@@ -94,7 +94,7 @@ class Entry:
         """A person waits for this peer."""
         self.is_dialling = False
         self.is_nearby = False
-        """Announced on the local network just now, by a peer that is to be dialled unasked."""
+        """On the local network or in a room just now, and to be dialled unasked."""
 
     def status(self, *, may_dial: bool) -> AddressStatus:
         """Describe the address for people."""
@@ -189,6 +189,10 @@ class Schedule:
         entry = self._entries.get(address)
         return entry is not None and entry.autoconnect
 
+    def is_requested(self, peer: FeedId) -> bool:
+        """Tell whether a person asked for a peer, at any address."""
+        return any(entry.autoconnect for entry in self._by_peer.get(peer, {}).values())
+
     def source(self, address: str) -> str:
         """Return how the peer of an address was met."""
         entry = self._entries.get(address)
@@ -242,6 +246,12 @@ class Schedule:
                 _begin(entry, now)
                 again.append(entry)
         return again
+
+    def hurry_through(self, room: FeedId, now: float) -> None:
+        """Make the addresses that lead through a room due."""
+        for entry in self._entries.values():
+            if not entry.is_dialling and f"tunnel:{room}:" in entry.address:
+                entry.next_at = now
 
     def _give_up_dials(self, now: float) -> None:
         for entry in list(self._entries.values()):

@@ -153,10 +153,10 @@ class Session(Pipe):
         """Answer an async call of the peer with JSON."""
         self.send(out, Answer(call, BodyType.JSON, body))
 
-    def count_call(self, now: float) -> bool:
+    def count_call(self, now: float, calls: int = 1) -> bool:
         """Count a call of the remote peer; False if it calls too fast."""
         refill = (now - self._calls_at) * CALLS_PER_S_MAX
-        self._calls_left = min(self._calls_left + refill, CALLS_BURST_MAX) - 1
+        self._calls_left = min(self._calls_left + refill, CALLS_BURST_MAX) - calls
         self._calls_at = now
         return self._calls_left >= 0
 

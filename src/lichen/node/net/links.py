@@ -215,7 +215,8 @@ class Link(asyncio.Protocol):
             if not self.is_client:
                 self._hear(list(self._connection.accept()))
         else:
-            self._connection.refuse()
+            if not self.is_client:
+                self._connection.refuse()
             self.abort("blocked")
 
 

@@ -1,0 +1,267 @@
+"""One parser for all that leads to another peer: invites, friend links, aliases, addresses.
+
+Formats: ssb-invite, ssb-room, and the specifications of Rooms 2, HTTP invites and HTTP
+authentication. Friend links are described in docs/meeting.md. The text may have quotes and words
+around it and line breaks within it. A text that cannot be used is a ``Flaw``.
+"""
+
+import re
+from binascii import a2b_base64, b2a_base64
+from collections.abc import Iterator, Mapping, Sequence
+from enum import Enum, auto
+from urllib.parse import urlsplit
+
+import msgspec
+
+from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import PASTED_CHARACTERS_MAX, undress
+from lichen.feed.refs import RefError, is_feed_id
+from lichen.feed.room_claims import alias_claim, is_alias, is_challenge, is_signed
+from lichen.feed.tunnels import room_of
+from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
+
+ROOM_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
+"""The seed in every code of an open room. It is not used."""
+BEGINNINGS_MAX = 32
+"""Words of one text that are tried as the beginning of an invite."""
+LINK_CHARACTERS_MAX = 1_000
+"""Of a link to a room: real ones have about a hundred."""
+LINES_MAX = 40
+"""Pieces of one invite: the longest friend link, wrapped at 72 columns, has fewer."""
+
+_FRIEND_ACTION = "add-friend"
+_find_beginning = re.compile(
+    r"\b(?:https?://|wss?:|ssb:|net:|onion:|tunnel:|inv:|dht:)(?!\d+:@)", re.IGNORECASE
+).search
+_match_seeded = re.compile(r"(.+~shs:[^:]+)(?::([A-Za-z0-9+/]{43}=))?(?:#.*)?").fullmatch
+_match_prose = re.compile(r"\W*(?:[^\W\d_][^\W\d_A-Z]{0,19}(?:\W+|$)){0,2}").fullmatch
+
+
+class Flaw(Enum):
+    """Why a text cannot be used, the most telling first."""
+
+    FORGED = auto()
+    INCOMPLETE = auto()
+    UNSUPPORTED = auto()
+    NOT_HTTPS = auto()
+    UNKNOWN = auto()
+
+
+class PeerAddress(msgspec.Struct, frozen=True):
+    """Where one peer can be dialled, directly or through a room. It contains no seed."""
+
+    address: str
+    peer: FeedId
+
+
+class PubInvite(msgspec.Struct, frozen=True):
+    """The pub follows whoever dials it with the key of the seed."""
+
+    pub: PeerAddress
+    seed: bytes
+
+
+class OpenRoom(msgspec.Struct, frozen=True):
+    """The code of a room that everybody may join."""
+
+    room: PeerAddress
+
+
+class WebLink(msgspec.Struct, frozen=True):
+    """A page of a room: an invite, an alias or its home page. Its answer tells which."""
+
+    url: str
+
+
+class RoomInvite(msgspec.Struct, frozen=True):
+    """A code, and the URL at which it is claimed."""
+
+    code: str
+    post_to: str
+
+
+class Alias(msgspec.Struct, frozen=True):
+    """An alias whose signature was verified."""
+
+    name: str
+    member: FeedId
+    room: PeerAddress
+
+
+class SignIn(msgspec.Struct, frozen=True):
+    """The request of a room's website to sign a browser in."""
+
+    room: FeedId
+    challenge: str
+
+
+class FriendLink(msgspec.Struct, frozen=True):
+    """The invite of a person. ``name`` and ``note`` are not signed."""
+
+    friend: PeerAddress
+    seed: bytes
+    room: PeerAddress | None = None
+    room_invite: str = ""
+    """A link that makes a member of the room; empty if none is needed, or none was given."""
+    name: str = ""
+    note: str = ""
+
+
+Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerAddress | WebLink
+
+
+def parse_invite(text: str) -> Invite | Flaw:
+    """Return what a pasted text leads to."""
+    words = [word for word in text[:PASTED_CHARACTERS_MAX].split() if word.strip(">")]
+    starts = [at for at, word in enumerate(words) if ":" in word][:BEGINNINGS_MAX]
+    found = (_parse(each) for at in starts for each in _readings(words[at : at + LINES_MAX]))
+    return min(found, key=_rank, default=Flaw.UNKNOWN)
+
+
+def encode_friend_link(link: FriendLink) -> str:
+    """Write a friend link. The seed is last, so a link that was cut off is invalid."""
+    seed = b2a_base64(link.seed, newline=False).decode("ascii")
+    parameters = {
+        "action": _FRIEND_ACTION,
+        "name": link.name,
+        "note": link.note,
+        "room": link.room.address if link.room else "",
+        "invite": link.room_invite,
+        "address": ";".join(f"{part}:{seed}" for part in link.friend.address.split(";")),
+    }
+    return encode_uri(ActionUri(_FRIEND_ACTION, {k: v for k, v in parameters.items() if v}))
+
+
+def parse_direct_address(text: object) -> PeerAddress | None:
+    """Return the address of a room as a link or a server gives it; None if it is invalid."""
+    found = _parse_address(text) if isinstance(text, str) else None
+    found = found.room if isinstance(found, OpenRoom) else found
+    is_direct = isinstance(found, PeerAddress) and "tunnel:" not in found.address
+    return found if isinstance(found, PeerAddress) and is_direct else None
+
+
+def parse_alias(fields: Mapping[str, object]) -> Alias | Flaw:
+    """Read and verify an alias, from a URI or from the answer of a room."""
+    name, member = fields.get("alias"), fields.get("userId")
+    room = parse_direct_address(fields.get("multiserverAddress"))
+    if room is None or not is_alias(name) or not is_feed_id(member):
+        return Flaw.INCOMPLETE
+    if not is_signed(alias_claim(room.peer, member, name), member, fields.get("signature")):
+        return Flaw.FORGED
+    return Alias(name, member, room)
+
+
+def _readings(words: Sequence[str]) -> Iterator[str]:
+    """Yield the texts that begin in the first word. The first ends where prose seems to begin."""
+    beginning = _find_beginning(words[0])
+    first = beginning[0].lower() + words[0][beginning.end() :] if beginning else words[0]
+    ends = range(1, len(words) + 1)
+    likely = next((at for at in ends[:-1] if _is_apart(words[at - 1], words[at])), len(words))
+    for end in (likely, *ends):
+        yield undress(re.split(r'["<>]|\]\(', undress("".join((first, *words[1:end]))))[0])
+
+
+def _is_apart(before: str, word: str) -> bool:
+    return before.endswith((",", ")")) or "://" in word or _match_prose(word) is not None
+
+
+def _rank(found: Invite | Flaw) -> int:
+    """Order what one text contains: a link to some website counts less than a damaged invite."""
+    if isinstance(found, Flaw):
+        return found.value + (2 if found in {Flaw.FORGED, Flaw.INCOMPLETE} else 5)
+    if isinstance(found, WebLink):
+        return 1 if re.search(r"[?&](?:invite|token)=", found.url) else 5
+    return 2 if isinstance(found, PeerAddress) else 0
+
+
+def _parse(text: str) -> Invite | Flaw:
+    if not text.isprintable():
+        return Flaw.UNKNOWN
+    if text.startswith(("https://", "http://")):
+        return parse_link(text)
+    if text.startswith(("inv:", "dht:")):
+        return Flaw.UNSUPPORTED
+    if not text.startswith("ssb:"):
+        return _parse_address(text)
+    try:
+        uri = parse_uri(text.replace("&amp;", "&"))
+    except RefError:
+        return Flaw.INCOMPLETE
+    if isinstance(uri, AddressUri):
+        return _parse_address(uri.address)
+    return _parse_action(uri) if isinstance(uri, ActionUri) else Flaw.UNKNOWN
+
+
+def parse_link(text: str) -> WebLink | Flaw:
+    """Read a text that must be one HTTPS link."""
+    try:
+        url = urlsplit(text)
+    except ValueError:
+        return Flaw.INCOMPLETE
+    if not url.hostname or not text.isprintable() or " " in text or len(text) > LINK_CHARACTERS_MAX:
+        return Flaw.INCOMPLETE
+    return WebLink(text) if url.scheme == "https" else Flaw.NOT_HTTPS
+
+
+def _parse_action(uri: ActionUri) -> Invite | Flaw:
+    if uri.action == _FRIEND_ACTION:
+        return _parse_friend_link(uri.parameters)
+    # No value here has spaces: they are plus signs that the writer did not escape.
+    fields = {name: value.replace(" ", "+") for name, value in uri.parameters.items()}
+    if uri.action == "consume-alias":
+        return parse_alias(fields)
+    if uri.action == "claim-http-invite":
+        link, code = parse_link(fields.get("postTo", "")), fields.get("invite")
+        if isinstance(link, Flaw):
+            return link
+        return RoomInvite(code, link.url) if code else Flaw.INCOMPLETE
+    if uri.action == "start-http-auth":
+        room, challenge = fields.get("sid"), fields.get("sc")
+        if is_feed_id(room) and is_challenge(challenge):
+            return SignIn(room, challenge)
+        return Flaw.INCOMPLETE
+    return Flaw.UNSUPPORTED
+
+
+def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
+    friend, seed = _split_seed(fields.get("address", ""))
+    room, invite = parse_direct_address(fields.get("room")), fields.get("invite", "")
+    if friend is None or not seed or (room is None and "room" in fields):
+        return Flaw.INCOMPLETE
+    if invite and isinstance(flaw := parse_link(invite), Flaw):
+        return flaw
+    name, note = fields.get("name", ""), fields.get("note", "")
+    return FriendLink(friend, a2b_base64(seed), room, invite, name, note)
+
+
+def _parse_address(text: str) -> PeerAddress | PubInvite | OpenRoom | FriendLink | Flaw:
+    address, seed = _split_seed(text)
+    if address is None:
+        return Flaw.INCOMPLETE if re.search(r"~shs|:\d+:@", text) else Flaw.UNKNOWN
+    if not seed:
+        return address
+    if seed == ROOM_SEED:
+        return OpenRoom(address)
+    kind = FriendLink if "tunnel:" in address.address else PubInvite
+    return kind(address, a2b_base64(seed))
+
+
+def _split_seed(text: str) -> tuple[PeerAddress | None, str]:
+    """Return the usable parts of an address, all of one peer, and its seed in base64."""
+    try:
+        parts = parse_addresses(text)
+    except AddressError:
+        return None, ""
+    usable = [
+        (part.key, found[1], found[2] or "")
+        for part in parts
+        if part.key is not None
+        and (found := _match_seeded(encode_address(part)))
+        and (isinstance(part, NetAddress) or room_of(found[1]))
+    ]
+    if not usable:
+        return None, ""
+    peer = usable[0][0]
+    address = ";".join(address for key, address, _ in usable if key == peer)
+    return PeerAddress(address, peer), max(seed for key, _, seed in usable if key == peer)

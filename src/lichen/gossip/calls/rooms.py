@@ -1,0 +1,233 @@
+"""Rooms 1 and 2 as a client: enter a room, keep its list of attendants, dial friends in it.
+
+Rules: the Rooms 2 specification and ssb-room-client. Each call of version 2 is tried first and
+replaced by that of version 1 if it fails; features do not tell the version, as go-ssb-room never
+lists ``room2``. Only rooms that the person joined are asked.
+"""
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.feed.tunnels import tunnel_address
+from lichen.gossip.calls.part import CallName, CallPart
+from lichen.gossip.calls.whoami import Whoami
+from lichen.gossip.connections.attendance import Metadata, Presence, Room
+from lichen.gossip.connections.schedule import Schedule
+from lichen.gossip.connections.session import Listener, Session
+from lichen.gossip.effects import Notify
+from lichen.gossip.events import FROM_ROOM, Address, ConnectionId, RoomsChanged, TunnelRefused
+from lichen.gossip.limits import (
+    ATTENDANCE_REPORT_S,
+    ATTENDANTS_MAX,
+    METADATA_BYTES_MAX,
+    NOTICE_BYTES_PER_CALL,
+    REFUSED_TUNNELS_MAX,
+    ROOM_QUIET_S_MAX,
+)
+from lichen.gossip.parts import Parts
+from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived
+
+METADATA = ("room", "metadata")
+IS_ROOM = ("tunnel", "isRoom")
+_ATTENDANTS = ("room", "attendants")
+_ENDPOINTS = ("tunnel", "endpoints")
+_VERSION_1 = ("tunnel", "room1")
+
+
+class _Change(msgspec.Struct, frozen=True):
+    """One item of ``room.attendants``; those of ``tunnel.endpoints`` are lists."""
+
+    type: str
+    id: FeedId = FeedId("")
+    ids: list[FeedId] | None = None
+
+
+_decode_notice = msgspec.json.Decoder(_Change | list[FeedId] | None).decode
+_decode_metadata = msgspec.json.Decoder(Metadata | bool).decode
+
+
+class RoomCalls(CallPart):
+    """Attends the rooms of one node."""
+
+    __slots__ = ("_schedule", "_steps", "_whoami")
+
+    def __init__(self, parts: Parts, schedule: Schedule, whoami: Whoami) -> None:
+        super().__init__(parts)
+        self._schedule = schedule
+        self._whoami = whoami
+        self._steps: dict[CallName, Listener] = {
+            METADATA: Listener(answer=self._described, end=self._ask_is_room, expects_error=True),
+            IS_ROOM: Listener(answer=self._confirmed, end=self._denied, expects_error=True),
+            _ATTENDANTS: Listener(items=self._listed, end=self._ask_endpoints, expects_error=True),
+            _ENDPOINTS: Listener(items=self._listed, end=self._unlisted, expects_error=True),
+        }
+        self.events = {RoomsChanged: self._on_rooms_changed, TunnelRefused: self._on_refused}
+        self.timers = {"room": self._keep_alive, "attendance": self._report}
+
+    def _on_rooms_changed(self, event: RoomsChanged, now: float) -> None:
+        parts = self._parts
+        for session in parts.sessions.values():
+            if session.peer not in event.rooms:
+                self.disconnected(session, now)
+        parts.rooms = {peer: parts.rooms.get(peer) or Room() for peer in event.rooms}
+        for peer, room in parts.rooms.items():
+            room.has_alias = peer in event.with_alias
+        for session in parts.sessions.values():
+            self.connected(session, now)
+
+    def connected(self, session: Session, now: float) -> None:
+        """Enter a room."""
+        room = self._parts.rooms.get(session.peer)
+        if room is not None and room.presence is Presence.AWAY:
+            room.presence = Presence.ENTERING
+            self._ask(session, METADATA, CallKind.ASYNC)
+            self._parts.timers.set("room", now + ROOM_QUIET_S_MAX, session.connection)
+
+    def disconnected(self, session: Session, now: float) -> None:
+        """Forget who is in a room."""
+        room = self._parts.rooms.get(session.peer)
+        if room is not None:
+            session.calls.pop(room.call, None)
+            self._parts.timers.cancel("room", session.connection)
+            self._replace(session.peer, (), now)
+            room.presence, room.call = Presence.AWAY, 0
+
+    def _keep_alive(self, connection: ConnectionId, now: float) -> None:
+        """Test a quiet room, and ask again for a list that has ended."""
+        session = self._parts.sessions[connection]
+        if now - session.received_at >= ROOM_QUIET_S_MAX / 2:
+            self._whoami.test(session, now)
+        if not self._parts.rooms[session.peer].call:
+            self._ask(session, METADATA, CallKind.ASYNC)
+        self._parts.timers.set("room", now + ROOM_QUIET_S_MAX, connection)
+
+    def _ask(self, session: Session, name: CallName, kind: CallKind) -> None:
+        call = session.open_call(self._parts.out, name, b"[]", kind, self._steps[name])
+        self._parts.rooms[session.peer].call = call
+
+    def _ask_is_room(self, session: Session, _event: object, _now: float) -> None:
+        self._ask(session, IS_ROOM, CallKind.ASYNC)
+
+    def _ask_endpoints(self, session: Session, _event: object, _now: float) -> None:
+        self._ask(session, _ENDPOINTS, CallKind.SOURCE)
+
+    def _described(self, session: Session, event: AnswerReceived, now: float) -> None:
+        metadata = _parse_metadata(event.body)
+        if metadata is None:
+            self._ask_is_room(session, event, now)
+        else:
+            self._parts.rooms[session.peer].metadata = metadata
+            self._ask(session, _ATTENDANTS, CallKind.SOURCE)
+
+    def _confirmed(self, session: Session, event: AnswerReceived, now: float) -> None:
+        metadata = _parse_metadata(event.body)
+        if metadata is None:
+            self._denied(session, event, now)
+        else:
+            self._parts.rooms[session.peer].metadata = Metadata(metadata.name, True, _VERSION_1)
+            self._ask_endpoints(session, event, now)
+
+    def _denied(self, session: Session, _event: object, now: float) -> None:
+        self._parts.rooms[session.peer].call = 0
+        self._settle(session.peer, Presence.NO_ROOM, now)
+
+    def _unlisted(self, session: Session, _event: CallEnded, now: float) -> None:
+        """Do without a list: a room may keep it from guests and still open their tunnels."""
+        self._parts.rooms[session.peer].call = 0
+        self._replace(session.peer, (), now)
+        self._settle(session.peer, Presence.PRESENT, now)
+
+    def _settle(self, peer: FeedId, presence: Presence, now: float) -> None:
+        room = self._parts.rooms[peer]
+        if room.presence is not presence:
+            room.presence = presence
+            self._parts.out.append(Notify("room", peer=peer, detail=presence.value))
+            self._schedule.hurry_through(peer, now)
+            self._parts.timers.set("dial", now)
+
+    def _listed(self, session: Session, event: ItemsReceived, now: float) -> None:
+        for item in event.items:
+            if not session.count_call(now, 1 + len(item) // NOTICE_BYTES_PER_CALL):
+                self._parts.doom(session, "room-flood")
+                return
+            try:
+                notice = _decode_notice(item)
+            except (ValueError, RecursionError):
+                continue
+            match notice:
+                case _Change("joined", peer):
+                    self._add(session.peer, peer, now)
+                case _Change("left", peer):
+                    self._remove(session.peer, peer, now)
+                case _Change("state", _, ids) | (list() as ids):
+                    self._replace(session.peer, (ids or [])[:ATTENDANTS_MAX], now)
+        self._parts.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
+        self._settle(session.peer, Presence.PRESENT, now)
+
+    def _replace(self, room: FeedId, peers: Iterable[FeedId], now: float) -> None:
+        listed = dict.fromkeys(peers)
+        for peer in [each for each in self._parts.rooms[room].attendants if each not in listed]:
+            self._remove(room, peer, now)
+        for peer in listed:
+            self._add(room, peer, now)
+
+    def _add(self, room: FeedId, peer: FeedId, now: float) -> None:
+        attendants = self._parts.rooms[room].attendants
+        if peer in attendants or len(attendants) >= ATTENDANTS_MAX:
+            return
+        if is_feed_id(peer) and peer not in (room, self._parts.own):
+            attendants[peer] = None
+            self._consider(room, peer, now)
+
+    def _remove(self, room: FeedId, peer: FeedId, now: float) -> None:
+        self._parts.rooms[room].attendants.pop(peer, None)
+        self._consider(room, peer, now)
+
+    def _consider(self, room_id: FeedId, peer: FeedId, now: float) -> None:
+        """Dial a peer for as long as it is in a room and welcome."""
+        room, address = self._parts.rooms[room_id], tunnel_address(room_id, peer)
+        if peer in room.attendants and self._is_welcome(peer):
+            room.dialled[peer] = None
+            if self._schedule.appeared(Address(address, peer, False, FROM_ROOM), now):
+                self._parts.timers.set("dial", now)
+        elif peer in room.dialled:
+            del room.dialled[peer]
+            self._schedule.left(address)
+
+    def follows_changed(self, now: float) -> None:
+        """Dial attendants who are followed now, and stop dialling the others."""
+        parts = self._parts
+        for room in parts.rooms:
+            for peer in parts.replication.graph.edges(parts.own):
+                self._consider(room, peer, now)
+
+    def _is_welcome(self, peer: FeedId) -> bool:
+        return self._parts.replication.is_followed(peer) or self._schedule.is_requested(peer)
+
+    def may_tunnel(self, room_id: FeedId, peer: FeedId) -> bool:
+        """Tell whether a peer may connect through a room."""
+        room = self._parts.rooms.get(room_id)
+        return room is not None and (room.has_alias or self._is_welcome(peer))
+
+    def _on_refused(self, event: TunnelRefused, now: float) -> None:
+        room = self._parts.rooms.get(event.room)
+        if room is not None:
+            room.refused[event.peer] = None
+            if len(room.refused) > REFUSED_TUNNELS_MAX:
+                del room.refused[next(iter(room.refused))]
+            self._parts.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
+
+    def _report(self, _connection: ConnectionId, _now: float) -> None:
+        self._parts.out.append(Notify("room"))
+
+
+def _parse_metadata(body: bytes) -> Metadata | None:
+    """Return what a room says of itself; None if the answer is not that of a room."""
+    with suppress(ValueError, RecursionError):
+        answer = _decode_metadata(body[:METADATA_BYTES_MAX])
+        return Metadata() if answer is True else answer or None
+    return None

@@ -1,0 +1,61 @@
+"""What the brain knows of a room: what it says of itself, and who is in it.
+
+A room may lie about all of this. Its list only decides whom we try to reach; the handshake inside
+the tunnel proves who answers.
+"""
+
+from enum import Enum
+
+import msgspec
+
+from lichen.feed.message import FeedId
+
+
+class Presence(Enum):
+    """How far we are with a room."""
+
+    AWAY = "away"
+    ENTERING = "entering"
+    PRESENT = "present"
+    NO_ROOM = "no-room"
+    """The peer is connected, and says that it is not a room."""
+
+
+class Metadata(msgspec.Struct, frozen=True):
+    """The answer to ``room.metadata``. Go writes an empty list as null."""
+
+    name: str = ""
+    membership: bool = False
+    features: tuple[str, ...] | None = None
+
+
+class RoomStatus(msgspec.Struct, frozen=True):
+    """One room at one moment."""
+
+    presence: Presence
+    metadata: Metadata
+    attendants: tuple[FeedId, ...]
+    refused: tuple[FeedId, ...]
+    """Strangers who tried to connect through it, the latest last."""
+
+
+class Room:
+    """One room that the person has joined."""
+
+    __slots__ = ("attendants", "call", "dialled", "has_alias", "metadata", "presence", "refused")
+
+    def __init__(self) -> None:
+        self.presence = Presence.AWAY
+        self.metadata = Metadata()
+        self.has_alias = False
+        """An alias invites everybody, so strangers may connect."""
+        self.attendants: dict[FeedId, None] = {}
+        self.dialled: dict[FeedId, None] = {}
+        """The attendants that the schedule dials."""
+        self.refused: dict[FeedId, None] = {}
+        self.call = 0
+        """Our open call for its metadata or attendants; 0 for none."""
+
+    def status(self) -> RoomStatus:
+        """Describe the room for people."""
+        return RoomStatus(self.presence, self.metadata, tuple(self.attendants), tuple(self.refused))

@@ -1,0 +1,139 @@
+"""The friend links that this peer gave out: each lets one person be followed, for a limited time.
+
+They are a setting in ``local.db``. A link is marked as used, durably, before the follow is
+published, so a crash cannot make it work for a second person.
+"""
+
+import asyncio
+import os
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
+from lichen.feed.message import FeedId
+from lichen.node.api.people import BLOCKS, FOLLOWS
+from lichen.node.app import to_json
+from lichen.node.errors import ApiError, store_fault
+from lichen.store.errors import StoreError
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+SETTING = "friend-links"
+DAY_S = 86_400
+OPEN_LINKS_MAX = 500
+"""Links that wait to be used: all are saved together."""
+CLOSED_LINKS_MAX = 100
+"""Other links that are remembered, to tell a late guest why the link does not work."""
+REFUSALS = {
+    "used": "invite has been used",
+    "revoked": "invite was revoked",
+    "expired": "invite has expired",
+}
+"""What a guest is told; the last is the text of ssb-invite."""
+
+
+class GivenLink(msgspec.Struct, frozen=True):
+    """One link, by the key of its seed. Times are seconds of the wall clock."""
+
+    id: FeedId
+    link: str
+    """Empty once it is used or revoked."""
+    note: str
+    created_s: float
+    expires_s: float
+    used_by: FeedId | None = None
+
+    def state(self, now_s: float) -> str:
+        """Return ``open``, ``used``, ``revoked`` or ``expired``."""
+        if not self.link:
+            return "used" if self.used_by else "revoked"
+        # A link that was made under a clock far ahead must not stay open for years.
+        return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
+
+
+class FriendLinks:
+    """Makes friend links, and follows those who use them (``guests.Host``)."""
+
+    def __init__(self, service: "Service") -> None:
+        self._service = service
+        self.given: dict[FeedId, GivenLink] = {}
+        with suppress(msgspec.ValidationError):  # never set
+            saved = msgspec.convert(service.store.local.setting(SETTING), list[GivenLink])
+            self.given = {each.id: each for each in saved}
+
+    async def make(
+        self,
+        address: str,
+        room: PeerAddress | None,
+        room_invite: str,
+        *,
+        name: str,
+        note: str,
+        days: int,
+    ) -> GivenLink:
+        """Make a link that leads to this peer at an address."""
+        keyring, now_s, seed = self._service.keyring, time.time(), os.urandom(32)
+        closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
+        if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
+            raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
+        for key in closed[:-CLOSED_LINKS_MAX]:
+            del self.given[key]
+        link = FriendLink(PeerAddress(address, keyring.id), seed, room, room_invite, name, note)
+        key = keyring.for_invite(seed).id
+        return await self._keep(
+            GivenLink(key, encode_friend_link(link), note, now_s, now_s + days * DAY_S)
+        )
+
+    def find(self, beginning: str) -> GivenLink:
+        """Return a link by the beginning of its id."""
+        beginning = f"@{beginning.removeprefix('@').removesuffix('…')}"
+        found = [each for each in self.given.values() if each.id.startswith(beginning)]
+        if len(found) != 1:
+            hint = N_("lichen invite list shows your links.")
+            raise ApiError("not-found", N_("No single link has this id."), hint)
+        return found[0]
+
+    async def revoke(self, given: GivenLink) -> GivenLink:
+        """Make a link useless."""
+        return await self._keep(msgspec.structs.replace(given, link=""))
+
+    def expects(self, key: FeedId) -> bool:
+        """Tell whether a key is that of a link."""
+        return key in self.given
+
+    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+        """Follow whoever uses a link first. They may ask again, as the answer can get lost."""
+        service = self._service
+        async with service.alone(SETTING):
+            given, relation = self.find(key), service.peer_for("").relation(feed)
+            state = given.state(time.time())
+            is_again = given.used_by == feed and relation in (None, FOLLOWS)
+            if state != "open" and not is_again:
+                raise ApiError("refused", REFUSALS[state])
+            if relation == BLOCKS or feed == service.keyring.id:
+                raise ApiError("refused", REFUSALS["revoked"])
+            follow: JsonValue = {"type": "contact", "contact": feed, "following": True}
+            try:
+                await self._keep(msgspec.structs.replace(given, link="", used_by=feed))
+                if relation != FOLLOWS:
+                    await service.publish([follow])
+            except (ApiError, StoreError) as error:  # their texts are for the owner
+                raise ApiError("failed", "cannot publish now, try again later") from error
+        return b"true"
+
+    async def _keep(self, given: GivenLink) -> GivenLink:
+        self.given[given.id] = given
+        value = to_json([*self.given.values()])
+        try:
+            local = self._service.store.local
+            await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
+        except StoreError as error:
+            raise store_fault(error) from error
+        self._service.hub.tell("invite")
+        return given

@@ -1,0 +1,84 @@
+"""Being a guest: dial with the key of an invite, call ``invite.use`` once, and hang up."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import orjson
+
+from lichen.feed.invites import PeerAddress
+from lichen.feed.message import FeedId
+from lichen.node import limits
+from lichen.node.errors import ApiError
+from lichen.node.meeting.faults import ASK_FOR_NEW, quoted, unreachable
+from lichen.node.meeting.friend_links import REFUSALS
+from lichen.node.meeting.guests import INVITE_USE
+from lichen.node.net.dialling import Dialling
+from lichen.node.net.links import Handshakes, Link
+from lichen.wire.events import CallEnded, CallKind, MuxrpcEvent, OpenCall
+from lichen.wire.packets import missing_method
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+_CALL = 1
+_NOT_ACCEPTED = "handshake-not-accepted"
+_UNKNOWN = N_("This invite is used up, or the other side does not know it.")
+_REFUSED = {
+    REFUSALS["used"]: N_("Somebody has already used this invite."),
+    REFUSALS["revoked"]: N_("This invite was revoked."),
+    REFUSALS["expired"]: N_("This invite has expired."),
+    missing_method(INVITE_USE): _UNKNOWN,
+    _NOT_ACCEPTED: _UNKNOWN,
+}
+
+
+class _Guest:
+    """Owns the one link (``LinkOwner``). ``heard`` gets the answer, or why there is none."""
+
+    def __init__(self, own: FeedId) -> None:
+        self._args = orjson.dumps([{"feed": own}])
+        self.link: Link | None = None
+        self.heard: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        return True
+
+    def ready(self, link: Link) -> None:
+        self.link = link
+        link.perform(OpenCall(_CALL, INVITE_USE, self._args, CallKind.ASYNC))
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        if event.call == _CALL:
+            self.heard.put_nowait(event)
+
+    def drained(self, link: Link) -> None:
+        """Do nothing: one call fills no pipe."""
+
+    def lost(self, link: Link, reason: str) -> None:
+        self.heard.put_nowait(reason)
+
+    def failed(self, _address: str, _peer: FeedId, reason: str) -> None:
+        self.heard.put_nowait(reason)
+
+
+async def redeem(service: "Service", host: PeerAddress, seed: bytes, offline_hint: str) -> None:
+    """Have a pub or a friend follow us. Raises ApiError."""
+    guest, keyring = _Guest(service.keyring.id), service.keyring.for_invite(seed)
+    dialling = Dialling(keyring, guest, Handshakes(), guest.failed, service.shell.transports)
+    dialling.begin(host.address, host.peer)
+    try:
+        async with asyncio.timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
+            heard = await guest.heard.get()
+    except TimeoutError as error:
+        raise unreachable(error, offline_hint) from error
+    finally:
+        dialling.stop()
+        if guest.link is not None:
+            guest.link.close("stopping")
+    if isinstance(heard, str) and heard != _NOT_ACCEPTED:
+        raise unreachable(ConnectionError(heard), offline_hint)
+    refusal = heard.error if isinstance(heard, CallEnded) else heard
+    if isinstance(refusal, str) and refusal != "already following":
+        other = N_("The invite was refused: “{words}”.", words=quoted(refusal))
+        raise ApiError("refused", _REFUSED.get(refusal, other), ASK_FOR_NEW)

@@ -1,0 +1,164 @@
+"""The shell's end of the calls that the brain hands on: tunnels, and questions to and of rooms."""
+
+import asyncio
+from collections.abc import Callable
+from typing import TYPE_CHECKING
+
+import orjson
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.feed.tunnels import tunnel_address
+from lichen.gossip import effects, events
+from lichen.gossip.calls.relay import TUNNEL_CONNECT
+from lichen.gossip.events import ConnectionId
+from lichen.node import limits
+from lichen.node.net.links import Link
+from lichen.node.net.transports.tunnel import ROOM_AWAY, Tunnel
+from lichen.wire.events import (
+    Answer,
+    AnswerReceived,
+    BodyType,
+    CallEnded,
+    CallKind,
+    CallReceived,
+    Command,
+    EndCall,
+    MuxrpcEvent,
+)
+
+if TYPE_CHECKING:
+    from lichen.node.shell import Shell
+
+
+class RefusalError(Exception):
+    """A remote peer answered with an error. The text is its own."""
+
+
+def value_of(answer: MuxrpcEvent) -> JsonValue:
+    """Return the value of an answer, None if it is unreadable. Raises ``RefusalError``."""
+    if not isinstance(answer, AnswerReceived):
+        raise RefusalError(answer.error if isinstance(answer, CallEnded) else "")
+    try:
+        value: JsonValue = orjson.loads(answer.body)
+    except orjson.JSONDecodeError:
+        return None if answer.body_type is BodyType.JSON else answer.body.decode("utf-8", "replace")
+    return value
+
+
+class RelayedCall:
+    """One open call on the link ``carrier``."""
+
+    def __init__(self, shell: "Shell", connection: ConnectionId, number: int) -> None:
+        self.number = number
+        self.carrier = shell.link_of(connection)
+        self.hear: Callable[[MuxrpcEvent | None], None] = lambda _event: None
+        """Gets what comes on the call, and None when the carrier is lost."""
+        self.drained: Callable[[], None] = lambda: None
+        self._shell = shell
+        self._connection = connection
+        self._is_held = False
+        self._siblings = shell.relays.calls.setdefault(connection, {})
+        self._siblings[number] = self
+
+    def send(self, command: Command) -> None:
+        """Send on the call."""
+        self._shell.send_now(self._connection, command)
+
+    def hold_back(self, *, is_held: bool) -> None:
+        """Stop reading from the carrier, or read on unless another call holds it."""
+        was_held, self._is_held = self._is_held, is_held
+        if is_held:
+            self.carrier.pause_reading()
+        elif was_held and not any(each._is_held for each in self._siblings.values()):
+            self.carrier.resume_reading()
+
+    def drop(self) -> None:
+        """End the call and hear no more of it."""
+        self.hold_back(is_held=False)
+        if self._siblings.get(self.number) is self:
+            del self._siblings[self.number]
+            self._shell.deliver(events.CallDropped(self._connection, self.number))
+
+
+class Relays:
+    """The relayed calls of one shell."""
+
+    def __init__(self, shell: "Shell") -> None:
+        self.calls: dict[ConnectionId, dict[int, RelayedCall]] = {}
+        self.solve: Callable[[FeedId, bytes], str | None] = lambda _room, _args: None
+        """Answers a room's ``httpAuth.requestSolution``; None refuses."""
+        self._shell = shell
+        self._opened: list[RelayedCall] = []
+
+    async def ask(self, peer: FeedId, name: tuple[str, ...], *args: JsonValue) -> JsonValue:
+        """Call a connected peer. Raises ``RefusalError``, ``ConnectionError``, ``TimeoutError``."""
+        call = self._open(peer, name, CallKind.ASYNC, *args)
+        heard: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
+        call.hear = heard.put_nowait
+        try:
+            answer = await asyncio.wait_for(heard.get(), limits.ANSWER_S_MAX)
+        finally:
+            call.drop()
+        if answer is None:
+            raise ConnectionError(ROOM_AWAY)
+        return value_of(answer)
+
+    def open_tunnel(self, room: FeedId, peer: FeedId) -> RelayedCall:
+        """Ask a room for a tunnel. Raises ``ConnectionError`` if it is not connected."""
+        return self._open(room, TUNNEL_CONNECT, CallKind.DUPLEX, {"portal": room, "target": peer})
+
+    def _open(
+        self, peer: FeedId, name: tuple[str, ...], kind: CallKind, *args: JsonValue
+    ) -> RelayedCall:
+        # This runs in a task, never within an effect, so the brain has answered on return.
+        self._shell.deliver(events.CallRequested(peer, name, orjson.dumps(args), kind))
+        if not self._opened:
+            raise ConnectionError(ROOM_AWAY)
+        return self._opened.pop()
+
+    def admits(self, link: Link, peer: FeedId) -> bool:
+        """Tell whether a peer may come in on a link; only tunnels are refused here."""
+        room = link.transport.get_extra_info("room")
+        if room is None or link.is_client:
+            return True
+        link.address = tunnel_address(room, peer)
+        is_admitted = self._shell.brain.may_tunnel(room, peer)
+        if not is_admitted:
+            self._shell.deliver(events.TunnelRefused(room, peer))
+            link.abort("stranger")
+        return is_admitted
+
+    def perform(self, effect: effects.CallOpened | effects.Relay) -> None:
+        """Take what the brain hands on."""
+        if isinstance(effect, effects.CallOpened):
+            self._opened.append(RelayedCall(self._shell, effect.connection, effect.call))
+        elif isinstance(effect.event, CallReceived):
+            self._serve(RelayedCall(self._shell, effect.connection, effect.event.call), effect.event)
+        elif call := self.calls.get(effect.connection, {}).get(effect.event.call):
+            call.hear(effect.event)
+
+    def _serve(self, call: RelayedCall, event: CallReceived) -> None:
+        shell = self._shell
+        if event.name != TUNNEL_CONNECT:
+            assert call.carrier.peer is not None, "calls come after the handshake"
+            solution = self.solve(call.carrier.peer, event.args)
+            refusal = EndCall(event.call, "no sign-in was started")
+            call.send(Answer(event.call, BodyType.TEXT, solution.encode()) if solution else refusal)
+            call.drop()
+        elif shell.is_crowded:
+            call.drop()
+        else:
+            link = Link(shell, shell.keyring.open_connection(None), is_client=False)
+            shell.handshakes.begin(link)
+            Tunnel(call, link)
+
+    def drained(self, connection: ConnectionId) -> None:
+        """Tell the calls of a connection that it has room."""
+        for call in list(self.calls.get(connection, {}).values()):
+            call.drained()
+
+    def lost(self, connection: ConnectionId) -> None:
+        """Tell the calls of a connection that it is gone."""
+        for call in list(self.calls.pop(connection, {}).values()):
+            call.hear(None)
