@@ -279,7 +279,6 @@ def test_dialling(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
         (f"net:pub.example:8008~shs:{FRIEND[1:45]}:{SEED}", "invite code of a pub", "the invite"),
         ("https://room.example/join?invite=abc", "invite to a room", "direct connection"),
         ("ssb:experimental?action=consume-alias&alias=a", "the alias of", "direct connection"),
-        (f"ws://pub.example:8989~shs:{FRIEND[1:45]}", "this kind of address", "net:"),
         (FRIEND, "id of a peer", f"lichen follow {FRIEND}"),
     ],
 )

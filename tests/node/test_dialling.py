@@ -173,8 +173,9 @@ def test_what_a_person_asks_for_does_not_wait_behind_dead_pubs(
         (f"onion:{ONION}:8008~shs:{STRANGER[1:45]}", NEEDS_TOR),
         (part(ONION, 8008, STRANGER), NEEDS_TOR),
         (part(ONION.upper(), 8008, STRANGER), NEEDS_TOR),
-        (f"ws://example.com~shs:{STRANGER[1:45]}", NOT_SUPPORTED),
-        (f"wss://example.com:443~shs:{STRANGER[1:45]}", NOT_SUPPORTED),
+        (part(f"{ONION}.", 8008, STRANGER), NEEDS_TOR),
+        (f"ws://{ONION}~shs:{STRANGER[1:45]}", NEEDS_TOR),
+        (f"bt:0123456789ab~shs:{STRANGER[1:45]}", NOT_SUPPORTED),
     ],
 )
 def test_what_cannot_be_dialled_is_told_and_asked_of_no_server(

@@ -86,6 +86,12 @@ VERIFY = Setting(
 )
 SERVING: tuple[Setting, ...] = (
     Setting("port", click.IntRange(0, 65535), "PORT", _("Port to listen on; 0: a free one.")),
+    Setting(
+        "ws_port",
+        click.IntRange(0, 65535),
+        "PORT",
+        _("Also accept peers over WebSocket on this port; 0: a free one."),
+    ),
     Setting("host", click.STRING, "HOST", _("Interface to listen on; default: all.")),
     Setting(
         "hops",

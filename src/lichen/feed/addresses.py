@@ -22,7 +22,7 @@ PORT_DEFAULT = 8008
 """The port of a peer whose address names none."""
 ADDRESS_CHARACTERS_MAX = 4096
 """Characters of an address text; real ones have a few hundred."""
-_WEB_PORTS = {"ws": 80, "wss": 443}
+WEB_PORTS = {"ws": 80, "wss": 443}
 
 _DATA = r'(?:["-9<-}]|![!~:;])*'
 _PROTOCOL = rf"[a-z][a-z0-9-]+(?::{_DATA})*"
@@ -52,8 +52,8 @@ class NetAddress(msgspec.Struct, frozen=True):
 
     @property
     def is_onion(self) -> bool:
-        """Tell whether the host exists only within Tor."""
-        return self.host.lower().endswith(".onion")
+        """Tell whether it is reached only through Tor."""
+        return self.transport == "onion" or is_onion_host(self.host)
 
 
 class OtherAddress(msgspec.Struct, frozen=True):
@@ -85,7 +85,7 @@ def parse_net_address(text: str) -> NetAddress:
 def make_net_address(host: object, port: object, key: object) -> NetAddress:
     """Put an address together from its parts, as ``pub`` messages have them."""
     transport, host = _split_host(host) if isinstance(host, str) else ("net", "")
-    if not _is_host(host):
+    if not is_host(host):
         raise AddressError("the host is neither a domain nor an IP address")
     if not isinstance(port, int) or isinstance(port, bool) or not 0 <= port <= 65535:
         raise AddressError("the port is not a number from 0 to 65535")
@@ -95,11 +95,12 @@ def make_net_address(host: object, port: object, key: object) -> NetAddress:
 
 
 def encode_address(address: NetAddress | OtherAddress) -> str:
-    """Write an address as the other peers read it; a colon in a host stays bare, as theirs do."""
+    """Write an address as the other peers read it; IPv6 has brackets only for web sockets."""
     if isinstance(address, OtherAddress):
         return address.text
-    slashes = "//" if address.transport in _WEB_PORTS else ""
-    text = f"{address.transport}:{slashes}{address.host}:{address.port}~shs:{address.key[1:45]}"
+    host, port = address.host, address.port
+    place = f"//{join_host(host, port)}" if address.transport in WEB_PORTS else f"{host}:{port}"
+    text = f"{address.transport}:{place}~shs:{address.key[1:45]}"
     if address.seed is None:
         return text
     return f"{text}:{b2a_base64(address.seed, newline=False).decode('ascii')}"
@@ -127,17 +128,20 @@ def _host_and_port(transport: str, place: list[str]) -> tuple[str | None, int | 
         return None, None
     *host_parts, port_text = place
     port: int | None = None
-    if transport in _WEB_PORTS:
+    if transport in WEB_PORTS:
         place[0] = place[0].removeprefix("//")
-        if len(place) == 1:
-            host_parts, port = place, _WEB_PORTS[transport]
+        port_text = place[-1] = place[-1].removesuffix("/")
+        if len(place) == 1 or port_text.endswith("]"):
+            host_parts, port = place, WEB_PORTS[transport]
         else:
             host_parts = place[:-1]
     if port is None:
         port = _parse_port(port_text)
     # The host of a net address may hold bare colons: then it is IPv6.
     host = ":".join(host_parts)
-    return host if _is_host(host) else None, port
+    if transport in WEB_PORTS and ":" in host and host[0] + host[-1] == "[]":
+        host = host[1:-1]
+    return host if is_host(host) else None, port
 
 
 def _parse_legacy(text: str) -> NetAddress:
@@ -151,7 +155,7 @@ def _parse_legacy(text: str) -> NetAddress:
     transport, host = _split_host(":".join(place[:-1]))
     if not host:
         raise AddressError("this is the id of a peer, not an address: the host is missing")
-    if port is None or not _is_host(host):
+    if port is None or not is_host(host):
         raise AddressError("the host or the port of this address is wrong")
     seed = _seed_of([seed_text])
     if seed is None:
@@ -162,7 +166,7 @@ def _parse_legacy(text: str) -> NetAddress:
 def _split_host(host: str) -> tuple[str, str]:
     """Split the host of the older form, which names the transport if that is a web socket."""
     name, slashes, rest = host.partition("://")
-    return (name, rest) if slashes and name in _WEB_PORTS else ("net", host)
+    return (name, rest) if slashes and name in WEB_PORTS else ("net", host)
 
 
 def _key_of(protocols: list[list[str]]) -> FeedId | None:
@@ -188,9 +192,23 @@ def _parse_port(text: str) -> int | None:
     return int(text)
 
 
-def _is_host(text: str) -> bool:
-    if _match_domain(text) is not None:
-        return True
+def is_host(text: str) -> bool:
+    """Tell whether a text is a domain or an IP address."""
+    return _match_domain(text) is not None or is_ip(text)
+
+
+def is_onion_host(host: str) -> bool:
+    """Tell whether a host exists only within Tor."""
+    return host.lower().rstrip(".").endswith(".onion")
+
+
+def join_host(host: str, port: int) -> str:
+    """Write host and port as in a URL, where IPv6 stands in brackets."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def is_ip(text: str) -> bool:
+    """Tell whether a text is an IP address."""
     try:
         ip_address(text)
     except ValueError:

@@ -62,6 +62,14 @@ class Settings(msgspec.Struct, frozen=True):
     """Open the sockets of the local network; only a peer that a person starts does."""
     lan: str | None = None
     """``announce``, ``listen`` or ``off``; remembered."""
+    ws_port: int | None = None
+    """Port for peers that come with a web socket; None: there is none."""
+    proxy: str | None = None
+    """The address of a SOCKS5 proxy, ``tor`` or ``off``; remembered."""
+    allows_loopback: bool = msgspec.field(
+        default_factory=lambda: os.environ.get("LICHEN_ALLOW_LOOPBACK") == "1"
+    )
+    """Invites may lead to this machine; for tests."""
 
 
 class Home(msgspec.Struct, frozen=True):

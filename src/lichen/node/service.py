@@ -34,9 +34,13 @@ from lichen.node.home import (
 )
 from lichen.node.hub import Hub
 from lichen.node.keyring import Keyring
+from lichen.node.meeting.outward import Outward
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.doors import Doors
-from lichen.node.net.lan import LISTEN, MODES, SETTING, Lan, LanStatus
+from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
+from lichen.node.net.places import TRANSPORTS, transports_over
+from lichen.node.net.transports.proxying import load_proxy
+from lichen.node.net.transports.route import Route
 from lichen.node.net.watch import Watch, read_clocks
 from lichen.node.peer import Peer
 from lichen.node.private import unseal
@@ -45,12 +49,7 @@ from lichen.node.secret_contacts import all_contacts
 from lichen.node.shell import Shell
 from lichen.store.audit.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
-from lichen.store.errors import (
-    StoreError,
-    StoreWriteFailed,
-    Unreadable,
-    opening,
-)
+from lichen.store.errors import StoreError, StoreWriteFailed, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.keeping.trouble import Trouble
 from lichen.store.store import Store
@@ -73,6 +72,8 @@ class Service:
         self.apps = apps
         self.methods: dict[str, Method] = methods_of(apps)
         self.hub = Hub()
+        self.route = Route()
+        self.outward = Outward(self.route, allows_loopback=settings.allows_loopback)
         self.started_at = time.time()
         self._clocks = read_clocks()
         self.is_clean_start = True
@@ -142,7 +143,7 @@ class Service:
         self._watch.start()
         if self.settings.has_lan:
             self._lan = Lan(self)
-            await self._lan.set_mode(self.lan.mode)
+            await self._lan.set_mode(chosen_mode(self))
 
     async def close(self) -> None:
         """Close doors and connections, finish what is being written, leave a clean mark."""
@@ -236,14 +237,7 @@ class Service:
     @property
     def lan(self) -> LanStatus:
         """Return what is done on the local network, now and in later runs."""
-        chosen = self.store.local.setting(SETTING)
-        is_chosen = isinstance(chosen, str) and chosen in MODES
-        return LanStatus(
-            mode=str(chosen) if is_chosen else LISTEN,
-            is_chosen=is_chosen,
-            is_open=self._lan is not None and self._lan.is_open,
-            problems=self._lan.problems if self._lan is not None else (),
-        )
+        return status_of(self, self._lan)
 
     def catching_up(self) -> CatchingUp | None:
         """Return how far behind the connected peers this one is; None when it is not."""
@@ -360,6 +354,7 @@ class Service:
             self.set_hops(self.settings.hops)
         if self.settings.lan is not None:
             await self.set_lan(self.settings.lan)
+        await load_proxy(self)
         await self._start_brain(is_online)
 
     async def _start_brain(self, is_online: bool) -> None:
@@ -369,6 +364,7 @@ class Service:
         guard = self.store.local.guard()
         brain = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         self.shell = Shell(self.store, self.keyring, brain, self.hub)
+        self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
         self.shell.deliver(
             events.Started(

@@ -17,8 +17,10 @@ import msgspec
 
 from lichen import __version__
 from lichen.feed.message import FeedId
+from lichen.node.api.people import explain_failure
 from lichen.node.home import keeps_permissions
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
+from lichen.node.net.transports.proxying import find_problem
 from lichen.store.errors import DAMAGED, DAMAGES, HEAL, READ_ONLY, StoreError, StoreReadFailed
 from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.words import N_, N_many, phrase_of
@@ -56,7 +58,18 @@ async def examine(service: "Service", *, is_thorough: bool = True) -> list[Findi
             )
         else:
             findings += check(service)
-    return findings
+    return findings + await _proxy(service)
+
+
+async def _proxy(service: "Service") -> list[Finding]:
+    if service.route.proxy is None:
+        return []
+    problem = await find_problem(service.route.proxy)
+    if problem is None:
+        return [Finding("proxy", "ok", N_("The proxy answers. All outgoing connections use it."))]
+    words = N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem))
+    remedy = N_("Start the proxy, correct its address, or run: lichen proxy off")
+    return [Finding("proxy", "fail", words, remedy)]
 
 
 def _versions(service: "Service") -> Iterator[Finding]:
@@ -325,6 +338,7 @@ TITLES = {
     "publishing": N_("Writing"),
     "network": N_("Network"),
     "lan": N_("On this Wi-Fi"),
+    "proxy": N_("Proxy"),
 }
 """What each check is called for people."""
 

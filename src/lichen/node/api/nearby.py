@@ -10,7 +10,8 @@ from lichen.gossip.connections.schedule import AddressStatus
 from lichen.node.api.people import explain_failure, parse_peer_address
 from lichen.node.app import OwnCall, to_json
 from lichen.node.errors import ApiError
-from lichen.node.net.lan import MODES
+from lichen.node.net.lan import ANNOUNCE, MODES
+from lichen.node.net.transports.proxying import find_problem, set_proxy
 from lichen.words import N_
 
 
@@ -41,8 +42,26 @@ async def lan(call: OwnCall) -> JsonValue:
                     modes=", ".join(MODES),
                 ),
             )
+        if mode == ANNOUNCE and call.service.route.proxy is not None:
+            raise ApiError(
+                "refused",
+                N_("While a proxy is set, you are not announced on the local network."),
+                N_("Turn the proxy off in Settings, or run: lichen proxy off"),
+            )
         await call.service.set_lan(mode)
     return to_json(call.service.lan)
+
+
+async def proxy(call: OwnCall) -> JsonValue:
+    """Return the proxy and why it does not work; with an address, ``tor`` or ``off`` set it."""
+    text = call.args[0] if call.args else None
+    if text is not None:
+        await set_proxy(call.service, text if isinstance(text, str) else "")
+    route = call.service.route
+    return {
+        "proxy": route.shown,
+        "problem": None if route.proxy is None else await find_problem(route.proxy),
+    }
 
 
 async def addresses(call: OwnCall) -> JsonValue:

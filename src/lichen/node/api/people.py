@@ -17,6 +17,8 @@ from lichen.gossip.connections.session import PeerStatus
 from lichen.node import limits
 from lichen.node.app import OwnCall, to_json
 from lichen.node.errors import ApiError
+from lichen.node.net.places import find_parts
+from lichen.node.net.transports.transport import Transport
 from lichen.words import N_
 
 HOPS_MAX = 8
@@ -86,6 +88,7 @@ async def connect(call: OwnCall) -> JsonValue:
             N_("There are too many open connections."),
             N_("Close one first: lichen disconnect PEER"),
         )
+    _require_transport(address, peer, service.shell.transports)
     waiting = asyncio.ensure_future(service.shell.connected(peer))
     service.shell.deliver(events.AddressAdded(events.Address(address, peer)))
     try:
@@ -102,6 +105,16 @@ async def connect(call: OwnCall) -> JsonValue:
             N_("The address is saved and tried again, at growing intervals."),
         ) from error
     return {"peer": peer, "address": address}
+
+
+def _require_transport(address: str, peer: FeedId, transports: Sequence[Transport]) -> None:
+    """Raise ApiError if no part of an address can be dialled, so that it is not remembered."""
+    try:
+        find_parts(address, peer, transports)
+    except ValueError as error:
+        reason = explain_failure(str(error))
+        words = N_("No connection to {address}: {reason}.", address=address, reason=reason)
+        raise ApiError("usage", words) from error
 
 
 async def trust(call: OwnCall) -> JsonValue:
@@ -128,15 +141,8 @@ def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
         parts = [part for part in parse_addresses(cleaned) if isinstance(part, NetAddress)]
     except AddressError:
         parts = []
-    for part in parts:
-        if part.transport == "net" and not part.is_onion:
-            return cleaned, part.key
     if parts:
-        raise ApiError(
-            "usage",
-            N_("Lichen cannot use this kind of address yet: {kind}.", kind=parts[0].transport),
-            N_("Ask for an address that begins with net: and connect to that."),
-        )
+        return cleaned, parts[0].key
     if is_feed_id(cleaned):
         raise ApiError(
             "usage",
@@ -192,7 +198,16 @@ FAILURES = {
     "connection-refused": N_("no peer is listening there"),
     "unknown-host": N_("the host name is unknown"),
     "no-way-there": N_("that network cannot be reached from here"),
-    "needs-tor": N_("it is only reachable through Tor, which is not supported yet"),
+    "needs-tor": N_("it is only reachable through Tor; start Tor and run: lichen proxy tor"),
+    "proxy-unreachable": N_("the proxy does not answer"),
+    "proxy-not-socks": N_("the proxy does not speak SOCKS5"),
+    "proxy-password": N_("the user name or password for the proxy is missing or wrong"),
+    "proxy-forbids": N_("the proxy does not allow this connection"),
+    "proxy-failed": N_("the proxy could not reach it"),
+    "proxy-changed": N_("you changed the proxy"),
+    "no-websocket": N_("it does not accept WebSocket connections"),
+    "tls-certificate": N_("its certificate is expired, not trusted, or for another name"),
+    "tls-failed": N_("no TLS connection could be established"),
     "not-supported": N_("this kind of address is not supported yet; use net:HOST:PORT~shs:KEY"),
     "dismissed": N_("you disconnected it"),
     "idle": N_("it was silent for too long"),

@@ -8,7 +8,6 @@ from lichen.node.api.sessions import LocalSession, is_same_user
 from lichen.node.home import make_private_directory
 from lichen.node.net.blob_room import Housekeeping
 from lichen.node.net.links import Link
-from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.transports.transport import Entrance
 from lichen.wire.connection import Connection
 
@@ -33,11 +32,12 @@ class Doors:
         """Listen. Raises ApiError with the next step when the port is taken."""
         self._service.shell.accept_local = self._welcome_own
         settings = self._service.settings
-        for transport in TRANSPORTS:
-            if transport.make_entrance is not None:
+        for transport in self._service.shell.transports:
+            port = transport.port_of(settings)
+            if transport.make_entrance is not None and port is not None:
                 entrance = transport.make_entrance()
                 self._entrances.append(entrance)
-                await entrance.open(self._new_peer, settings.host, settings.port)
+                await entrance.open(self._new_peer, settings.host, port)
         loop = asyncio.get_running_loop()
         path = self._service.home.socket
         make_private_directory(path.parent)

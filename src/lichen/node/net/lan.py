@@ -3,7 +3,7 @@
 Quiet by default: a peer that was never told otherwise listens and sends nothing. Two kinds of
 announcement are in use (``wire.discovery``), each on a UDP port that several peers of one machine
 share. What is heard goes to the brain, which decides; a port that cannot be had is told in words,
-and the peer runs without it.
+and the peer runs without it. While a proxy is set, nothing is announced.
 """
 
 import asyncio
@@ -98,7 +98,7 @@ class Lan:
             for broadcast, why in self._failures.items()
             if why
         ]
-        if self._announcing is not None and not self._networks():
+        if self._announcing is not None and not self._is_hidden and not self._networks():
             words.append(N_("This computer has no address on a private network to announce."))
         return tuple(words)
 
@@ -141,7 +141,13 @@ class Lan:
             self._failures = dict(self._announce_on(each) for each in self._networks())
             await asyncio.sleep(limits.LAN_ANNOUNCE_S)
 
+    @property
+    def _is_hidden(self) -> bool:
+        return self._service.route.proxy is not None
+
     def _networks(self) -> list[Network]:
+        if self._is_hidden:
+            return []
         doors = self._service.doors
         return [
             each for each in own_networks() if doors is not None and doors.is_reached_at(each.host)
@@ -158,6 +164,23 @@ class Lan:
         except OSError as error:
             return network.broadcast, error.strerror or str(error)
         return network.broadcast, ""
+
+
+def chosen_mode(service: "Service") -> str:
+    """Return the mode that is remembered, or the default."""
+    chosen = service.store.local.setting(SETTING)
+    return str(chosen) if chosen in MODES else LISTEN
+
+
+def status_of(service: "Service", lan: Lan | None) -> LanStatus:
+    """Return what is really done: a peer with a proxy only listens, whatever was chosen."""
+    mode = chosen_mode(service)
+    return LanStatus(
+        mode=LISTEN if mode == ANNOUNCE and service.route.proxy is not None else mode,
+        is_chosen=service.store.local.setting(SETTING) in MODES,
+        is_open=lan is not None and lan.is_open,
+        problems=lan.problems if lan is not None else (),
+    )
 
 
 class _Port(asyncio.DatagramProtocol):

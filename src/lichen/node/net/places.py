@@ -5,21 +5,37 @@ An address may have several parts. Each is dialled by the first transport that s
 
 import errno
 import socket
+import ssl
 from collections.abc import Sequence
 
 from lichen.feed.addresses import NetAddress, parse_addresses
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
-from lichen.node.net.transports.net import NET
+from lichen.node.net.transports.net import net_over
+from lichen.node.net.transports.route import NEEDS_TOR, Route
 from lichen.node.net.transports.transport import AnyAddress, Transport
+from lichen.node.net.transports.websocket import websocket_over
 
-TRANSPORTS: tuple[Transport, ...] = (NET,)
 
-NEEDS_TOR = "needs-tor"
-"""Why nothing was dialled: all that the address has are names within Tor."""
+def transports_over(route: Route) -> tuple[Transport, ...]:
+    """Return the transports of a peer that has this route."""
+    return net_over(route), websocket_over(route)
+
+
+TRANSPORTS = transports_over(Route())
+"""The transports without a proxy. A peer dials with its own: ``shell.transports``."""
+
 NOT_SUPPORTED = "not-supported"
 """Why nothing was dialled: no transport dials any part of the address."""
 
+_REASONS = {
+    TimeoutError: NO_ANSWER,
+    ConnectionRefusedError: "connection-refused",
+    ConnectionResetError: "connection-reset",
+    UnicodeError: "unknown-host",  # no name can be written like this
+    ssl.SSLCertVerificationError: "tls-certificate",
+    ssl.SSLError: "tls-failed",
+}
 _NO_WAY_ERRORS = frozenset(
     {
         errno.ENETUNREACH,
@@ -52,14 +68,9 @@ def find_parts(
 
 def dial_reason(error: OSError | ValueError) -> str:
     """Return why a dial came to nothing: one of the known reasons, else the system's words."""
-    if isinstance(error, TimeoutError):
-        return NO_ANSWER
-    if isinstance(error, ConnectionRefusedError):
-        return "connection-refused"
-    if isinstance(error, ConnectionResetError):
-        return "connection-reset"
-    if isinstance(error, UnicodeError):
-        return "unknown-host"  # no name can be written like this
+    for kind, reason in _REASONS.items():
+        if isinstance(error, kind):
+            return reason
     if isinstance(error, socket.gaierror):
         # "Try again": no server of names was reached, which says nothing of the peer.
         return NO_WAY if error.errno == socket.EAI_AGAIN else "unknown-host"

@@ -3,10 +3,11 @@
 A form says one thing at a time; each field that is there is saved, others stay as they are.
 """
 
-from lichen.node.api.people import HOPS_MAX
+from lichen.node.api.people import HOPS_MAX, explain_failure
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.net.blob_room import quota_of
+from lichen.node.net.transports.proxying import find_problem, set_proxy
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
 from lichen.web.access import SESSIONS_SETTING
 from lichen.web.framing import CHOICES, LANGUAGE_SETTING
@@ -19,9 +20,15 @@ QUOTA_DIGITS_MAX = 16
 
 async def show_settings(visit: OwnVisit) -> Answer:
     """Show all settings with what they are."""
+    return await _show(visit)
+
+
+async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
     service, local = visit.service, visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
     room = await OfflineClient(service).call("blobs.room")
+    proxy = service.route.proxy
+    problem = None if proxy is None else await find_problem(proxy)
     return Shown(
         "web/settings.html",
         {
@@ -33,11 +40,17 @@ async def show_settings(visit: OwnVisit) -> Answer:
             "language": local.setting(LANGUAGE_SETTING) or "",
             "looks": {name: local.setting(name) or choices[0] for name, choices in CHOICES.items()},
             "lan": service.lan.mode,
+            "proxy": service.route.shown,
+            "proxy_problem": problem
+            and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
+            "proxy_fault": proxy_fault,
+            "proxy_typed": visit.form["proxy"] if proxy_fault else "",
             "room": room,
             "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
             "is_saved": "saved" in visit.query,
         },
+        status=400 if proxy_fault else 200,
     )
 
 
@@ -58,6 +71,12 @@ async def save_settings(visit: OwnVisit) -> Answer:
     for name, choices in CHOICES.items():
         if form.get(name) in choices:
             service.store.local.set_setting(name, form[name])
+    if "proxy" in form:
+        try:
+            await set_proxy(service, form["proxy"])
+        except ApiError as error:
+            return await _show(visit, error)
+        return Moved("/settings?saved#proxy")
     return Moved("/settings?saved")
 
 

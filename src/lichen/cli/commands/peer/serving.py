@@ -50,6 +50,13 @@ if TYPE_CHECKING:
     ),
 )
 @click.option(
+    "--proxy",
+    metavar="PROXY",
+    help=_(
+        "SOCKS5 proxy for all outgoing connections: HOST:PORT, tor or off; the choice is saved."
+    ),
+)
+@click.option(
     "--web-port",
     type=click.IntRange(0, 65535),
     metavar="PORT",
@@ -60,7 +67,9 @@ if TYPE_CHECKING:
 @click.option("--verbose", "-v", is_flag=True, help=_("Also print the log output of the program."))
 def start_command(
     session: Session,
+    *,
     lan: bool | None,
+    proxy: str | None,
     web_port: int | None,
     no_web: bool,
     is_opened: bool,
@@ -74,13 +83,18 @@ def start_command(
     import msgspec  # noqa: PLC0415 (slow, and not for --help)
 
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.net.transports.socks import parse_proxy  # noqa: PLC0415
     from lichen.node.running import run_service  # noqa: PLC0415
 
+    if proxy is not None:
+        parse_proxy(proxy)  # before a data directory is made
     run = _Run(session.out, web_port, is_opened=is_opened)
     apps = all_apps()
     for missing in apps.left_out:
         session.out.words(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
-    chosen = msgspec.structs.replace(session.settings, has_lan=True, lan=_LAN_MODES[lan])
+    chosen = msgspec.structs.replace(
+        session.settings, has_lan=True, lan=_LAN_MODES[lan], proxy=proxy
+    )
     with redirect_stderr(Unhurried(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
         return run_service(
@@ -167,6 +181,7 @@ async def _introduce(out: Output, service: "Service") -> None:
             "directory": str(service.home.directory),
             "isNewIdentity": service.is_new_identity,
             "lan": service.lan.mode,
+            "proxy": service.route.shown,
         }
         await out.pour(json_line(started))
         return
@@ -175,12 +190,16 @@ async def _introduce(out: Output, service: "Service") -> None:
     rows: list[tuple[str, str]] = [(_("You are"), service.keyring.id)]
     rows += [(_("Reachable at"), address) for address in addresses[:1]]
     rows += [(_("or at"), address) for address in addresses[1:]]
+    if service.route.shown:
+        rows.append((_("Proxy"), service.route.shown))
     rows.append((_("Data in"), str(service.home.directory)))
     for name, value in rows:
         await out.pour(text_line(f"{name:<14} {value}"))
     if not service.is_clean_start:
         out.words(_("The last run did not shut down cleanly; all data was checked."))
-    if not service.lan.is_chosen:
+    if service.route.shown:
+        out.words(_("While a proxy is set, you are not announced on the local network."))
+    elif not service.lan.is_chosen:
         out.words(
             _("You can see peers nearby, but they cannot see you. To be visible: lichen lan on")
         )

@@ -87,6 +87,8 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows += [("", str(peer)) for peer in doubted]
     if isinstance(addresses, list):
         rows += [(_("address"), str(address)) for address in addresses]
+    if member(answer, "proxy"):
+        rows.append((_("proxy"), text_member(answer, "proxy")))
     if member(answer, "isRunning"):
         count = len(peers) if isinstance(peers, list) else 0
         rows.append(

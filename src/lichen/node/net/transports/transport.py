@@ -1,7 +1,8 @@
 """What a transport tells of itself: which addresses it dials, and how peers come in over it.
 
-A transport is one file with a ``Transport``, and one line in ``places.TRANSPORTS``. It carries
-bytes: whatever speaks on it is an ``asyncio.Protocol``, and knows no difference.
+A transport is one file with a ``Transport``, and one line in ``places.transports_over``. It carries
+bytes: whatever speaks on it is an ``asyncio.Protocol``, and knows no difference. It gets its
+sockets from the peer's ``Route``, and so uses the proxy.
 """
 
 import asyncio
@@ -10,6 +11,7 @@ from typing import NamedTuple, Protocol, TypeVar
 
 from lichen.feed.addresses import NetAddress, OtherAddress
 from lichen.feed.message import FeedId
+from lichen.node.home import Settings
 
 AnyAddress = NetAddress | OtherAddress
 Speaker = TypeVar("Speaker", bound=asyncio.BaseProtocol)
@@ -57,3 +59,5 @@ class Transport(NamedTuple):
     """Finds the places of such an address. Raises OSError or ValueError."""
     make_entrance: Callable[[], Entrance] | None = None
     """None: nobody comes in this way."""
+    port_of: Callable[[Settings], int | None] = lambda settings: settings.port
+    """Tells the port of the entrance; None: it stays closed in this run."""

@@ -1,0 +1,170 @@
+"""A web socket (RFC 6455) as a stream of bytes: a protocol to the socket, a transport to a link.
+
+The borders of messages mean nothing, so no message is collected, whatever length it claims. Text
+messages end the connection. Compression is never agreed on: the bytes are encrypted.
+"""
+
+import asyncio
+from typing import cast
+
+from wsproto import ConnectionType, WSConnection, events
+from wsproto.connection import ConnectionState
+from wsproto.frame_protocol import CloseReason
+from wsproto.utilities import ProtocolError
+
+READ_BYTES = 16 * 1024  # parsed at a time: even as empty frames they take only some 20 ms
+MESSAGE_BYTES_MAX = 32 * 1024  # sent in one message: other programs collect and limit messages
+
+_ONLY_WEB_SOCKETS = (
+    b"HTTP/1.1 426 Upgrade Required\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+    b"Connection: close\r\nContent-Type: text/plain\r\n\r\n"
+    b"This is the WebSocket port of a Secure Scuttlebutt peer. It has no pages.\n"
+)
+
+
+class _Frames(asyncio.BufferedProtocol, asyncio.Transport):
+    """What both ends do."""
+
+    def __init__(self, side: ConnectionType) -> None:
+        super().__init__()
+        self._web = WSConnection(side)
+        self._buffer = memoryview(bytearray(READ_BYTES))
+        self._socket: asyncio.Transport
+        self._speaker = asyncio.Protocol()
+        self._is_full = False
+        self._decided = asyncio.Event()
+        """Set when the server has agreed, or the connection is lost."""
+
+    def attach(self, speaker: asyncio.BaseProtocol) -> None:
+        """Have a protocol speak."""
+        self._speaker = cast("asyncio.Protocol", speaker)
+        speaker.connection_made(self)
+
+    @property
+    def _is_open(self) -> bool:
+        return self._web.state is ConnectionState.OPEN and not self.is_closing()
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        if self.is_closing():
+            return
+        data = bytearray()
+        try:
+            self._web.receive_data(bytes(self._buffer[:nbytes]))
+            goes_on = all(self._hear(event, data) for event in self._web.events())
+        except (ProtocolError, ValueError):  # ValueError: a header in no known encoding
+            goes_on = False
+            if not self._web.client:
+                self._socket.write(_ONLY_WEB_SOCKETS)
+        if data:
+            self._speaker.data_received(bytes(data))
+        if not goes_on:
+            self.eof_received()
+            self.close()
+
+    def _hear(self, event: events.Event, data: bytearray) -> bool:
+        """Answer an event or add its bytes to ``data``; tell whether the connection goes on."""
+        match event:
+            case events.BytesMessage():
+                data += event.data
+            case events.Request():
+                self._send(events.AcceptConnection())
+            case events.AcceptConnection():
+                self._decided.set()
+            case events.Ping():
+                if self._is_open and not self._is_full:  # else the answers would pile up
+                    self._send(event.response())
+            case _:
+                return isinstance(event, events.Pong)
+        return True
+
+    def _send(self, event: events.Event) -> None:
+        self._socket.write(self._web.send(event))
+
+    def eof_received(self) -> None:
+        if not self.is_closing():
+            self._speaker.eof_received()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._decided.set()
+        self._speaker.connection_lost(exc)
+
+    def pause_writing(self) -> None:
+        self._is_full = True
+        self._speaker.pause_writing()
+
+    def resume_writing(self) -> None:
+        self._is_full = False
+        self._speaker.resume_writing()
+
+    def write(self, data: "bytes | bytearray | memoryview[int]") -> None:
+        if self._is_open:
+            starts = range(0, len(data), MESSAGE_BYTES_MAX)
+            pieces = (bytes(data[start : start + MESSAGE_BYTES_MAX]) for start in starts)
+            self._socket.write(b"".join(map(self._web.send, map(events.BytesMessage, pieces))))
+
+    def close(self) -> None:
+        if self.is_closing():
+            return
+        if self._web.state in {ConnectionState.OPEN, ConnectionState.REMOTE_CLOSING}:
+            self._send(events.CloseConnection(CloseReason.NORMAL_CLOSURE))
+        self._socket.close()
+        self._decided.set()
+
+    def abort(self) -> None:
+        self._socket.abort()
+
+    def is_closing(self) -> bool:
+        return self._socket.is_closing()
+
+    def pause_reading(self) -> None:
+        self._socket.pause_reading()
+
+    def resume_reading(self) -> None:
+        self._socket.resume_reading()
+
+    def get_extra_info(self, name: str, default: object = None) -> object:
+        return self._socket.get_extra_info(name, default)
+
+    def get_write_buffer_size(self) -> int:
+        return self._socket.get_write_buffer_size()
+
+    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
+        self._socket.set_write_buffer_limits(high, low)
+
+
+class ClientFrames(_Frames):
+    """The end that dialled."""
+
+    def __init__(self, authority: str) -> None:
+        super().__init__(ConnectionType.CLIENT)
+        self._authority = authority
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Ask for a web socket."""
+        self._socket = cast("asyncio.Transport", transport)
+        try:
+            self._send(events.Request(self._authority, "/"))
+        except UnicodeError:  # no header can name this host
+            self.abort()
+
+    async def opened(self) -> None:
+        """Wait until the server has agreed. Raises OSError if it does not."""
+        await self._decided.wait()
+        if not self._is_open:
+            raise OSError("no-websocket")
+
+
+class ServerFrames(_Frames):
+    """The end that was dialled."""
+
+    def __init__(self, speaker: asyncio.BaseProtocol) -> None:
+        super().__init__(ConnectionType.SERVER)
+        self._waiting = speaker
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Attach the link at once, so that the limits of handshakes hold for HTTP as well."""
+        self._socket = cast("asyncio.Transport", transport)
+        self.attach(self._waiting)

@@ -1,0 +1,187 @@
+"""The way out of this machine: every outgoing TCP connection is opened here.
+
+With a proxy, nothing but the proxy is looked up or dialled, also when it does not work. A name that
+ends in ``.onion`` is never looked up: it exists only within Tor, and a question about it would tell
+the servers of the network whom we look for (RFC 7686).
+"""
+
+import asyncio
+import socket
+from collections.abc import Callable
+from contextlib import suppress
+from itertools import chain, zip_longest
+from threading import Thread
+from typing import Any, NamedTuple
+from weakref import WeakSet
+
+from lichen.feed.addresses import NetAddress, is_ip, is_onion_host, join_host
+from lichen.node import limits
+from lichen.node.net.links import Link
+from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
+from lichen.node.net.transports.transport import Speaker
+
+GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
+PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial may take
+
+NEEDS_TOR = "needs-tor"
+"""Why nothing was dialled: all that the address has are names within Tor."""
+PROXY_CHANGED = "proxy-changed"
+
+
+class Route:
+    """How one peer reaches other hosts: directly, or through its proxy."""
+
+    def __init__(self) -> None:
+        self.proxy: Proxy | None = None
+        self._links: WeakSet[Link] = WeakSet()
+
+    @property
+    def shown(self) -> str | None:
+        """Return the address of the proxy, without user name and password."""
+        if self.proxy is None:
+            return None
+        return f"socks5://{join_host(self.proxy.host, self.proxy.port)}"
+
+    def change(self, proxy: Proxy | None) -> None:
+        """Go another way from now on, and close the links that were dialled the old way."""
+        self.proxy = proxy
+        for link in list(self._links):
+            link.abort(PROXY_CHANGED)
+
+    def keep(self, speaker: Speaker | None) -> Speaker | None:
+        """Note who speaks on a connection that was opened here, and return it."""
+        if isinstance(speaker, Link):
+            self._links.add(speaker)
+        return speaker
+
+    def reaches(self, address: NetAddress) -> bool:
+        """Tell whether an address can be dialled now."""
+        return self.proxy is not None or not address.is_onion
+
+    async def find(self, host: str, port: int) -> list["Socket"]:
+        """Return the sockets that lead to a host. Raises OSError or ValueError."""
+        if self.proxy is not None:
+            return [Socket(self, self.proxy, Endpoint(socket.AF_UNSPEC, (host, port)))]
+        return [Socket(self, None, each) for each in await _look_up(host, port)]
+
+
+class Endpoint(NamedTuple):
+    """Host and port, as the system writes them."""
+
+    family: int
+    sockaddr: tuple[Any, ...]
+
+    async def open(self) -> socket.socket:
+        """Return a socket that is connected directly. Raises OSError."""
+        sock = socket.socket(self.family, socket.SOCK_STREAM, socket.IPPROTO_TCP)
+        try:
+            sock.setblocking(False)
+            async with asyncio.timeout(limits.DIAL_S_MAX):
+                await asyncio.get_running_loop().sock_connect(sock, self.sockaddr)
+        except BaseException:
+            sock.close()
+            raise
+        return sock
+
+
+class Socket(NamedTuple):
+    """One socket to dial, for as long as the route has the proxy that it was found with."""
+
+    route: Route
+    proxy: Proxy | None
+    target: Endpoint
+
+    def require_current(self) -> None:
+        """Raise OSError if the proxy was changed meanwhile."""
+        if self.proxy != self.route.proxy:
+            raise ProxyError(PROXY_CHANGED)
+
+    async def open(self) -> socket.socket:
+        """Return a socket that is connected with the target. Raises OSError."""
+        self.require_current()
+        sock = await (self.target.open() if self.proxy is None else open_proxy(self.proxy))
+        try:
+            if self.proxy is not None:
+                async with asyncio.timeout(PROXIED_S_MAX):
+                    await ask_for(sock, *self.target.sockaddr)
+            self.require_current()
+        except BaseException:
+            sock.close()
+            raise
+        return sock
+
+    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+        """Connect, and have a protocol speak on the socket if there still is one."""
+        sock = await self.open()
+        speaker = self.route.keep(begin())
+        if speaker is None:
+            sock.close()
+        else:
+            await asyncio.get_running_loop().create_connection(lambda: speaker, sock=sock)
+        return speaker
+
+
+async def open_proxy(proxy: Proxy) -> socket.socket:
+    """Return a socket on which a proxy waits to be told a host. Raises ``ProxyError``."""
+    try:
+        async with asyncio.timeout(GREETING_S_MAX):
+            sock = await _open_any(await _look_up(proxy.host, proxy.port))
+            try:
+                await greet(sock, proxy)
+            except BaseException:
+                sock.close()
+                raise
+    except ProxyError:
+        raise
+    except (OSError, ValueError) as error:
+        raise ProxyError("proxy-unreachable") from error
+    return sock
+
+
+async def _open_any(endpoints: list[Endpoint]) -> socket.socket:
+    for endpoint in endpoints[:-1]:
+        with suppress(OSError):
+            return await endpoint.open()
+    return await endpoints[-1].open()
+
+
+async def _look_up(host: str, port: int) -> list[Endpoint]:
+    """Return the endpoints of a host, IPv6 and IPv4 in turn.
+
+    A name is looked up in a thread of its own. In the pool that all share, names that no server
+    answers for would hold up everything else, and the end of the process, too.
+    """
+    if is_onion_host(host):
+        raise ValueError(NEEDS_TOR)
+    if is_ip(host):
+        return _ask_system(host, port)
+    loop = asyncio.get_running_loop()
+    answer: asyncio.Future[list[Endpoint]] = loop.create_future()
+
+    def tell(places: list[Endpoint], error: Exception | None) -> None:
+        if answer.done():
+            return
+        if error is None:
+            answer.set_result(places)
+        else:
+            answer.set_exception(error)
+
+    def ask() -> None:
+        places, fault = [], None
+        try:
+            places = _ask_system(host, port)
+        except (OSError, ValueError) as error:
+            fault = error
+        with suppress(RuntimeError):  # the loop has ended meanwhile
+            loop.call_soon_threadsafe(tell, places, fault)
+
+    Thread(target=ask, name="look-up", daemon=True).start()
+    return await answer
+
+
+def _ask_system(host: str, port: int) -> list[Endpoint]:
+    found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    places = [Endpoint(family, sockaddr) for family, _, _, _, sockaddr in found]
+    first = [place for place in places if place.family == places[0].family]
+    others = [place for place in places if place.family != places[0].family]
+    return [place for place in chain(*zip_longest(first, others)) if place is not None]

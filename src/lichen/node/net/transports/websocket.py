@@ -1,0 +1,80 @@
+"""``ws://HOST:PORT`` and ``wss://HOST:PORT``: the bytes of a peer in a web socket, as in ssb-ws.
+
+The listener speaks ``ws`` only; a reverse proxy in front of it makes that ``wss``.
+"""
+
+import asyncio
+from collections.abc import Callable
+from typing import NamedTuple
+
+from lichen.feed.addresses import WEB_PORTS, NetAddress, join_host
+from lichen.node import limits
+from lichen.node.net.transports.https import tls_context
+from lichen.node.net.transports.net import Port
+from lichen.node.net.transports.route import Route, Socket
+from lichen.node.net.transports.transport import AnyAddress, Place, Speaker, Transport
+from lichen.words import N_
+
+
+class WebSocket(NamedTuple):
+    """One socket at which a web socket is asked for."""
+
+    below: Socket
+    address: NetAddress
+
+    async def connect(self, begin: Callable[[], Speaker | None]) -> Speaker | None:
+        """Connect; a protocol begins to speak only when the server has agreed to a web socket."""
+        from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
+
+        host, port, kind = self.address.host, self.address.port, self.address.transport
+        context = await tls_context() if kind == "wss" else None
+        frames = ClientFrames(join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}"))
+        sock = await self.below.open()
+        speaker = None
+        async with asyncio.timeout(limits.HANDSHAKE_S_MAX):
+            await asyncio.get_running_loop().create_connection(
+                lambda: frames,
+                sock=sock,
+                ssl=context,
+                server_hostname=host.rstrip(".") if context else None,
+            )
+            try:
+                await frames.opened()
+                self.below.require_current()
+                speaker = self.below.route.keep(begin())
+            finally:
+                if speaker is None:
+                    frames.abort()
+        if speaker is not None:
+            frames.attach(speaker)
+        return speaker
+
+
+class WebPort(Port):
+    """The port at which peers come in with a web socket."""
+
+    kind = "ws"
+    if_taken = if_unusable = N_("Choose another --ws-port (above 1024).")
+
+    async def open(self, welcome: Callable[[], asyncio.BaseProtocol], host: str, port: int) -> None:
+        """Listen."""
+        from lichen.node.net.transports.frames import ServerFrames  # noqa: PLC0415 (slow)
+
+        await super().open(lambda: ServerFrames(welcome()), host, port)
+
+
+def websocket_over(route: Route) -> Transport:
+    """Return the transport of a peer that has this route."""
+
+    def dials(address: AnyAddress) -> bool:
+        return (
+            isinstance(address, NetAddress)
+            and address.transport in WEB_PORTS
+            and route.reaches(address)
+        )
+
+    async def look_up(address: AnyAddress) -> list[Place]:
+        assert isinstance(address, NetAddress), "no other address is dialled"
+        return [WebSocket(each, address) for each in await route.find(address.host, address.port)]
+
+    return Transport(dials, look_up, WebPort, lambda settings: settings.ws_port)
