@@ -61,11 +61,15 @@ class Watch:
         self._timer: asyncio.TimerHandle | None = None
 
     def start(self) -> None:
-        """Look from time to time; not at once, for a start shall be quick."""
+        """Note the routes, so that a change before the first look counts, and look regularly."""
+        self._ways = find_ways(())
+        self._arm()
+
+    def _arm(self) -> None:
         self._timer = asyncio.get_running_loop().call_later(limits.WATCH_S, self._look_again)
 
     def _look_again(self) -> None:
-        self.start()
+        self._arm()
         self.look()
 
     def stop(self) -> None:
