@@ -111,7 +111,7 @@ def _keep_uri(state: StateInline, silent: bool) -> bool:
     found = _match_uri(state.src, begin)
     if silent or found is None:
         return False
-    state.append_pending(state.src[state.pos : found.end()])
+    state.pending += state.src[state.pos : found.end()]
     state.pos = found.end()
     return True
 
