@@ -6,12 +6,8 @@ import pytest
 
 from lichen.feed.pasted import (
     PASTED_CHARACTERS_MAX,
-    ROOM_SEED,
-    Code,
     clean_pasted,
     feed_in,
-    find_code,
-    without_seed,
 )
 from lichen.feed.uris import to_uri
 
@@ -63,35 +59,7 @@ def test_a_long_text_is_left_alone() -> None:
     assert clean_pasted(text) == text
 
 
-@pytest.mark.parametrize(
-    ("text", "code"),
-    [
-        (f"{OLDER}~{SEED}", Code.PUB_INVITE),
-        (f"{ADDRESS}:{SEED}", Code.PUB_INVITE),
-        (f"wss://a.example:443~shs:{KEY}:{SEED}#hint", Code.PUB_INVITE),
-        (f"{ADDRESS}:{ROOM_SEED}", Code.ROOM_INVITE),
-        ("https://room.example/join?invite=39c0ac1850ec9af14f1bb73", Code.ROOM_INVITE),
-        ("ssb:experimental?action=claim-http-invite&invite=x&postTo=y", Code.ROOM_INVITE),
-        ("ssb:experimental?action=consume-alias&alias=anna", Code.ROOM_ALIAS),
-        ("ssb:experimental?action=start-http-auth&sid=x&sc=y", Code.ROOM_SIGN_IN),
-        ("ssb:experimental?action=dance", Code.REQUEST),
-        ("https://anna.room.example", Code.WEB_LINK),
-        (f"tunnel:{FEED}:{FEED}~shs:{KEY}", Code.ROOM_ADDRESS),
-        ("inv:seed,invite,cap,address", Code.PERSONAL_INVITE),
-        (ADDRESS, None),
-        (OLDER, None),
-        (FEED, None),
-        ("anna", None),
-        ("ssb:nonsense", None),
-    ],
-)
-def test_codes_are_told_apart(text: str, code: Code | None) -> None:
-    assert find_code(clean_pasted(text)) is code
-
-
-def test_what_an_invite_and_an_address_hold() -> None:
-    assert without_seed(f"{OLDER}~{SEED}") == ADDRESS
-    assert without_seed(f"{ADDRESS}:{SEED}") == ADDRESS
+def test_whose_address_it_is() -> None:
     assert feed_in(ADDRESS) == feed_in(OLDER) == FEED
     assert feed_in("anna") is None
     assert feed_in("@anna") is None

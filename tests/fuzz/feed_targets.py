@@ -10,8 +10,9 @@ from lichen.feed.canonical import JsonError, canonicalize, canonicalize_exactly
 from lichen.feed.content import content_type, parse_contact, parse_pub
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import SecretError, parse_secret_file
+from lichen.feed.invites import parse_invite
 from lichen.feed.message import ChainedMessage, RawMessage, Rejected
-from lichen.feed.pasted import clean_pasted, find_code
+from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import (
     RefError,
     extract_ref,
@@ -80,7 +81,7 @@ def addresses_target(data: bytes) -> None:
 
 def pasted_target(data: bytes) -> None:
     cleaned = clean_pasted(data.decode("utf-8", "replace"))
-    find_code(cleaned)
+    parse_invite(data.decode("utf-8", "replace"))
     assert clean_pasted(cleaned) == cleaned
 
 

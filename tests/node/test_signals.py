@@ -13,7 +13,11 @@ Start = Callable[..., Any]
 
 @pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGINT, signal.SIGTERM])
 def test_a_peer_ends_cleanly(start: Start, number: signal.Signals) -> None:
-    process = start()
+    before = signal.signal(number, signal.SIG_DFL)  # under nohup the peer would inherit "ignore"
+    try:
+        process = start()
+    finally:
+        signal.signal(number, before)
     home: Home = process.home
     assert home.socket.exists()
     process.popen.send_signal(number)

@@ -13,7 +13,7 @@ from lichen.cli.session import text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in, find_code
+from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in
 from lichen.feed.refs import RefError, is_feed_id, is_msg_id
 from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
@@ -103,10 +103,10 @@ def _is_kind(ref: str, kind: str) -> bool:
 
 def _id_in(text: str) -> str | None:
     """Return the id of the peer whose address this is. Raises ApiError for codes and odd URIs."""
-    if find_code(text) is not None:
-        from lichen.node.api.people import refuse_code  # noqa: PLC0415 (slow, and rarely needed)
+    if ":" in text:
+        from lichen.node.api.people import refuse_invite  # noqa: PLC0415 (slow, rarely needed)
 
-        refuse_code(text)
+        refuse_invite(text)
     if text.startswith("ssb:"):
         try:
             return from_uri(text)

@@ -18,6 +18,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, undress
 from lichen.feed.refs import RefError, is_feed_id
 from lichen.feed.room_claims import alias_claim, is_alias, is_challenge, is_signed
+from lichen.feed.texts import find_encoding
 from lichen.feed.tunnels import room_of
 from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
 
@@ -117,6 +118,11 @@ def parse_invite(text: str) -> Invite | Flaw:
     starts = [at for at, word in enumerate(words) if ":" in word][:BEGINNINGS_MAX]
     found = (_parse(each) for at in starts for each in _readings(words[at : at + LINES_MAX]))
     return min(found, key=_rank, default=Flaw.UNKNOWN)
+
+
+def text_of_file(data: bytes) -> str:
+    """Return the text of a file with an invite. Invites are ASCII, so other letters may be lost."""
+    return data[: 4 * PASTED_CHARACTERS_MAX].decode(find_encoding(data[:64]), "replace")
 
 
 def encode_friend_link(link: FriendLink) -> str:

@@ -6,18 +6,15 @@ is meant. ``invites`` reads invites and the links of rooms.
 """
 
 import re
-from enum import Enum, auto
 from typing import Final
 
 from lichen.feed.addresses import (
     AddressError,
     NetAddress,
-    OtherAddress,
-    encode_address,
     parse_addresses,
 )
 from lichen.feed.refs import RefError, extract_ref, is_blob_id, is_feed_id, is_msg_id
-from lichen.feed.uris import ActionUri, AddressUri, from_uri, parse_uri
+from lichen.feed.uris import AddressUri, from_uri, parse_uri
 
 PASTED_CHARACTERS_MAX: Final = 16_384
 """A longer text is no id and no address, and left as it is."""

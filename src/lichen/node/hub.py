@@ -7,7 +7,7 @@ hears single messages while it is calm, counts in a flood, and every refusal and
 import asyncio
 import time
 from collections import deque
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing
 
 import msgspec

@@ -63,7 +63,9 @@ class Run:
                 return
             assert service.doors is not None, "it was listening"
             # It is found where it was, and what was set since it started counts, not how it was.
-            chosen = msgspec.structs.replace(settings, port=service.doors.port, hops=None, lan=None)
+            chosen = msgspec.structs.replace(
+                settings, port=service.doors.port, hops=None, lan=None, proxy=None
+            )
 
     async def _serve(self, chosen: Settings) -> Service:
         """Open a peer, serve, close it; return it."""

@@ -34,7 +34,10 @@ from lichen.node.home import (
 )
 from lichen.node.hub import Hub
 from lichen.node.keyring import Keyring
+from lichen.node.meeting.friend_links import FriendLinks
+from lichen.node.meeting.guests import Guests
 from lichen.node.meeting.outward import Outward
+from lichen.node.meeting.rooms import Rooms
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.doors import Doors
 from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
@@ -356,6 +359,8 @@ class Service:
             await self.set_lan(self.settings.lan)
         await load_proxy(self)
         await self._start_brain(is_online)
+        self.rooms, self.friend_links = Rooms(self), FriendLinks(self)
+        self.shell.guests = Guests(self.friend_links)
 
     async def _start_brain(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)

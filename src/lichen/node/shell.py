@@ -29,8 +29,8 @@ from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.dialling import Dialling
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.places import TRANSPORTS
-from lichen.node.net.runs import Run, is_short, read_run, report_run
 from lichen.node.net.relays import Relays
+from lichen.node.net.runs import Run, is_short, read_run, report_run
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.secret_contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews

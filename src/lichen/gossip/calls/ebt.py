@@ -59,7 +59,9 @@ class EbtCalls(CallPart):
 
     def connected(self, session: Session, now: float) -> None:
         """Call a peer that we dialled; expect the call of another."""
-        if session.peer in self._parts.rooms and not self._parts.replication.is_wanted(session.peer):
+        if session.peer in self._parts.rooms and not self._parts.replication.is_wanted(
+            session.peer
+        ):
             session.refuses_history = True  # a room stores no feeds
         elif session.is_client:
             self._open(session, now)

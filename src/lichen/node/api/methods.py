@@ -20,6 +20,7 @@ from lichen.node.api.files import import_file
 from lichen.node.api.keeping import phrase_json
 from lichen.node.app import App, Encoded, Item, Method, OwnCall, answer, source, to_json
 from lichen.node.errors import ApiError
+from lichen.node.meeting import methods as meeting
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored
 from lichen.store.log import Stored
@@ -249,6 +250,7 @@ METHODS: dict[str, Method] = {
     **blobs.METHODS,
     **keeping.METHODS,
     **private.METHODS,
+    **meeting.METHODS,
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
     "lichen.folding": answer(folding, reads="always"),

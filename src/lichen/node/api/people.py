@@ -3,15 +3,18 @@
 import asyncio
 import time
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, parse_addresses
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import Contact
+from lichen.feed.invites import Flaw, PeerAddress, parse_invite
 from lichen.feed.message import FeedId
-from lichen.feed.pasted import Code, clean_pasted, find_code, without_seed
+from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
+from lichen.feed.tunnels import room_of
 from lichen.gossip import events
 from lichen.gossip.connections.session import PeerStatus
 from lichen.node import limits
@@ -21,7 +24,11 @@ from lichen.node.net.places import find_parts
 from lichen.node.net.transports.transport import Transport
 from lichen.words import N_
 
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
 HOPS_MAX = 8
+FOLLOWS = 1
 BLOCKS = -1
 """What the follow graph says of somebody who is blocked."""
 
@@ -67,13 +74,46 @@ async def connect(call: OwnCall) -> JsonValue:
     """Connect to a multiserver address, and again whenever it is lost; return the peer's id."""
     text = call.args[0] if call.args else None
     address, peer = parse_peer_address(text)
-    service = call.service
+    await reach(call.service, events.Address(address, peer))
+    return {"peer": peer, "address": address}
+
+
+async def reach(service: "Service", address: events.Address) -> None:
+    """Connect to an address for a person, and remember it. Raises ApiError."""
+    require_running(service)
+    check_peer(service, address.peer)
+    _require_transport(address.address, address.peer, service.shell.transports)
+    waiting = asyncio.ensure_future(service.shell.connected(address.peer))
+    service.shell.deliver(events.AddressAdded(address))
+    try:
+        async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
+            await waiting
+    except (ConnectionError, TimeoutError) as error:
+        is_tunnel = room_of(address.address) is not None
+        raise ApiError(
+            "unreachable",
+            N_(
+                "No connection to {address}: {reason}.",
+                address=address.peer if is_tunnel else address.address,
+                reason=explain_failure(str(error)),
+            ),
+            (is_tunnel and next_step(str(error), address.address))
+            or N_("The address is saved and tried again, at growing intervals."),
+        ) from error
+
+
+def require_running(service: "Service") -> None:
+    """Raise ApiError if the data directory is open without a network."""
     if service.doors is None:
         raise ApiError(
             "unreachable",
             N_("A running peer is needed to connect."),
             N_("Start one: lichen start"),
         )
+
+
+def check_peer(service: "Service", peer: FeedId) -> None:
+    """Raise ApiError if there can be no connection with a peer."""
     if peer == service.keyring.id:
         raise ApiError("usage", N_("That is your own address."))
     if service.shell.brain.graph.edges(service.keyring.id).get(peer) == BLOCKS:
@@ -88,23 +128,6 @@ async def connect(call: OwnCall) -> JsonValue:
             N_("There are too many open connections."),
             N_("Close one first: lichen disconnect PEER"),
         )
-    _require_transport(address, peer, service.shell.transports)
-    waiting = asyncio.ensure_future(service.shell.connected(peer))
-    service.shell.deliver(events.AddressAdded(events.Address(address, peer)))
-    try:
-        async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
-            await waiting
-    except (ConnectionError, TimeoutError) as error:
-        raise ApiError(
-            "unreachable",
-            N_(
-                "No connection to {address}: {reason}.",
-                address=text,
-                reason=explain_failure(str(error)),
-            ),
-            N_("The address is saved and tried again, at growing intervals."),
-        ) from error
-    return {"peer": peer, "address": address}
 
 
 def _require_transport(address: str, peer: FeedId, transports: Sequence[Transport]) -> None:
@@ -136,7 +159,9 @@ async def trust(call: OwnCall) -> JsonValue:
 def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
     """Return an address and the peer it belongs to. Raises ApiError."""
     cleaned = clean_pasted(text) if isinstance(text, str) else ""
-    refuse_code(cleaned)
+    refuse_invite(cleaned)
+    if room_of(cleaned) is not None:
+        return cleaned, FeedId(str(feed_in(cleaned)))
     try:
         parts = [part for part in parse_addresses(cleaned) if isinstance(part, NetAddress)]
     except AddressError:
@@ -144,11 +169,7 @@ def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
     if parts:
         return cleaned, parts[0].key
     if is_feed_id(cleaned):
-        raise ApiError(
-            "usage",
-            N_("This is the id of a peer, not an address."),
-            N_("Ask where the peer can be reached, or follow it: lichen follow {id}", id=cleaned),
-        )
+        raise id_is_no_address(cleaned)
     raise ApiError(
         "usage",
         N_("{address} is not a valid peer address.", address=repr(text)),
@@ -159,38 +180,20 @@ def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
     )
 
 
-_ASK_FOR_ADDRESS = N_(
-    "Use a direct connection instead: ask the other person for an address like "
-    "net:HOST:PORT~shs:KEY and run: lichen connect ADDRESS"
-)
-_CODES = {
-    Code.PUB_INVITE: N_("This is an invite code of a pub. Lichen cannot use invites yet."),
-    Code.PERSONAL_INVITE: N_("This is an invite of a person. Lichen cannot use invites yet."),
-    Code.ROOM_INVITE: N_("This is an invite to a room. Lichen cannot use rooms yet."),
-    Code.ROOM_ALIAS: N_("This is the alias of somebody in a room. Lichen cannot use rooms yet."),
-    Code.ROOM_SIGN_IN: N_("This link signs in to a room. Lichen cannot use rooms yet."),
-    Code.ROOM_ADDRESS: N_("This address leads through a room. Lichen cannot use rooms yet."),
-    Code.REQUEST: N_("This link asks for something that Lichen cannot do yet."),
-    Code.WEB_LINK: N_(
-        "This is a link to a web page, perhaps the alias of somebody in a room. "
-        "Lichen cannot use rooms yet."
-    ),
-}
+def refuse_invite(text: str) -> None:
+    """Raise ApiError if a text asks for more than a connection, so that it is not dropped."""
+    if not isinstance(parse_invite(text), Flaw | PeerAddress):
+        words = N_("This is an invite or a link, not an address or an id.")
+        raise ApiError("usage", words, N_("Use it with: lichen join"))
 
 
-def refuse_code(text: str) -> None:
-    """Raise ApiError if a cleaned text is an invite or another code that cannot be used yet."""
-    code = find_code(text)
-    if code is Code.PUB_INVITE:
-        address = without_seed(text)
-        hint = N_(
-            "You can connect without the invite, but then the pub will not follow you: lichen "
-            "connect {address}",
-            address=f"'{address}'",
-        )
-        raise ApiError("usage", _CODES[code], hint)
-    if code is not None:
-        raise ApiError("usage", _CODES[code], _ASK_FOR_ADDRESS)
+def id_is_no_address(feed: FeedId) -> ApiError:
+    """Return the fault of an id that was given where an address is needed."""
+    return ApiError(
+        "usage",
+        N_("This is the id of a peer, not an address."),
+        N_("Ask where the peer can be reached, or follow it: lichen follow {id}", id=feed),
+    )
 
 
 FAILURES = {
@@ -237,6 +240,10 @@ FAILURES = {
     "too-many-calls": N_("it sent too many requests at once"),
     "too-many-connections": N_("there were too many connections"),
     "too-many-handshakes": N_("too many peers tried to connect at once"),
+    "room-away": N_("the room is not connected"),
+    "not-in-room": N_("it is not in the room right now"),
+    "room-flood": N_("it sent too many requests at once"),
+    "stranger": N_("you do not follow them"),
     "other-user": N_("it is a program of another user"),
     **dict.fromkeys(
         (
@@ -263,6 +270,21 @@ FAILURES = {
 def explain_failure(reason: str) -> str:
     """Return the words for the reason of a failed dial."""
     return FAILURES.get(reason, reason or FAILURES["no-answer"])
+
+
+def next_step(reason: str, address: str) -> str:
+    """Return what a person can do about a failed dial; empty if there is nothing to advise."""
+    if reason == "handshake-not-accepted" and room_of(address):
+        return N_("Ask them to follow you, or to choose Connect beside your name in the room.")
+    if reason in {"room-away", "not-in-room"}:
+        return N_("You are connected as soon as both of you are in the room.")
+    if reason in {"no-way-there", "unknown-host"}:
+        return N_("Check your network connection, or try again later.")
+    if reason.startswith("proxy-"):
+        return N_("Check the proxy: lichen proxy")
+    if reason.startswith("handshake-") or reason in {"no-answer", "connection-refused"}:
+        return N_("If this goes on, ask for a new address or invite.")
+    return ""
 
 
 async def peers(call: OwnCall) -> JsonValue:

@@ -105,7 +105,9 @@ def _can_be_reached(service: "Service", room: JoinedRoom) -> bool:
 
 def best_rooms(service: "Service") -> list[JoinedRoom]:
     """Return the joined rooms, first those through which this peer can be reached now."""
-    return sorted(service.rooms.joined.values(), key=lambda room: not _can_be_reached(service, room))
+    return sorted(
+        service.rooms.joined.values(), key=lambda room: not _can_be_reached(service, room)
+    )
 
 
 def own_addresses(service: "Service", *, is_local: bool) -> list[str]:
@@ -114,12 +116,14 @@ def own_addresses(service: "Service", *, is_local: bool) -> list[str]:
     Behind a proxy there are none: they would reveal what it hides.
     """
     found = []
-    for address in service.doors.addresses() if service.doors and not service.outward.proxy else ():
+    for address in service.doors.addresses() if service.doors and not service.route.proxy else ():
         try:
             host = ip_address(parse_net_address(address).host)
         except ValueError:
             continue
-        if host.is_global != is_local and (service.settings.allows_loopback or not host.is_loopback):
+        if host.is_global != is_local and (
+            service.settings.allows_loopback or not host.is_loopback
+        ):
             found.append(address)
     return found
 

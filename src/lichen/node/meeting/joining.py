@@ -21,23 +21,14 @@ from lichen.node.errors import ApiError
 from lichen.node.meeting import websites
 from lichen.node.meeting.faults import flaw_fault
 from lichen.node.meeting.redeeming import redeem
+from lichen.node.meeting.rooms import NoRoomError
 from lichen.node.net.relays import RefusalError
 from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-OUTCOMES = {
-    "friend": N_("You and {name} now follow each other."),
-    "pub": N_("You have joined the pub {name}. You follow each other."),
-    "followed": N_(
-        "{name} now follows you. You cannot publish yet; follow them back as soon as you can."
-    ),
-    "room": N_("You have joined the room {name}. Friends in it are connected automatically."),
-    "peer": N_("You are connected to {name}. Follow them to keep their messages."),
-    "sign-in": N_("Your browser is signed in to the website of {name}."),
-}
-"""What is said of each kind of ``Joined``."""
+KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in")
 
 
 class Joined(msgspec.Struct, frozen=True):
@@ -46,6 +37,20 @@ class Joined(msgspec.Struct, frozen=True):
     kind: str
     peer: FeedId
     name: str = ""
+
+
+def outcome(kind: str, name: str) -> str:
+    """Say what came of an invite, by one of ``KINDS``."""
+    return {
+        "friend": N_("You and {name} now follow each other.", name=name),
+        "pub": N_("You have joined the pub {name}. You follow each other.", name=name),
+        "followed": N_(
+            "{name} now follows you. Follow back as soon as you can publish.", name=name
+        ),
+        "room": N_("You have joined the room {name}.", name=name),
+        "peer": N_("You are connected to {name}. Follow them to keep their messages.", name=name),
+        "sign-in": N_("Your browser is signed in to the website of {name}.", name=name),
+    }[kind]
 
 
 def read_invite(text: str) -> Invite:
@@ -114,10 +119,11 @@ async def _join_room_of(service: "Service", room: PeerAddress, invite_link: str)
 
 
 async def _join_pub(service: "Service", invite: invites.PubInvite) -> Joined:
-    pub, place = invite.pub, parse_net_address(invite.pub.address)
+    pub = invite.pub
     await _check_pasted(service, pub)
     hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
     await redeem(service, pub, invite.seed, hint)
+    place = parse_net_address(pub.address)
     contents: list[JsonValue] = [
         {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
         {"type": "pub", "address": {"host": place.host, "port": place.port, "key": pub.peer}},
@@ -148,7 +154,12 @@ async def _claim(service: "Service", invite: invites.RoomInvite) -> Joined:
     if room.peer in service.rooms.joined:
         # A room decides at the handshake whether a connection is a member's.
         service.shell.deliver(events.PeerDismissed(room.peer))
-    return await _join_room(service, room, websites.origin_of(invite.post_to))
+    try:
+        return await _join_room(service, room, websites.origin_of(invite.post_to))
+    except NoRoomError:
+        # Pubs give such invites, too. Following is public, so it is left to the person.
+        service.shell.deliver(events.PeerDismissed(room.peer))
+        return await _connect(service, room)
 
 
 async def _join_room(service: "Service", room: PeerAddress, website: str = "") -> Joined:
@@ -160,7 +171,9 @@ async def _visit(service: "Service", alias: invites.Alias) -> Joined:
     check_peer(service, alias.member)
     await service.outward.require_public(alias.room.address)
     await service.rooms.join(alias.room)
-    await _connect(service, PeerAddress(tunnel_address(alias.room.peer, alias.member), alias.member))
+    await _connect(
+        service, PeerAddress(tunnel_address(alias.room.peer, alias.member), alias.member)
+    )
     return Joined("peer", alias.member, alias.name)
 
 

@@ -14,7 +14,6 @@ from lichen.node.errors import ApiError
 from lichen.node.meeting import inviting, joining
 from lichen.node.meeting.friend_links import GivenLink
 from lichen.node.meeting.rooms import JoinedRoom
-from lichen.store.views.queries import Page
 from lichen.words import N_
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ import os
 from base64 import b64encode
 from contextlib import suppress
 from typing import TYPE_CHECKING
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
@@ -37,6 +37,10 @@ NAME_CHARACTERS_MAX = 80
 SIGN_IN_S_MAX = 120.0
 """A sign-in link is valid this long, as in ssb-http-auth-client."""
 _MEMBERS_ONLY = N_("Only members can do this, and not in every room. Ask its operator.")
+
+
+class NoRoomError(ApiError):
+    """The peer at the address of a room is connected, but is not a room."""
 
 
 class JoinedRoom(msgspec.Struct, frozen=True):
@@ -89,8 +93,10 @@ class Rooms:
     async def join(self, room: PeerAddress, website: str = "") -> JoinedRoom:
         """Remember a room and enter it. One that cannot be reached now is tried again later."""
         is_new = room.peer not in self.joined
-        self.joined.setdefault(room.peer, JoinedRoom(room.peer, room.address, website=website))
-        self._save()
+        known = self.joined.setdefault(room.peer, JoinedRoom(room.peer, room.address))
+        # Whoever gets a sign-in link can use it, so no other host may become the room's website.
+        is_its_own = urlsplit(website).hostname == known.host.lower()
+        self._change(room.peer, website=website if is_its_own else known.website)
         try:
             await self._enter(room)
         except ApiError as error:
@@ -98,12 +104,7 @@ class Rooms:
                 self._forget(room.peer)
             raise
         name = self._service.shell.brain.room(room.peer).metadata.name
-        return self._change(
-            room.peer,
-            name=clean_line(name, NAME_CHARACTERS_MAX),
-            # A link of somebody else must not replace the website to which sign-ins go.
-            website=self.find(room.peer).website or website,
-        )
+        return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
 
     async def enter(self, room: JoinedRoom) -> None:
         """Return once we are in a joined room."""
@@ -113,14 +114,15 @@ class Rooms:
         service = self._service
         if self._presence(room.peer) is Presence.AWAY:
             await reach(service, events.Address(room.address, room.peer, source=events.FROM_INVITE))
-            self._change(room.peer, address=room.address)
         with asking_room(TRY_LATER):
             async with asyncio.timeout(limits.ANSWER_S_MAX):
                 await service.hub.until(lambda: self._presence(room.peer) is not Presence.ENTERING)
             if self._presence(room.peer) is Presence.AWAY:
                 raise ConnectionError("closed-by-peer")
         if self._presence(room.peer) is Presence.NO_ROOM:
-            raise ApiError("refused", N_("The server at this address is not a room."), ASK_FOR_NEW)
+            raise NoRoomError(
+                "refused", N_("The server at this address is not a room."), ASK_FOR_NEW
+            )
 
     def _presence(self, room: FeedId) -> Presence:
         return self._service.shell.brain.room(room).presence

@@ -134,7 +134,9 @@ class Relays:
         if isinstance(effect, effects.CallOpened):
             self._opened.append(RelayedCall(self._shell, effect.connection, effect.call))
         elif isinstance(effect.event, CallReceived):
-            self._serve(RelayedCall(self._shell, effect.connection, effect.event.call), effect.event)
+            self._serve(
+                RelayedCall(self._shell, effect.connection, effect.event.call), effect.event
+            )
         elif call := self.calls.get(effect.connection, {}).get(effect.event.call):
             call.hear(effect.event)
 

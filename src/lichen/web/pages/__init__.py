@@ -2,9 +2,9 @@
 
 from lichen.node.page import Page, Watch
 from lichen.web.files import watch_files
+from lichen.web.pages import invites, rooms
 from lichen.web.pages.files import add_files, show_blob, show_face
 from lichen.web.pages.network import (
-    add_peer,
     allow_lan,
     disconnect_peer,
     forget_address,
@@ -18,7 +18,16 @@ from lichen.web.pages.status import show_status, trust_peer, watch_views
 
 PAGES: tuple[Page, ...] = (
     Page("/network", show_network),
-    Page("/network/connect", add_peer, "POST"),
+    Page("/network/connect", invites.show_join),
+    Page("/network/connect", invites.add_peer, "POST"),
+    Page("/network/invite", invites.show_inviting),
+    Page("/network/invite", invites.invite_friend, "POST"),
+    Page("/network/invite/{link}", invites.show_link),
+    Page("/network/invite/{link}/code.svg", invites.send_code),
+    Page("/network/invite/{link}/invite.txt", invites.send_file),
+    Page("/network/invite/{link}/revoke", invites.revoke_link, "POST"),
+    Page("/network/room/{room}", rooms.show_room),
+    Page("/network/room/{room}", rooms.act_in_room, "POST"),
     Page("/network/disconnect", disconnect_peer, "POST"),
     Page("/network/forget", forget_address, "POST"),
     Page("/network/lan", allow_lan, "POST"),
@@ -34,6 +43,8 @@ PAGES: tuple[Page, ...] = (
 )
 WATCHES: tuple[Watch, ...] = (
     Watch("web.network", watch_network),
+    Watch("web.invite", invites.watch_link),
+    Watch("web.room", rooms.watch_room),
     Watch("web.sync", watch_sync),
     Watch("web.views", watch_views),
     Watch("web.files", watch_files),

@@ -7,15 +7,24 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.api.people import FAILURES
+from lichen.feed.refs import RefError, is_feed_id
+from lichen.feed.tunnels import room_of
+from lichen.node.api.people import FAILURES, next_step
 from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.meeting.friend_links import GivenLink
+from lichen.node.meeting.joining import KINDS, Joined, outcome
+from lichen.node.meeting.methods import REASONS, Attendant, attendants_of, room_state
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.paths import feed_of
 from lichen.text.lines import clean_line
 from lichen.web.map import Neighbour, draw_map
-from lichen.words import Words
+from lichen.words import N_, Words
 
-RATE_S = 10.0
-"""The speed of catching up is measured over so long."""
+STAGED_SHOWN_MAX = 8
+"""People in rooms on this page; the page of a room lists all."""
+LINKS_SHOWN_MIN = 5
+"""The latest friend links are shown even if they are used or expired."""
 FAULT_CHARACTERS_MAX = 200
 """Characters of a reason: ours are a sentence."""
 
@@ -42,6 +51,8 @@ class AddressRow(msgspec.Struct, frozen=True):
     failures: int
     next_s: float | None
     fault: str
+    is_dialling: bool = False
+    advice: str = ""
 
 
 class DoorRow(msgspec.Struct, frozen=True):
@@ -55,14 +66,28 @@ class DoorRow(msgspec.Struct, frozen=True):
 async def show_network(visit: OwnVisit) -> Answer:
     """Show the links, the door and the address book."""
     service = visit.service
-    links, addresses, door = rows_of(visit)
-    feeds = {row.peer for rows in (links, addresses, door) for row in rows}
+    links, attempts, door = rows_of(visit)
+    addresses = [row for row in attempts if row.peer not in service.rooms.joined]
+    staged, given, joined = _staged(visit), _given(visit), _joined(visit)
+    feeds = {row.peer for rows in (links, addresses, door, staged) for row in rows}
+    feeds |= {each.used_by for each in given if each.used_by}
+    feeds |= {joined.peer} if joined else set()
+    rooms = [room_state(service, room) for room in service.rooms.joined.values()]
+    version = version_of(visit)
     return Shown(
         "web/network.html",
         {
             "links": links,
             "addresses": addresses,
             "door": door,
+            "rooms": rooms,
+            "attempts": attempts,
+            "staged": staged,
+            "reasons": REASONS,
+            "given": given,
+            "joined": joined,
+            "outcome": outcome,
+            "has_proxy": service.route.proxy is not None,
             "map": draw_map(
                 service.keyring.id,
                 [Neighbour(row.peer, row.way, row.met, row.received) for row in links],
@@ -73,11 +98,38 @@ async def show_network(visit: OwnVisit) -> Answer:
             "faces": await visit.peer.faces(feeds),
             "lan": service.lan.mode,
             "reachable": service.doors.addresses() if service.doors else [],
-            "version": version_of(visit),
+            "version": version,
             "typed": visit.query.get("address", ""),
             "sync": await watch_sync(visit),
         },
     )
+
+
+def _staged(visit: OwnVisit) -> list[Attendant]:
+    """Return a few people in rooms whom one may want to connect to."""
+    service = visit.service
+    found = {
+        each.peer: each
+        for room in service.rooms.joined
+        for each in attendants_of(service, room)
+        if each.reason in {"asked", "known"}
+    }
+    return sorted(found.values(), key=lambda each: each.reason)[:STAGED_SHOWN_MAX]
+
+
+def _given(visit: OwnVisit) -> list[GivenLink]:
+    """Return all open friend links and the latest others."""
+    latest = enumerate(reversed(visit.service.friend_links.given.values()))
+    return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
+
+
+def _joined(visit: OwnVisit) -> Joined | None:
+    """Return what to say of the invite that was just used."""
+    kind, peer = visit.query.get("joined", ""), visit.query.get("peer")
+    if kind not in KINDS or not is_feed_id(peer):
+        return None
+    room = visit.service.rooms.joined.get(peer)
+    return Joined(kind, peer, (room.name or room.host) if room else "")
 
 
 def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:
@@ -87,8 +139,8 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
     links = [
         LinkRow(
             peer=peer.peer,
-            way=_way(peer.source),
-            met=_met(peer.source, visit.words),
+            way=_way(_source(peer.source, peer.address)),
+            met=_met(_source(peer.source, peer.address), visit.words),
             address=peer.address,
             since_s=visit.now - (loop_now - peer.since_s),
             received=peer.messages_received,
@@ -96,6 +148,7 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             fault=fault_words(peer.last_error, visit.words),
         )
         for peer in status.peers
+        if peer.peer not in visit.service.rooms.joined
     ]
     connected = {peer.peer for peer in status.peers}
     addresses = [
@@ -106,6 +159,8 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             failures=entry.failures,
             next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
             fault=fault_words(entry.last_error, visit.words),
+            is_dialling=entry.is_dialling,
+            advice=visit.words.tell(next_step(entry.last_error or "", entry.address)),
         )
         for entry in status.addresses
         if entry.peer not in connected
@@ -124,6 +179,10 @@ def fault_words(reason: str | None, words: Words) -> str:
         return ""
     # An unknown reason may be a text of the peer.
     return clean_line(words.tell(FAILURES.get(reason, reason)), FAULT_CHARACTERS_MAX)
+
+
+def _source(source: str, address: str) -> str:
+    return "room" if room_of(address) else source
 
 
 def _way(source: str) -> str:
@@ -165,6 +224,8 @@ def version_of(visit: OwnVisit) -> str:
         [(a.peer, a.address, a.failures, a.last_error) for a in status.addresses],
         [(s.peer, s.address) for s in status.staged],
         visit.service.lan.mode,
+        [visit.service.shell.brain.room(room) for room in visit.service.rooms.joined],
+        list(visit.service.friend_links.given.values()),
     )
     return digest_of(shown)
 
@@ -185,13 +246,6 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
     return {"text": text, "value": progress.have, "max": progress.have + progress.behind}
 
 
-async def add_peer(visit: OwnVisit) -> Answer:
-    """Connect to an address that was typed or that stands at the door."""
-    address = visit.form.get("address", "").strip()
-    await OfflineClient(visit.service).call("conn.connect", address)
-    return Moved(visit.form.get("back", "/network") if _is_own_path(visit) else "/network")
-
-
 async def disconnect_peer(visit: OwnVisit) -> Answer:
     """Hang up on a peer."""
     await OfflineClient(visit.service).call("conn.disconnect", visit.form.get("peer", ""))
@@ -207,8 +261,18 @@ async def forget_address(visit: OwnVisit) -> Answer:
 async def allow_lan(visit: OwnVisit) -> Answer:
     """Say whether this peer may be seen on the local network."""
     await OfflineClient(visit.service).call("lichen.lan", visit.form.get("lan", ""))
-    return Moved(visit.form.get("back", "/network") if _is_own_path(visit) else "/network")
+    return Moved(back_of(visit))
 
 
-def _is_own_path(visit: OwnVisit) -> bool:
-    return visit.form.get("back", "") in {"/network", "/welcome"}
+def feed_named(visit: OwnVisit, name: str) -> FeedId:
+    """Return the id in a page's path or in the query of its watch."""
+    try:
+        return feed_of(visit.path.get(name) or visit.query.get(name, ""))
+    except RefError as error:
+        raise ApiError("not-found", N_("This page does not exist.")) from error
+
+
+def back_of(visit: OwnVisit) -> str:
+    """Return the page to which a form leads back."""
+    back = visit.form.get("back", "")
+    return back if back in {"/network/invite", "/welcome"} else "/network"

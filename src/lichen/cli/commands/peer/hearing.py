@@ -82,7 +82,7 @@ class Hearing:
         if said:
             await names.learn([said[0]] if said[0] else [])
             await self._line(_sum_words(*said, names))
-        if notice is None:
+        if notice is None or text_member(notice, "topic") in {"room", "invite"}:  # for open pages
             return
         if text_member(notice, "topic") == "message":
             words = await _message_words(client, notice, names)

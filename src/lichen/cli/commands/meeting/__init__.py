@@ -1,0 +1,1 @@
+"""Commands for invites, friend links and rooms."""

@@ -1,0 +1,156 @@
+"""Using an invite, and inviting a friend. What is published or signed is confirmed first."""
+
+import asyncio
+from urllib.parse import urlencode
+
+from lichen.feed import invites
+from lichen.feed.addresses import parse_net_address
+from lichen.feed.canonical import JsonValue
+from lichen.node.app import finish
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.meeting import inviting, joining
+from lichen.node.meeting.friend_links import GivenLink
+from lichen.node.meeting.qr import qr_svg
+from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
+from lichen.node.paths import segment_of
+from lichen.text.lines import clean_line
+from lichen.web.pages.network import back_of, feed_named
+from lichen.words import N_
+
+_SECRET = {"cache-control": "no-store"}
+
+
+async def show_join(visit: OwnVisit) -> Answer:
+    """Show a link that the browser has handed over; nothing is done with it yet."""
+    return await _join(visit, visit.query.get("address", ""), may_act=False)
+
+
+async def add_peer(visit: OwnVisit) -> Answer:
+    """Use an invite or an address that was pasted, or chosen as a file."""
+    file = visit.uploads.get("file")
+    text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
+    return await _join(visit, text, may_act=True)
+
+
+async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
+    data: dict[str, object] = {"text": text, "back": back_of(visit), "fault": None, "asks": None}
+    if not text and not may_act:
+        return Shown("web/join.html", data)
+    try:
+        invite = joining.read_invite(text)
+        question = await _question(visit, invite)
+        if not may_act or (question and not visit.form.get("confirmed")):
+            return Shown("web/join.html", data | question)
+        joined = await finish(joining.join(visit.service, invite))
+    except ApiError as fault:
+        return Shown("web/join.html", data | {"fault": fault}, 400)
+    if isinstance(invite, invites.PeerAddress) or back_of(visit) != "/network":
+        return Moved(back_of(visit))
+    return Moved("/network?" + urlencode({"joined": joined.kind, "peer": joined.peer}))
+
+
+async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
+    """Return what the page needs to ask for consent; nothing if none is needed."""
+    match invite:
+        case invites.FriendLink():
+            asks, peer, claimed = "friend", invite.friend.peer, invite.name
+            note, place = invite.note, invite.room
+        case invites.PubInvite():
+            asks, peer, claimed, note, place = "pub", invite.pub.peer, "", "", invite.pub
+        case invites.SignIn():
+            room = visit.service.rooms.find(invite.room)
+            return {"asks": "sign-in", "host": room.host}
+        case _:
+            return {}
+    return {
+        "asks": asks,
+        "peer": peer,
+        "claimed": clean_line(claimed, inviting.NAME_CHARACTERS_MAX),
+        "note": clean_line(note, inviting.TEXT_BYTES_MAX),
+        "host": parse_net_address(place.address).host if place else "",
+        "faces": await visit.peer.faces([peer]),
+    }
+
+
+async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
+    """Show the form for a friend link, or first that there is no place to meet."""
+    service = visit.service
+    suggested = await inviting.friends_aliases(service)
+    data = {
+        "rooms": inviting.best_rooms(service),
+        "is_public": bool(inviting.own_addresses(service, is_local=False)),
+        "is_local": bool(inviting.own_addresses(service, is_local=True)),
+        "suggested": suggested,
+        "faces": await visit.peer.faces(each.peer for each in suggested),
+        "typed": dict(visit.form),
+        "fault": fault,
+    }
+    return Shown("web/inviting.html", data, 400 if fault else 200)
+
+
+async def invite_friend(visit: OwnVisit) -> Answer:
+    """Make a friend link."""
+    place = visit.form.get("place", "")
+    options: dict[str, JsonValue] = {
+        **{name: visit.form[name] for name in ("name", "note", "days") if name in visit.form},
+        "room": place if place.startswith("@") else "",
+        "local": place == "local",
+    }
+    try:
+        made = await OfflineClient(visit.service).call("invite.friend", options)
+    except ApiError as fault:
+        return await show_inviting(visit, fault)
+    assert isinstance(made, dict), "it answers with the link"
+    return Moved(f"/network/invite/{segment_of(str(made['id']))}")
+
+
+async def show_link(visit: OwnVisit) -> Answer:
+    """Show a friend link, or what became of it."""
+    given = _given(visit)
+    data = {
+        "given": given,
+        "rooms": inviting.best_rooms(visit.service),
+        "faces": await visit.peer.faces([given.used_by] if given.used_by else []),
+    }
+    return Shown("web/invite.html", data | {"version": await _link_version(visit)})
+
+
+async def watch_link(visit: OwnVisit) -> JsonValue:
+    """Tell that a link was used, or that its user's name has arrived."""
+    return {"version": await _link_version(visit)}
+
+
+async def _link_version(visit: OwnVisit) -> str:
+    given = _given(visit)
+    faces = await visit.peer.faces([given.used_by] if given.used_by else [])
+    return digest_of((given.state(visit.now), sorted(face.name or "" for face in faces.values())))
+
+
+async def send_code(visit: OwnVisit) -> Answer:
+    """Send the QR code of a link."""
+    code = await asyncio.to_thread(qr_svg, _open_link(visit))
+    return Sent(code.encode(), "image/svg+xml", _SECRET)
+
+
+async def send_file(visit: OwnVisit) -> Answer:
+    """Send a link as a text file."""
+    words = visit.words.gettext("An invite for Lichen. Choose this file on its Network page.")
+    return Sent(f"{words}\n\n{_open_link(visit)}\n".encode(), "text/plain", _SECRET)
+
+
+async def revoke_link(visit: OwnVisit) -> Answer:
+    """Make a link useless."""
+    await visit.service.friend_links.revoke(_given(visit))
+    return Moved("/network#invites")
+
+
+def _given(visit: OwnVisit) -> GivenLink:
+    return visit.service.friend_links.find(feed_named(visit, "link"))
+
+
+def _open_link(visit: OwnVisit) -> str:
+    link = _given(visit).link
+    if not link:
+        raise ApiError("not-found", N_("This link does not work any more."))
+    return link
