@@ -124,3 +124,13 @@ def test_start_passes_on_what_was_said_about_the_local_network(
     for flags in ((), ("--lan",), ("--no-lan",)):
         assert lichen("--home", str(tmp_path), "start", *flags).code == Exit.DONE
     assert seen == [(True, None), (True, "announce"), (True, "off")]
+
+
+def test_proxy_is_shown_with_its_problem(lichen: Lichen, client: Any) -> None:
+    told = {"proxy": "socks5://127.0.0.1:9050", "problem": "proxy-unreachable"}
+    client.answers["lichen.proxy"] = told
+    ended = lichen("proxy", "tor")
+    assert ended.out == "socks5://127.0.0.1:9050\n"
+    assert "the proxy does not answer" in ended.err
+    assert lichen("proxy", "--json").lines == [told]
+    assert client.asked("lichen.proxy") == [("tor",), ()]

@@ -3,7 +3,7 @@
 // A peer of the former JavaScript stack: ssb-server 16 with its plug-ins. {"ebt": false} leaves
 // ssb-ebt out, as peers of the first years were: they replicate with createHistoryStream only.
 // {"blobs": false} leaves ssb-blobs out, as rooms and bots do. {"viewer": port} adds the web pages of
-// ssb-viewer. {"invites": true} adds ssb-invite, which makes it a pub.
+// ssb-viewer. {"invites": true} adds ssb-invite, which makes it a pub. {"ws": port} adds ssb-ws.
 
 const createServer = require("ssb-server")
 const { Clock, call, commonMethods, configure, readValues, serve, settings } = require("./control")
@@ -24,6 +24,12 @@ if (settings.viewer) {
 if (settings.invites) {
   config.allowPrivate = true
   createServer.use(require("ssb-invite"))
+}
+if (settings.ws) {
+  const { incoming, outgoing } = config.connections
+  incoming.ws = [{ ...incoming.net[0], port: settings.ws }]
+  outgoing.ws = [{ transform: "shs" }]
+  createServer.use(require("ssb-ws"))
 }
 const ssb = createServer(config)
 

@@ -119,6 +119,7 @@ class JsPeer:
         host: str | None = None,
         blobs: bool = True,
         invites: bool = False,
+        ws_port: int | None = None,
         environment: Mapping[str, str] | None = None,
     ) -> None:
         """``host``: an address on a network that the test has made, to be announced there."""
@@ -137,6 +138,7 @@ class JsPeer:
             "sympathy": sympathy,
             "blobs": blobs,
             "invites": invites,
+            "ws": ws_port,
             # The same one after a restart, so that others find the peer again.
             "port": free_port(),
         }

@@ -16,6 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.node.home import network_key_default
 from lichen.node.net import lan
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Network, Throttle, find_networks
+from lichen.node.net.transports.proxying import set_proxy
 from lichen.node.service import Service
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
 
@@ -174,6 +175,16 @@ def test_only_who_agreed_is_announced(
                 same = parse_plain(await until(lambda: hear(plain)))
                 assert same is not None
                 assert same.addresses == own.addresses, "it does not listen at any other"
+            await set_proxy(service, "127.0.0.1:1")
+            while hear(plain) or hear(signed):
+                pass
+            await asyncio.sleep(0.1)
+            assert (hear(plain), hear(signed)) == (None, None), "a proxy is set"
+            assert (service.lan.mode, service.lan.problems) == (LISTEN, ())
+            with pytest.raises(ApiError, match="proxy"):
+                await client.call("lichen.lan", ANNOUNCE)
+            await set_proxy(service, "off")
+            await until(lambda: hear(plain))
             for mode in (LISTEN, OFF):
                 await client.call("lichen.lan", ANNOUNCE)
                 await until(lambda: hear(plain))
