@@ -132,7 +132,10 @@ def test_one_private_address_refuses_the_name(
     found: str, world: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(outward, "own_addresses", lambda: {OWN})
-    world.names = {"room.example": [PUBLIC, found], "other.example": [PUBLIC, "64:ff9b::b00:1"]}
+    world.names = {
+        "room.example": [*[PUBLIC] * 20, found],
+        "other.example": [PUBLIC, "64:ff9b::b00:1"],
+    }
     client = Outward(Route(), allows_loopback=found not in {"127.0.0.1", "::1"})
     good = f"net:other.example:1{KEY};onion:a.onion:1{KEY}"
     asyncio.run(client.require_public(good))

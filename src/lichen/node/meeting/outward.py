@@ -92,7 +92,7 @@ class Outward:
                     await self._find_public(part.host, part.port)
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
-        sockets = (await self._route.find(host, port))[: limits.PLACES_MAX]
+        sockets = await self._route.find(host, port)
         own = own_addresses()
         if not all(self._is_allowed(each.target.sockaddr[0], own) for each in sockets):
             raise ApiError(
@@ -100,7 +100,7 @@ class Outward:
                 N_("{host} is an address of this computer or of a private network.", host=host),
                 N_("Invites and aliases must lead to a public server."),
             )
-        return sockets
+        return sockets[: limits.PLACES_MAX]
 
     def _is_allowed(self, host: str, own: set[str]) -> bool:
         if not is_ip(host):

@@ -12,7 +12,7 @@ from wsproto.connection import ConnectionState
 from wsproto.frame_protocol import CloseReason
 from wsproto.utilities import ProtocolError
 
-READ_BYTES = 16 * 1024  # parsed at a time: even as empty frames they take only some 20 ms
+READ_BYTES = 16 * 1024  # parsed at a time, so that others have their turn between tiny frames
 MESSAGE_BYTES_MAX = 32 * 1024  # sent in one message: other programs collect and limit messages
 
 _ONLY_WEB_SOCKETS = (

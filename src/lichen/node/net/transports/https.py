@@ -30,7 +30,7 @@ class Response(NamedTuple):
 
 
 async def tls_context() -> ssl.SSLContext:
-    """Return the default context of the system. Reading its certificates takes some 30 ms."""
+    """Return the default context of the system. Reading its certificates is slow."""
     places = os.environ.get("SSL_CERT_FILE"), os.environ.get("SSL_CERT_DIR")
     return await asyncio.to_thread(_context_for, places)
 
