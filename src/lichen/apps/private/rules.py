@@ -11,13 +11,14 @@ from collections.abc import Collection, Iterable, Sequence
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
+from lichen.words import SSB_BEGAN_S
 
 OTHERS_MAX = 6
 """People one can write to at once: the oldest clients read no more than seven recipients."""
 BRANCH_MAX = 20
 """Messages that one answer names at most."""
-NETWORK_BEGAN_MS = 1_388_534_400_000.0
-"""The year 2014: a claim of an earlier time is a clock that was not set."""
+NETWORK_BEGAN_MS = 1000 * SSB_BEGAN_S
+"""A claim of an earlier time is a clock that was not set."""
 
 
 class Placed(msgspec.Struct, frozen=True):

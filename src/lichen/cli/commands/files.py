@@ -141,8 +141,7 @@ class _Meter:
             read = before + int(number_member(record, "read"))
             unaudited = int(number_member(record, "unaudited"))
             if unaudited:
-                words = _("{count} signatures are still to be checked")
-                self._out.progress(words.format(count=WORDS.number(unaudited)))
+                self._out.progress(_unaudited_words(unaudited))
             else:
                 words = _("{count} messages read, {rate}/s")
                 rate = WORDS.number(round(read / self.elapsed_s))
@@ -179,11 +178,19 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
             )
             out.words(words.format(count=WORDS.number(total.cut)))
         elif total.unaudited:
-            words = _("{count} signatures are still to be checked")
-            out.words(words.format(count=WORDS.number(total.unaudited)))
+            out.words(_unaudited_words(total.unaudited))
     if not refused and not total.cut:
         return Exit.DONE
     return Exit.PARTLY_DONE if total.accepted or total.duplicates else Exit.INVALID
+
+
+def _unaudited_words(count: int) -> str:
+    words = ngettext(
+        "{count} signature is still to be checked",
+        "{count} signatures are still to be checked",
+        count,
+    )
+    return words.format(count=WORDS.number(count))
 
 
 def _refusal_words(refusal: JsonValue) -> str:
