@@ -135,7 +135,28 @@ async def _place(peer: Peer, options: Options) -> social.Place:
                 N_("Expected format: %…=.sha256"),
             )
     await folded(peer)
-    return _reply_place(peer, MsgId(str(root)), options)
+    place = _reply_place(peer, MsgId(str(root)), options)
+    for key in (root, options.get("answers"), *place.branch):
+        if is_msg_id(key):
+            _refuse_public_reply(peer, key)
+    return place
+
+
+def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
+    """Raise ApiError if a message is private; the hint names the people who can read it."""
+    opened = peer.private.get(key)
+    if opened is None:
+        return
+    others = [feed for feed in opened.recps if feed != peer.id] or [peer.id]
+    people = " ".join(f"--to {feed}" for feed in others)
+    raise ApiError(
+        "usage",
+        N_("The message {id} is private, and this reply would be public.", id=key),
+        N_(
+            "Reply in its conversation or group. In a terminal, add: {options}",
+            options=f"--group {opened.group}" if opened.group else people,
+        ),
+    )
 
 
 def _reply_place(store: Records, root: MsgId, options: Mapping[str, JsonValue]) -> social.Place:

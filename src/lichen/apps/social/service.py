@@ -137,6 +137,10 @@ async def vote(peer: Peer, options: Options) -> Published:
                 most=EXPRESSION_CHARACTERS_MAX,
             ),
         )
+    if value and peer.private.get(MsgId(key)) is not None:
+        raise ApiError(
+            "usage", N_("The message {id} is private, and this reaction would be public.", id=key)
+        )
     wanted = (1, expression) if value else (0, "")
     await folded(peer)
     said = own_vote(peer, peer.id, MsgId(key))
