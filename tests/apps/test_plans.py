@@ -30,7 +30,8 @@ FILLINGS = {
     "_BY_KEY": _BY_KEY,
     "sieve": "AND instr(data, ?)",
     "'>' if found else '>='": ">=",
-    "'bm25(search)' if is_best else '0'": "0",
+    "rank": "0",
+    "table": "search",
     "source": "search_times t WHERE t.received_no BETWEEN :bottom AND :top",
     "'search.rowid' if has_words else 't.received_no'": "t.received_no",
 }

@@ -19,6 +19,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.page import Page, Watch
 from lichen.node.peer import Peer
+from lichen.node.private import Opened
 from lichen.people.view import NamesView
 from lichen.store.views import View, base_views
 from lichen.store.views.private import private_base_views
@@ -254,3 +255,13 @@ class App(msgspec.Struct, frozen=True):
 
     Their names and tables are no other view's. ``peer.private`` reads them.
     """
+    private_path: Callable[[Peer, Opened], str | None] | None = None
+    """Give the path of the app's page that shows a private message; None if it has none."""
+    private_pages: tuple[str, ...] | None = None
+    """Paths of the pages that may show private text; None: all, if it has private views."""
+
+    def is_private(self, page: Page) -> bool:
+        """Tell whether a page may show private text, so that no browser may keep it."""
+        if self.private_pages is None:
+            return bool(self.private_views)
+        return page.path in self.private_pages

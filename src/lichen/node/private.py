@@ -75,7 +75,8 @@ class PrivateMessages:
 
     async def folded(self, *views: str) -> None:
         """Wait until these views, or all, hold what the log got last, but not for long."""
-        names = views or [each.name for each in self._tables().progress()]
+        tables = self._tables()
+        names = views or [each.name for each in tables.progress()]
         newest = asyncio.wrap_future(self._service.store.wait_newest(*names))
         with suppress(TimeoutError):
             await asyncio.wait_for(newest, limits.FOLD_S_MAX)
@@ -98,6 +99,19 @@ class PrivateMessages:
         named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
         recps = dict.fromkeys([*named, stored.feed, self._service.keyring.id])
         return Opened(stored, content, tuple(recps), unsealed.group)
+
+    async def path_of(self, key: MsgId) -> str | None:
+        """Return the path of the page that shows a private message; None if no app has one."""
+        opened = self.get(key)
+        if opened is None:
+            return None
+        await self.folded()
+        for app in self._service.apps:
+            if app.private_path is not None:
+                peer = self._service.peer_for(app.name)
+                if path := await asyncio.to_thread(app.private_path, peer, opened):
+                    return path
+        return None
 
     async def publish(self, content: dict[str, JsonValue], recps: Iterable[FeedId]) -> Stored:
         """Publish a content that only these people and the owner can read.

@@ -161,7 +161,7 @@ class Application:
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
-                if app.private_views:
+                if app.is_private(page):
                     # Else whoever uses this browser next could go back to it.
                     response.headers["cache-control"] = "no-store"
             return response

@@ -1,6 +1,7 @@
 """The app of private groups as the peer takes it: its view, its methods, its pages."""
 
 from lichen.apps.groups.pages import PAGES, WATCHES
+from lichen.apps.groups.pages.shared import path_of_message
 from lichen.apps.groups.service import METHODS
 from lichen.apps.groups.view import GroupsView
 from lichen.node.app import App, Place
@@ -10,6 +11,7 @@ APP = App(
     name="groups",
     package="lichen.apps.groups",
     private_views=(GroupsView(),),
+    private_path=path_of_message,
     methods=METHODS,
     pages=PAGES,
     watches=WATCHES,

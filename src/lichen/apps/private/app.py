@@ -2,6 +2,7 @@
 
 from lichen.apps.private.begun import noting_begin
 from lichen.apps.private.pages import PAGES, WATCHES
+from lichen.apps.private.pages.paths import path_of_message
 from lichen.apps.private.service import METHODS
 from lichen.apps.private.view import ConversationsView
 from lichen.node.app import App, Place
@@ -12,6 +13,7 @@ APP = App(
     name="private",
     package="lichen.apps.private",
     private_views=(ConversationsView(), FactsView()),
+    private_path=path_of_message,
     methods=METHODS,
     pages=PAGES,
     watches=WATCHES,

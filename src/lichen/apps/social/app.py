@@ -6,7 +6,7 @@ from lichen.apps.social.listing import PEOPLE_METHODS
 from lichen.apps.social.pages import PAGES, WATCHES
 from lichen.apps.social.rules import first_words
 from lichen.apps.social.search.service import SEARCH_METHODS
-from lichen.apps.social.search.view import SearchView
+from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.service import METHODS
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
@@ -24,6 +24,8 @@ APP = App(
     name="social",
     package="lichen.apps.social",
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
+    private_views=(PrivateSearchView(),),
+    private_pages=("/search",),
     methods={**METHODS, **PEOPLE_METHODS, **SEARCH_METHODS},
     pages=PAGES,
     watches=WATCHES,

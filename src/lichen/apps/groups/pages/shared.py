@@ -8,14 +8,16 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
-from lichen.apps.groups.reading import Group, find_group
+from lichen.apps.groups.reading import Group, find_group, read_thread
 from lichen.apps.groups.writing import folded
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import parse_said
 from lichen.node.errors import ApiError
 from lichen.node.groups import INVITED_MAX
 from lichen.node.page import Answer, Shown, Visit
 from lichen.node.paths import feed_of, message_of, segment_of
 from lichen.node.peer import Peer
+from lichen.node.private import Opened
 from lichen.people.choosing import people_called
 from lichen.words import Phrase
 
@@ -30,6 +32,20 @@ def path_of(root: MsgId, thread: MsgId | None = None) -> str:
     """Return the path of a group, or of a thread in it."""
     path = f"/groups/{segment_of(root)}"
     return path if thread is None else f"{path}/thread/{segment_of(thread)}"
+
+
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of a message on its page of its thread; None if it is in no group."""
+    info = None if opened.group is None else peer.groups.get(opened.group)
+    if info is None:
+        return None
+    key, said = opened.stored.key, parse_said(opened.content)
+    if said is None:
+        return path_of(info.root)
+    thread = read_thread(peer, Group(info, ""), said.root or key)
+    is_recent = any(each.key == key for each in thread.messages)
+    page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
+    return f"{path_of(info.root, thread.key)}{page}#m-{segment_of(key)}"
 
 
 def message_at(visit: Visit, name: str) -> MsgId:

@@ -2,11 +2,14 @@
 
 from collections.abc import Iterable, Mapping
 
+from lichen.apps.private.reading import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.page import Visit
 from lichen.node.paths import feed_of, segment_of
+from lichen.node.peer import Peer
+from lichen.node.private import Opened
 
 BETWEEN = "."
 """What stands between people in the address of a conversation."""
@@ -16,6 +19,16 @@ NUMBER_DIGITS_MAX = 16
 def path_of(people: Iterable[FeedId]) -> str:
     """Return the path of the conversation with these people."""
     return f"/private/{BETWEEN.join(map(segment_of, sorted(people)))}"
+
+
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of a message on its page of its conversation; None if it is in none."""
+    key, others = opened.stored.key, others_of(opened.recps, peer.id)
+    if read_message(peer, key) is None:
+        return None
+    is_recent = any(each.key == key for each in read_conversation(peer, others).messages)
+    page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
+    return f"{path_of(others)}{page}#m-{segment_of(key)}"
 
 
 def people_in(segment: str) -> frozenset[FeedId]:

@@ -23,6 +23,7 @@ LIMIT_DEFAULT = 20
         "lichen search 'bread -white' --limit 5",
         "lichen search '\"two bales\" straw OR hay channel:#allotment'",
         "lichen search author:@anna after:30d oven*",
+        "lichen search is:private supper",
         "lichen search bread --json | jq -r '.found[].message.key'",
     ),
     exits=(*OPENS_DATA, Exit.NOT_FOUND),
@@ -33,7 +34,7 @@ LIMIT_DEFAULT = 20
 async def search_command(
     session: Session, words: tuple[str, ...], limit: int, after: str | None
 ) -> int:
-    """Search public messages, the newest first.
+    """Search public messages, or with is:private your private ones, the newest first.
 
     All words must occur. "…" finds an exact phrase, gard* words that begin like this, -word
     excludes a word, OR finds either of two. Operators: author: mentions: channel: type: is: has:

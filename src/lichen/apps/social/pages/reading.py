@@ -108,6 +108,8 @@ def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
 async def show_thread(visit: Visit) -> Answer:
     """Show a thread in causal order, from where it was read to."""
     peer, own, key = visit.peer, viewer_of(visit), message_at(visit)
+    if private := await peer.private.path_of(key):
+        return Moved(private)
     await folded(visit)
     page = await asyncio.to_thread(
         threads.open_thread,

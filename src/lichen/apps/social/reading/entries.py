@@ -17,7 +17,7 @@ from lichen.store.views.rows import decode_value
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """One message, of any type. ``type`` is None and ``content`` empty where it is a box.
+    """One message, of any type. ``type`` is None and ``content`` empty where it is a closed box.
 
     ``text``, ``channel`` and ``mentions`` are those of a post, empty for other types.
     ``claimed_ms`` is the author's clock, ``received_ms`` this machine's; see ``shown_ms``.
@@ -74,11 +74,11 @@ def order_of(stored: Stored) -> ThreadMessage:
     return ThreadMessage(stored.key, message_links(stored.data), stored.received_ms, 0.0)
 
 
-def read_entry(stored: Stored) -> Entry:
-    """Read a message of the log for a page."""
+def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> Entry:
+    """Read a message of the log for a page. ``opened``: its content, if it is private."""
     value = decode_value(stored.data)
     content, timestamp = value.get("content"), value.get("timestamp")
-    members = content if isinstance(content, dict) else {}
+    members = content if isinstance(content, dict) else opened or {}
     kind = members.get("type")
     is_post = kind == "post"
     text = members.get("text") if is_post else None

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 
 import msgspec
 
+from lichen.apps.social.search.indexes import private_index
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, Complaint, Query, parse_query
 from lichen.apps.social.search.reading import (
@@ -16,6 +17,7 @@ from lichen.apps.social.search.reading import (
     parse_cursor,
 )
 from lichen.feed.message import FeedId
+from lichen.node.private import PrivateMessages
 from lichen.people.circle import Circle, circle_of
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase
@@ -41,10 +43,12 @@ def ask(
     *,
     after: str = "",
     limit: int = LIMIT_DEFAULT,
+    private: PrivateMessages | None = None,
 ) -> Asked | Complaint:
     """Answer a question as it was typed. Days are those of this machine's zone.
 
     ``after``: where a page goes on, as the answer before said; another text begins anew.
+    ``private``: where ``is:private`` looks; without it that finds nothing.
     """
     now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (the reader's day, summer time and all)
     query = parse_query(text, now)
@@ -53,9 +57,22 @@ def ask(
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
     circle = circle_of(store, viewer)
     answer = answer_query(
-        store, viewer, query, people, after=parse_cursor(after), limit=limit, circle=circle
+        store,
+        viewer,
+        query,
+        people,
+        after=parse_cursor(after),
+        limit=limit,
+        circle=circle,
+        index=private_index(private) if private and query.is_private else None,
     )
     return Asked(query, people, answer, tuple(_notes(query, people, answer, circle)))
+
+
+def asks_for_private(text: str) -> bool:
+    """Tell whether a question is about private messages."""
+    query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (its days do not matter here)
+    return isinstance(query, Query) and query.is_private
 
 
 def _notes(
@@ -64,7 +81,7 @@ def _notes(
     if query.is_empty:
         yield N_("You can only search for words and numbers, and there are none here.")
     if query.is_private:
-        yield N_("Private messages cannot be opened here yet, so they are not searched.")
+        yield N_("Private messages and groups were searched; public messages were not.")
     for typed, feeds in people.items():
         shown = typed[:WORD_CHARACTERS_SHOWN]
         if not feeds:

@@ -23,11 +23,12 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
-from lichen.apps.social.reading.entries import Entry, read_entry
+from lichen.apps.social.reading.entries import Entry
 from lichen.apps.social.reading.threads import title_of
 from lichen.apps.social.search.excerpts import Excerpt, excerpt_of
+from lichen.apps.social.search.indexes import Index
 from lichen.apps.social.search.query import BEST, NEWEST, Query, can_fit, matching
-from lichen.apps.social.search.view import SPAN_BITS, SearchView, author_number
+from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, author_number
 from lichen.apps.social.search.words import TEXT_MEMBERS
 from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
@@ -134,13 +135,15 @@ def answer_query(
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
     circle: Circle | None = None,
+    index: Index | None = None,
 ) -> Answer:
     """Return the messages that fit a question, as shown; ``people``: whom its names mean."""
     circle = circle or circle_of(store, viewer)
-    (progress,) = (one for one in store.views.progress() if one.name == SearchView.name)
-    matched = find(store, query, people, circle, after=after, limit=limit)
+    index = index or Index(store.views)
+    (progress,) = (one for one in index.views.progress() if one.name == index.view.name)
+    matched = find(store, query, people, circle, after=after, limit=limit, index=index)
     return Answer(
-        found=tuple(_shown(store, query, circle, matched.entries)),
+        found=tuple(_shown(store, index, query, circle, matched.entries)),
         after=None if matched.after is None else str(matched.after),
         count=matched.count,
         is_count_whole=matched.is_count_whole,
@@ -157,11 +160,17 @@ def find(
     *,
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
+    index: Index | None = None,
 ) -> Matched:
-    """Return the messages that fit a question."""
-    if query.is_private or query.is_empty or not can_fit(query, people):
+    """Return the messages that fit a question; without an index, public ones."""
+    index = index or Index(store.views)
+    if (
+        query.is_private != (index.view is PrivateSearchView)
+        or query.is_empty
+        or not can_fit(query, people)
+    ):
         return Matched((), None, 0, is_count_whole=True)
-    asked = _Asked(store, query, matching(query, people), circle)
+    asked = _Asked(store, index, query, matching(query, people), circle)
     begin = Cursor(_KINDS[query.order], store.log.last_no, *_BEGIN)
     start = begin if after is None or after.kind != begin.kind else after
     first = asked.best(start) if query.order == BEST else asked.window(start.top)
@@ -187,10 +196,13 @@ def find(
 class _Asked:
     """One question being answered."""
 
-    __slots__ = ("_circle", "_match", "_query", "_store")
+    __slots__ = ("_circle", "_index", "_match", "_query", "_store")
 
-    def __init__(self, store: Records, query: Query, match: str | None, circle: Circle) -> None:
+    def __init__(
+        self, store: Records, index: Index, query: Query, match: str | None, circle: Circle
+    ) -> None:
         self._store = store
+        self._index = index
         self._query = query
         self._match = match
         self._circle = circle
@@ -231,7 +243,7 @@ class _Asked:
     def best(self, start: Cursor) -> "_Window":
         """Return the best messages, for a further page in the order of the first one."""
         kept = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
-        asked = (self._match, start.top, self._times(), self._circle.blocks)
+        asked = (self._index.view, self._match, start.top, self._times(), self._circle.blocks)
         if start.written_s == 0:
             for known, window in tuple(kept):
                 if known == asked:
@@ -254,8 +266,8 @@ class _Asked:
         most = BEST_WINDOW if self._query.order == BEST else WINDOW
         after, before = self._times()
         bottom, top = self._stretch(top, after, before)
-        found = self._store.views.read(
-            _sql(has_words=self._match is not None, is_best=is_best),
+        found = self._index.views.read(
+            _sql(self._index.view.table, has_words=self._match is not None, is_best=is_best),
             {
                 "match": self._match,
                 "top": top,
@@ -277,8 +289,9 @@ class _Asked:
         """Return between which numbers up to ``top`` all messages written at such times are."""
         if after < 0 and before == FAR_S:
             return 0, top
-        ((first, last),) = self._store.views.read(
-            "SELECT min(span), max(span) FROM search_spans"
+        table = self._index.view.table
+        ((first, last),) = self._index.views.read(
+            f"SELECT min(span), max(span) FROM {table}_spans"  # noqa: S608 (fixed texts)
             " WHERE span <= ? AND first_s < ? AND last_s >= ?",
             (top >> SPAN_BITS, before, after),
         )
@@ -289,7 +302,7 @@ class _Asked:
     def _entries(self, rows: Sequence[tuple[int, int]]) -> dict[int, Entry]:
         """Return those of the messages that are there, fit to be shown, and still hold."""
         seconds = dict(rows)
-        entries = [read_entry(stored) for stored in self._store.log.at_numbers(sorted(seconds))]
+        entries = map(self._index.read, self._store.log.at_numbers(sorted(seconds)))
         shown = {
             entry.received_no: entry
             for entry in entries
@@ -302,12 +315,12 @@ class _Asked:
 
 
 def _shown(
-    store: Records, query: Query, circle: Circle, entries: Sequence[Entry]
+    store: Records, index: Index, query: Query, circle: Circle, entries: Sequence[Entry]
 ) -> Iterator[Found]:
     """Yield messages as they are shown among what was found."""
     threads = {entry.place.root for entry in entries if entry.place.root}
     titles = {
-        thread: title_of(read_entry(root))
+        thread: title_of(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
         if root.feed not in circle.blocks
     }
@@ -330,16 +343,17 @@ def _numbers_listed(feeds: frozenset[FeedId]) -> str:
     return orjson.dumps(list(map(author_number, feeds))).decode()
 
 
-def _sql(*, has_words: bool, is_best: bool) -> str:
+def _sql(table: str, *, has_words: bool, is_best: bool) -> str:
+    rank = f"bm25({table})" if is_best else "0"
     source = (
-        "search CROSS JOIN search_times t ON t.received_no = search.rowid"
-        " WHERE search MATCH :match AND search.rowid BETWEEN :bottom AND :top"
+        f"{table} search CROSS JOIN {table}_times t ON t.received_no = search.rowid"
+        f" WHERE {table} MATCH :match AND search.rowid BETWEEN :bottom AND :top"
         if has_words
-        else "search_times t WHERE t.received_no BETWEEN :bottom AND :top"
+        else f"{table}_times t WHERE t.received_no BETWEEN :bottom AND :top"
     )
     return (
         # Only fixed texts are put together.
-        f"SELECT t.received_no, t.written_s, {'bm25(search)' if is_best else '0'} FROM {source}"  # noqa: S608
+        f"SELECT t.received_no, t.written_s, {rank} FROM {source}"  # noqa: S608
         " AND t.written_s >= :after AND t.written_s < :before"
         " AND t.author NOT IN (SELECT value FROM json_each(:blocked))"
         f" ORDER BY {'search.rowid' if has_words else 't.received_no'} DESC LIMIT :most"

@@ -3,10 +3,10 @@
 import asyncio
 import time
 
-from lichen.apps.social.search.asking import Asked, ask
+from lichen.apps.social.search.asking import Asked, ask, asks_for_private
 from lichen.apps.social.search.query import Complaint
 from lichen.apps.social.search.reading import LIMIT_DEFAULT, LIMIT_MAX, Found, parse_cursor
-from lichen.apps.social.search.view import SearchView
+from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.node.app import Call, Method, answer, to_json
 from lichen.node.errors import ApiError
@@ -27,7 +27,11 @@ async def answer_question(
     """Answer a question as it was typed, without holding up the peer."""
     # For all views: whoever waits for some of them has these folded first, and from the oldest on.
     await peer.folded_all(FOLD_S_MAX)
-    return await asyncio.to_thread(ask, peer, peer.id, text, time.time(), after=after, limit=limit)
+    if asks_for_private(text):
+        await peer.private.folded(PrivateSearchView.name)
+    return await asyncio.to_thread(
+        ask, peer, peer.id, text, time.time(), after=after, limit=limit, private=peer.private
+    )
 
 
 async def search(call: Call) -> JsonValue:

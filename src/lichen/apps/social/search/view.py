@@ -1,4 +1,4 @@
-"""The view behind full-text search: an FTS5 index of what public messages say.
+"""The view behind full-text search: an FTS5 index of what messages say.
 
 The index keeps no text (``content=''``): whoever finds a message reads it from the log, and what
 the log no longer holds is not found. A row's number is the message's number of receipt, so that
@@ -9,6 +9,8 @@ those of each stretch of the log are, so that what was written long ago is found
 through all since. ``search_names`` is an index apart of
 the messages that give a name, so that those who are looked for among people do not come up among
 what people say.
+
+Private posts have the same tables in private.db, named ``private_search`` and so on.
 
 The fold is commutative and idempotent, for a row depends on its message alone and replaces itself.
 """
@@ -31,13 +33,27 @@ AUTHOR_BYTES = 6
 SPAN_BITS = 12
 """Messages of one stretch, as a power of two: a million make some 250 stretches."""
 
-_ADD_WORDS = "INSERT OR REPLACE INTO search(rowid, said) VALUES (?, ?)"
+_ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
-_ADD_TIME = "INSERT OR REPLACE INTO search_times(received_no, written_s, author) VALUES (?, ?, ?)"
+_ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
 _WIDEN_SPAN = """
-INSERT INTO search_spans(span, first_s, last_s) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET
+INSERT INTO {}_spans(span, first_s, last_s) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET
 first_s = min(first_s, excluded.first_s), last_s = max(last_s, excluded.last_s)
 """
+
+
+def _tables(table: str) -> str:
+    """Return the SQL that creates an index of messages with its times."""
+    return f"""
+    CREATE VIRTUAL TABLE {table} USING fts5(
+        said, content='', contentless_delete=1, tokenize="{TOKENIZER}");
+    INSERT INTO {table}({table}, rank) VALUES ('automerge', {AUTOMERGE});
+    CREATE TABLE {table}_times(
+        received_no INTEGER PRIMARY KEY, written_s INTEGER NOT NULL,
+        author INTEGER NOT NULL) STRICT;
+    CREATE TABLE {table}_spans(
+        span INTEGER PRIMARY KEY, first_s INTEGER NOT NULL, last_s INTEGER NOT NULL) STRICT;
+    """  # noqa: S608 (constants of this program)
 
 
 class SearchView:
@@ -46,18 +62,11 @@ class SearchView:
     name = "social_search"
     title = N_("Search index")
     version = 2
-    schema = f"""
-    CREATE VIRTUAL TABLE search USING fts5(
-        said, content='', contentless_delete=1, tokenize="{TOKENIZER}");
+    table = "search"
+    schema = f"""{_tables(table)}
     CREATE VIRTUAL TABLE search_names USING fts5(
         named, content='', contentless_delete=1, tokenize="{TOKENIZER}");
-    INSERT INTO search(search, rank) VALUES ('automerge', {AUTOMERGE});
-    CREATE TABLE search_times(
-        received_no INTEGER PRIMARY KEY, written_s INTEGER NOT NULL,
-        author INTEGER NOT NULL) STRICT;
-    CREATE TABLE search_spans(
-        span INTEGER PRIMARY KEY, first_s INTEGER NOT NULL, last_s INTEGER NOT NULL) STRICT;
-    """  # noqa: S608 (constants of this program)
+    """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add what messages say. In order of number: FTS5 writes a segment at each step back."""
@@ -72,11 +81,24 @@ class SearchView:
                 if name:
                     named.append((row.received_no, name))
         if found:
-            db.executemany(_ADD_WORDS, sorted(found))
-            db.executemany(_ADD_TIME, sorted(times))
-            db.executemany(_WIDEN_SPAN, _spans(times))
+            db.executemany(_ADD_WORDS.format(self.table), sorted(found))
+            db.executemany(_ADD_TIME.format(self.table), sorted(times))
+            db.executemany(_WIDEN_SPAN.format(self.table), _spans(times))
         if named:
             db.executemany(_ADD_NAME, sorted(named))
+
+
+class PrivateSearchView(SearchView):
+    """The same for the posts of private conversations and groups."""
+
+    name = "social_private_search"
+    title = N_("Private messages")
+    table = "private_search"
+    schema = _tables(table)
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add what posts say. Other types hold keys and facts of apps, which no page shows."""
+        super().fold(db, [row for row in rows if row.type == "post"])
 
 
 def _spans(times: Sequence[tuple[int, int, int]]) -> list[tuple[int, int, int]]:
