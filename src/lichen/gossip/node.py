@@ -178,6 +178,10 @@ class Node:
         """Tell whether to accept a peer that dials us: not blocked, and there is room."""
         return self._lifecycle.may_connect(peer)
 
+    def limit_connections(self, connections_max: int) -> None:
+        """Set how many peers are accepted from now on: a pub takes more than a peer."""
+        self._lifecycle.connections_max = connections_max
+
     def is_reached(self, peer: FeedId) -> bool:
         """Tell whether a peer is connected and not being tested: ``Reached`` ends a test."""
         session = self._lifecycle.session_with(peer)

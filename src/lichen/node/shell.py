@@ -76,6 +76,7 @@ class Shell:
         self.transports = list(TRANSPORTS)
         self.is_guarded = True
         self.handshakes = Handshakes()
+        self.links_max = limits.CONNECTIONS_MAX
         self._is_stopped = False
         self._loop = asyncio.get_running_loop()
         self._inbox: deque[Event] = deque()
@@ -193,7 +194,7 @@ class Shell:
     @property
     def is_crowded(self) -> bool:
         """Return whether a new stranger has to be turned away."""
-        return self.link_count >= limits.CONNECTIONS_MAX
+        return self.link_count >= self.links_max
 
     @property
     def close_reasons(self) -> dict[str, int]:

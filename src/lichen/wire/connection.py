@@ -99,6 +99,11 @@ class Connection:
         return len(self._outgoing) + self._session.queued_bytes
 
     @property
+    def unread_bytes(self) -> int:
+        """Bytes kept of a frame that is not whole yet."""
+        return self._session.unread_bytes
+
+    @property
     def calls_max(self) -> int:
         """How many calls the remote peer may have open at once."""
         return self._session.calls_max

@@ -116,6 +116,11 @@ class Session:
         self._reader = FrameReader()
 
     @property
+    def unread_bytes(self) -> int:
+        """Bytes kept of a frame that is not whole yet."""
+        return self._reader.unread_bytes
+
+    @property
     def is_between_frames(self) -> bool:
         """Nothing of an unfinished frame is kept."""
         return self._reader.is_between_frames

@@ -59,6 +59,11 @@ class FrameReader:
         self.is_ended = False
 
     @property
+    def unread_bytes(self) -> int:
+        """Bytes kept of a frame that is not whole yet."""
+        return len(self._buffer)
+
+    @property
     def is_between_frames(self) -> bool:
         """Nothing of a next frame has come yet."""
         return not self._buffer

@@ -50,6 +50,7 @@ class Lifecycle:
         "_parts",
         "_schedule",
         "_staging",
+        "connections_max",
     )
 
     def __init__(self, parts: Parts, calls: Calls, schedule: Schedule) -> None:
@@ -60,6 +61,7 @@ class Lifecycle:
         self._by_peer: dict[FeedId, Session] = {}
         self._dismissed: dict[FeedId, None] = {}
         self._is_open = False
+        self.connections_max = CONNECTIONS_MAX
 
     def start(self, addresses: tuple[Address, ...], now: float) -> None:
         """Begin to dial and to accept."""
@@ -78,7 +80,7 @@ class Lifecycle:
         parts = self._parts
         if not self._is_open or parts.replication.is_blocked(peer) or peer == parts.own:
             return False
-        if peer in self._by_peer or len(parts.sessions) < CONNECTIONS_MAX:
+        if peer in self._by_peer or len(parts.sessions) < self.connections_max:
             return True
         return parts.replication.is_wanted(peer) and self._oldest_stranger() is not None
 
@@ -100,7 +102,7 @@ class Lifecycle:
             parts.out.append(Close(event.connection, reason))
             parts.count_close(reason)
             return
-        if len(parts.sessions) >= CONNECTIONS_MAX and event.peer not in self._by_peer:
+        if len(parts.sessions) >= self.connections_max and event.peer not in self._by_peer:
             stranger = self._oldest_stranger()
             assert stranger is not None, "there is no objection only if somebody gives way"
             self.close(stranger, "gave-way", now)

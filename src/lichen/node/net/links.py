@@ -226,11 +226,12 @@ class Handshakes:
     many the oldest is given up, so that a flood pushes out its own and an honest peer comes in.
     """
 
-    __slots__ = ("_links", "close_reasons")
+    __slots__ = ("_links", "close_reasons", "strangers_max")
 
     def __init__(self) -> None:
         self._links: dict[Link, None] = {}
         self.close_reasons: dict[str, int] = {}
+        self.strangers_max = limits.HANDSHAKES_MAX
 
     def __len__(self) -> int:
         return len(self._links)
@@ -238,7 +239,7 @@ class Handshakes:
     def begin(self, link: Link) -> None:
         """Watch over a link. Those that we dialled are not counted: the brain limits its dials."""
         strangers = [] if link.is_client else [each for each in self._links if not each.is_client]
-        if len(strangers) >= limits.HANDSHAKES_MAX:
+        if len(strangers) >= self.strangers_max:
             self.fail(strangers[0], "too-many-handshakes")
             strangers[0].abort("too-many-handshakes")
         self._links[link] = None

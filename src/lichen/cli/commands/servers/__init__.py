@@ -1,0 +1,1 @@
+"""``room`` and ``pub``: run a server and manage it."""

@@ -1,0 +1,75 @@
+"""Rooms and pubs have the same commands. Each is written once, and asks which kind is meant."""
+
+import copy
+from collections.abc import Callable, Collection, Sequence
+from contextlib import closing
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+import click
+import msgspec
+
+from lichen.cli import settings
+from lichen.cli.command import LichenCommand, Section, section
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session
+from lichen.cli.words import _
+
+if TYPE_CHECKING:
+    from lichen.node.home import Home
+    from lichen.rooms.book import Book
+
+HOME = [each for each in settings.COMMON if each.name == "home"]
+EXITS = (Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY, Exit.DAMAGED)
+_Row = TypeVar("_Row", bound=msgspec.Struct)
+
+
+def server_section(
+    kind: str, words: str, commands: Sequence[LichenCommand], without: Collection[str]
+) -> Section:
+    """Return the commands for one kind, without the options that mean nothing to it."""
+    copies = [copy.copy(each) for each in commands]
+    for each in copies:
+        assert each.callback is not None, "a command has a function"
+        each.examples = [f"lichen {kind} {line}" for line in each.examples]
+        unset = {str(param.name): None for param in each.params if param.name in without}
+        each.params = [param for param in each.params if param.name not in unset]
+        each.callback = partial(each.callback, **unset)
+    return section(kind, words, *copies)
+
+
+def kind_meant() -> str:
+    """Return ``room`` or ``pub``."""
+    parent = click.get_current_context().parent
+    assert parent is not None, "these commands are in a section"
+    return str(parent.command.name)
+
+
+def home_of(session: Session) -> "Home":
+    """Return the folder of the server."""
+    from lichen.rooms.book import default_home  # noqa: PLC0415 (slow, and not for --help)
+
+    return session.home if session.named_home else default_home(kind_meant())
+
+
+def book_of(session: Session) -> "closing[Book]":
+    """Open the book of the server, whether it runs or not."""
+    from lichen.rooms.book import open_book  # noqa: PLC0415 (slow, and not for --help)
+
+    return closing(open_book(home_of(session), kind_meant()))
+
+
+def show_rows(
+    session: Session,
+    rows: Sequence[_Row],
+    header: Sequence[str],
+    cells: Callable[[_Row], Sequence[str]],
+) -> None:
+    """Print a table, or one object a line."""
+    if session.out.is_json:
+        for row in rows:
+            session.out.line_of_json(msgspec.to_builtins(row))
+    elif rows:
+        session.out.table(header, [cells(row) for row in rows])
+    else:
+        session.out.words(_("This list is empty."))

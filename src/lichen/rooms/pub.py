@@ -1,0 +1,115 @@
+"""A running pub: a peer that follows its members, blocks the banned, and serves ``invite.use``.
+
+The book decides, and the pub's feed is brought in line with it. So a claim that was stored just
+before a crash is followed at the next start.
+"""
+
+from collections.abc import Mapping
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, Message
+from lichen.gossip.events import PeerDismissed
+from lichen.node.meeting.guests import Guests
+from lichen.node.net.links import Link
+from lichen.node.service import Service
+from lichen.rooms import limits
+from lichen.rooms.book import Book
+from lichen.rooms.server import Server
+
+HOPS_DEFAULT = 1
+"""A pub stores the feeds of its members; more takes --hops."""
+_FOLLOWED, _BLOCKED, _NEITHER = 1, -1, -2
+
+
+class Pub(Server):
+    """The host of the guests of a service."""
+
+    def __init__(self, book: Book, service: Service) -> None:
+        super().__init__(book)
+        self._service = service
+        self._shell = service.shell
+        self._shell.guests = _Door(self)
+        self._shell.handshakes.strangers_max = limits.HANDSHAKES_MAX
+        if service.store.local.setting("hops") is None:
+            service.set_hops(HOPS_DEFAULT)
+
+    @property
+    def is_healthy(self) -> bool:
+        """Tell whether the book is applied and messages can be stored."""
+        return super().is_healthy and self._service.store.trouble is None
+
+    def figures(self) -> dict[str, int]:
+        """Return what is going on, by the names of the metrics."""
+        return {"connections": self._shell.link_count, "messages": self._service.store.log.count()}
+
+    def close_reasons(self) -> Mapping[str, int]:
+        """Return how often connections ended for each reason."""
+        return self._shell.close_reasons
+
+    def expects(self, key: FeedId) -> bool:
+        """Tell whether a key is kept from the brain: it is an invite's, or is not let in."""
+        return self.book.invites.is_known(key) or not self.book.members.may_connect(key)
+
+    async def admit(self, key: FeedId, feed: FeedId) -> None:
+        """Follow a feed for an invite."""
+        await self.use(key, feed)
+
+    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+        """Follow a feed for an invite; return the message that says so, or true if it is old."""
+        async with self._service.alone("pub"):
+            await self.book.write(self.book.invites.claim, key, feed)
+            published = await self._publish({feed: _FOLLOWED})
+        if not published:
+            return b"true"
+        (made,) = published
+        parts = (made.key.encode(), made.data, made.timestamp)
+        return b'{"key":"%b","value":%b,"timestamp":%d}' % parts
+
+    async def apply_book(self) -> None:
+        """Disconnect whom the book keeps out, and publish what has changed."""
+        shell, members, policy = self._shell, self.book.members, self.book.settings.policy
+        shell.brain.limit_connections(policy.connections)
+        shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
+        for each in shell.brain.snapshot().peers:
+            if not members.may_connect(each.peer):
+                shell.deliver(PeerDismissed(each.peer))
+        async with self._service.alone("pub"):
+            wanted = dict.fromkeys(shell.brain.graph.edges(self.site.id), _NEITHER)
+            wanted |= {member.id: _FOLLOWED for member in members.all()}
+            wanted |= {ban.id: _BLOCKED for ban in members.bans()}
+            await self._publish(wanted)
+        await self._describe(self.book.settings.name, policy.description)
+
+    async def _publish(self, wanted: Mapping[FeedId, int]) -> list[Message]:
+        graph = self._shell.brain.graph
+        contents: list[JsonValue] = [
+            {
+                "type": "contact",
+                "contact": feed,
+                "following": value == _FOLLOWED,
+                "blocking": value == _BLOCKED,
+                "pub": True,
+            }
+            for feed, value in wanted.items()
+            if graph.value(self.site.id, feed) != value
+        ]
+        return await self._service.publish(contents) if contents else []
+
+    async def _describe(self, name: str, description: str) -> None:
+        told = f"{name}\n{description}"
+        if self.book.settings.get("about") != told:
+            await self._service.publish(
+                [{"type": "about", "about": self.site.id, "name": name, "description": description}]
+            )
+            await self.book.write(self.book.settings.put, "about", told)
+
+
+class _Door(Guests):
+    """Of the keys that are kept from the brain, lets in those of invites."""
+
+    def __init__(self, pub: Pub) -> None:
+        super().__init__(pub)
+        self._invites = pub.book.invites
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        return self._invites.is_known(peer) and super().identified(link, peer)

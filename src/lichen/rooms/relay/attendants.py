@@ -1,0 +1,121 @@
+"""Who is in the room, as ``room.attendants`` and ``tunnel.endpoints`` tell it.
+
+Changes are collected and encoded once for all listeners. Whoever comes and goes within one batch
+is never mentioned. A non-member is told an empty list, and the real one on becoming a member.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+import orjson
+
+from lichen.feed.message import FeedId
+from lichen.rooms import limits
+from lichen.rooms.relay.visitor import Visitor
+from lichen.wire.events import EndCall
+
+
+class Audience:
+    """The listeners of one kind of stream; a peer has one stream of a kind."""
+
+    def __init__(self) -> None:
+        self.calls: dict[Visitor, int] = {}
+        self.has_news = asyncio.Event()
+
+    def add(self, visitor: Visitor, call: int) -> None:
+        """Add a stream in place of the peer's earlier one."""
+        if visitor in self.calls:
+            visitor.perform(EndCall(self.calls[visitor]))
+        self.calls[visitor] = call
+
+    async def tell(self, items: Sequence[bytes]) -> None:
+        """Send items to the members who listen now."""
+        listeners = [each for each in self.calls.items() if each[0].is_member]
+        for number, (visitor, call) in enumerate(listeners, 1):
+            visitor.send_json(call, items)
+            if number % limits.LISTENERS_AT_ONCE == 0:
+                await asyncio.sleep(0)
+
+
+class Attendants:
+    """The members who are listed, and who listens."""
+
+    def __init__(self) -> None:
+        self.present: set[FeedId] = set()
+        self._told: set[FeedId] = set()
+        self._notices = Audience()
+        self._lists = Audience()
+
+    def update(self, visitor: Visitor) -> None:
+        """List a peer, or list it no longer."""
+        is_present = visitor.is_member and visitor.is_announced
+        if is_present != (visitor.id in self.present):
+            self.present ^= {visitor.id}
+            self._notices.has_news.set()
+            self._lists.has_news.set()
+
+    def announce(self, visitor: Visitor, *, is_here: bool = True) -> None:
+        """Hear that a peer wants to be reached, or wants it no longer."""
+        visitor.is_announced, visitor.has_left = is_here, not is_here
+        self.update(visitor)
+
+    def send_notices(self, visitor: Visitor, call: int) -> None:
+        """Serve ``room.attendants``."""
+        self._notices.add(visitor, call)
+        self.announce(visitor)
+        visitor.send_json(call, [self._state_for(visitor)])
+
+    def send_lists(self, visitor: Visitor, call: int) -> None:
+        """Serve ``tunnel.endpoints``."""
+        self._lists.add(visitor, call)
+        self.announce(visitor)
+        visitor.send_json(call, [self._list_for(visitor)])
+
+    def membership_changed(self, visitor: Visitor) -> None:
+        """Begin the streams of a peer anew."""
+        self.update(visitor)
+        if call := self._notices.calls.get(visitor):
+            visitor.send_json(call, [self._state_for(visitor)])
+        if call := self._lists.calls.get(visitor):
+            visitor.send_json(call, [self._list_for(visitor)])
+
+    def _state_for(self, visitor: Visitor) -> bytes:
+        # As of the last batch: the next one then fits every listener.
+        return orjson.dumps({"type": "state", "ids": [*self._told] if visitor.is_member else []})
+
+    def _list_for(self, visitor: Visitor) -> bytes:
+        return orjson.dumps([*self.present] if visitor.is_member else [])
+
+    def stream_ended(self, visitor: Visitor, call: int) -> None:
+        """Send nothing more on a call."""
+        for audience in (self._notices, self._lists):
+            if audience.calls.get(visitor) == call:
+                del audience.calls[visitor]
+
+    def forget(self, visitor: Visitor) -> None:
+        """Let go of a peer that is gone."""
+        self._notices.calls.pop(visitor, None)
+        self._lists.calls.pop(visitor, None)
+        self.announce(visitor, is_here=False)
+
+    async def keep_noticing(self) -> None:
+        """Send who came and went, until cancelled."""
+        while await self._notices.has_news.wait():
+            self._notices.has_news.clear()
+            changes = {"left": self._told - self.present, "joined": self.present - self._told}
+            self._told = set(self.present)
+            await self._notices.tell(
+                [
+                    orjson.dumps({"type": kind, "id": feed})
+                    for kind, feeds in changes.items()
+                    for feed in feeds
+                ]
+            )
+            await asyncio.sleep(limits.NOTICES_S)
+
+    async def keep_listing(self) -> None:
+        """Send the full list when it has changed, until cancelled."""
+        while await self._lists.has_news.wait():
+            self._lists.has_news.clear()
+            await self._lists.tell([orjson.dumps([*self.present])])
+            await asyncio.sleep(limits.LISTS_S)

@@ -1,0 +1,164 @@
+"""What peers may call in a room. Rules: ssb-room, Rooms 2, SSB HTTP Authentication.
+
+``room.createInvite`` is Lichen's own; ``room.metadata`` lists it for those who may call it.
+"""
+
+import time
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import msgspec
+
+from lichen.feed.refs import is_feed_id
+from lichen.gossip.calls.part import first_option
+from lichen.gossip.exchange.ping import PingBall
+from lichen.node.errors import ApiError
+from lichen.rooms.policy import Mode
+from lichen.rooms.relay.visitor import Visitor
+from lichen.wire.events import CallKind, CallReceived, EndCall
+
+if TYPE_CHECKING:
+    from lichen.rooms.relay.room import Room
+
+
+class Method(NamedTuple):
+    """A call: ``serve`` opens its stream, or returns its answer, perhaps as a coroutine."""
+
+    type: str
+    """As the manifest names it."""
+    serve: Callable[["Room", Visitor, CallReceived], object]
+    is_costly: bool = False
+
+    @property
+    def kind(self) -> CallKind:
+        """Return the kind of call on the wire."""
+        return CallKind.ASYNC if self.type == "sync" else CallKind(self.type)
+
+
+def now_ms() -> int:
+    """Return the time of day as pings carry it."""
+    return int(time.time() * 1000)
+
+
+def _texts(event: CallReceived, count: int) -> list[str]:
+    try:
+        texts = msgspec.json.decode(event.args, type=list[str])
+    except (msgspec.MsgspecError, ValueError):
+        texts = []
+    if len(texts) != count:
+        raise ApiError("usage", f"expected {count} strings as arguments")
+    return texts
+
+
+def _manifest(*_call: object) -> object:
+    manifest: dict[str, Any] = {}
+    for name, method in METHODS.items():
+        (manifest.setdefault(name[0], {}) if name[1:] else manifest)[name[-1]] = method.type
+    return manifest
+
+
+def _metadata(room: "Room", visitor: Visitor, _event: CallReceived) -> object:
+    room.review(visitor.id)
+    policy = room.book.settings.policy
+    features = ["tunnel", "room2", "httpAuth", "httpInvite"]
+    if policy.mode is Mode.OPEN:
+        features.append("room1")
+    if policy.mode is not Mode.RESTRICTED:
+        features.append("alias")
+    if policy.may_invite(room.book.members.role(visitor.id)):
+        features.append("createInvite")
+    return {"name": room.book.settings.name, "membership": visitor.is_member, "features": features}
+
+
+def _is_room(room: "Room", *_call: object) -> object:
+    return {"name": room.book.settings.name, "description": room.book.settings.policy.description}
+
+
+def _use_open_code(room: "Room", *_call: object) -> bool:
+    if room.book.settings.policy.mode is not Mode.OPEN:
+        raise ApiError("refused", "this room is not open: ask a member for an invite")
+    return True
+
+
+def _announce(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
+    room.attendants.announce(visitor, is_here=event.name[-1] == "announce")
+    return True
+
+
+def _attendants(room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    room.attendants.send_notices(visitor, event.call)
+
+
+def _endpoints(room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    room.attendants.send_lists(visitor, event.call)
+
+
+def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    feed = first_option(event.args).get("target")
+    if not is_feed_id(feed):
+        raise ApiError("usage", "the target is not a feed id")
+    target = room.visitors.get(feed)
+    if target is None or target is visitor or not target.is_member or target.has_left:
+        raise ApiError("unreachable", f"could not connect to: {feed}")
+    room.tunnels.open(visitor, event.call, target, room.book.settings.policy.tunnels)
+
+
+def _ping(_room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    if visitor.ball is not None:
+        visitor.perform(EndCall(visitor.ball.call))
+    visitor.ball = PingBall(event.call, first_option(event.args).get("timeout"))
+    visitor.serves_at = None
+
+
+async def _register_alias(room: "Room", visitor: Visitor, event: CallReceived) -> str:
+    name, signature = _texts(event, 2)
+    await room.book.write(room.book.aliases.register, name, visitor.id, signature)
+    return f"{room.site.url}/{name}"
+
+
+async def _revoke_alias(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
+    await room.book.write(room.book.aliases.revoke, _texts(event, 1)[0], visitor.id)
+    return True
+
+
+def _list_aliases(room: "Room", visitor: Visitor, event: CallReceived) -> list[str]:
+    (feed,) = _texts(event, 1)
+    if not visitor.is_member or not is_feed_id(feed):
+        return []
+    return [each.name for each in room.book.aliases.all(feed) if room.book.aliases.find(each.name)]
+
+
+async def _create_invite(room: "Room", visitor: Visitor, _event: CallReceived) -> str:
+    return room.site.invite_link(await room.book.write(room.book.invites.create, visitor.id))
+
+
+def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
+    return visitor.is_member and room.challenges.solve(visitor.id, *_texts(event, 3))
+
+
+async def _sign_out(room: "Room", visitor: Visitor, _event: CallReceived) -> bool:
+    room.challenges.withdraw(visitor.id)
+    await room.book.write(room.book.sessions.end_all, visitor.id)
+    return True
+
+
+METHODS: dict[tuple[str, ...], Method] = {
+    ("manifest",): Method("sync", _manifest),
+    ("whoami",): Method("sync", lambda room, *_call: {"id": room.site.id}),
+    ("gossip", "ping"): Method("duplex", _ping),
+    ("invite", "use"): Method("async", _use_open_code),
+    ("tunnel", "isRoom"): Method("async", _is_room),
+    ("tunnel", "ping"): Method("sync", lambda *_call: now_ms()),
+    ("tunnel", "announce"): Method("sync", _announce, is_costly=True),
+    ("tunnel", "leave"): Method("sync", _announce),
+    ("tunnel", "endpoints"): Method("source", _endpoints, is_costly=True),
+    ("tunnel", "connect"): Method("duplex", _connect, is_costly=True),
+    ("room", "metadata"): Method("async", _metadata, is_costly=True),
+    ("room", "attendants"): Method("source", _attendants, is_costly=True),
+    ("room", "registerAlias"): Method("async", _register_alias, is_costly=True),
+    ("room", "revokeAlias"): Method("async", _revoke_alias, is_costly=True),
+    ("room", "listAliases"): Method("async", _list_aliases, is_costly=True),
+    ("room", "createInvite"): Method("async", _create_invite, is_costly=True),
+    ("httpAuth", "sendSolution"): Method("async", _send_solution, is_costly=True),
+    ("httpAuth", "invalidateAllSolutions"): Method("async", _sign_out, is_costly=True),
+}

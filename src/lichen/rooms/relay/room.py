@@ -1,0 +1,240 @@
+"""A running room: who is let in, where their calls go, and when a connection is closed."""
+
+import asyncio
+from collections.abc import Awaitable, Coroutine, Mapping
+from time import monotonic
+from typing import cast
+
+import orjson
+import structlog
+
+from lichen.feed.message import FeedId
+from lichen.gossip.exchange.ping import Stroke
+from lichen.node.errors import ApiError
+from lichen.node.keyring import Keyring
+from lichen.node.net.links import Handshakes, Link
+from lichen.rooms import limits
+from lichen.rooms.book import Book
+from lichen.rooms.relay.attendants import Attendants
+from lichen.rooms.relay.calls import METHODS, now_ms
+from lichen.rooms.relay.challenges import Challenges
+from lichen.rooms.relay.tunnels import GONE, Tunnels
+from lichen.rooms.relay.visitor import Visitor
+from lichen.rooms.server import Server
+from lichen.wire.events import (
+    Answer,
+    AnswerReceived,
+    BodyType,
+    CallEnded,
+    CallKind,
+    CallReceived,
+    EndCall,
+    ItemsReceived,
+    MuxrpcEvent,
+)
+from lichen.wire.packets import missing_method
+
+log = structlog.get_logger()
+
+
+class Room(Server):
+    """Owns the links of all visitors (``LinkOwner``). A key has one connection, the newest."""
+
+    def __init__(self, book: Book, keyring: Keyring) -> None:
+        super().__init__(book)
+        self.visitors: dict[FeedId, Visitor] = {}
+        self.attendants = Attendants()
+        self.tunnels = Tunnels(keyring.id)
+        self.challenges = Challenges(keyring.id)
+        self._keyring = keyring
+        self._handshakes = Handshakes()
+        self._handshakes.strangers_max = limits.HANDSHAKES_MAX
+        self._unweighed_bytes = 0
+        self.spawn(self.attendants.keep_noticing())
+        self.spawn(self.attendants.keep_listing())
+
+    def welcome(self) -> Visitor:
+        """Return who speaks on a new socket."""
+        visitor = Visitor(self, self._keyring.open_connection(None))
+        self._handshakes.begin(visitor)
+        return visitor
+
+    async def aclose(self) -> None:
+        """Say goodbye to everybody."""
+        self._handshakes.abort("stopping")
+        for visitor in self.visitors.values():
+            visitor.close("stopping")
+        await super().aclose()
+
+    def figures(self) -> dict[str, int]:
+        """Return what is going on, by the names of the metrics."""
+        return {
+            "connections": len(self.visitors),
+            "attendants": len(self.attendants.present),
+            "tunnels": self.tunnels.count,
+            "tunnel_bytes_total": self.tunnels.passed_bytes,
+            "slow_tunnels_total": self.tunnels.slow_count,
+            "buffered_bytes": sum(each.buffered_bytes for each in self.visitors.values()),
+        }
+
+    def close_reasons(self) -> Mapping[str, int]:
+        """Return how often connections ended for each reason."""
+        return self._handshakes.close_reasons
+
+    async def admit(self, key: FeedId, feed: FeedId) -> None:
+        """Make somebody a member by an invite, also on a connection that is open."""
+        await self.book.write(self.book.invites.claim, key, feed)
+        self.review(feed)
+
+    async def apply_book(self) -> None:
+        """Review every connection."""
+        for number, feed in enumerate(list(self.visitors), 1):
+            self.review(feed)
+            if number % limits.LISTENERS_AT_ONCE == 0:
+                await asyncio.sleep(0)
+
+    def review(self, feed: FeedId) -> None:
+        """Apply to a connection what the book says now."""
+        visitor = self.visitors.get(feed)
+        if visitor is None:
+            return
+        if not self.book.members.may_connect(feed):
+            self._dismiss(visitor, "blocked")
+            return
+        policy = self.book.settings.policy
+        visitor.allow_calls(policy.tunnels + limits.OTHER_CALLS_MAX)
+        visitor.limit_rate(policy.kilobytes * 1000)
+        if visitor.is_member != policy.is_member(self.book.members.role(feed)):
+            visitor.is_member = not visitor.is_member
+            self.attendants.membership_changed(visitor)
+            for end in [end for end in visitor.ends.values() if end.call > 0]:
+                self.tunnels.close(end, GONE)
+
+    def tick(self, now: float) -> None:
+        """See to stalled tunnels, pings and silent peers."""
+        self.tunnels.check_stalls(now)
+        self._weigh()
+        for visitor in self.visitors.values():
+            if visitor.ball and visitor.serves_at is not None and now >= visitor.serves_at:
+                visitor.serves_at = None
+                visitor.ball.serve()
+                visitor.send_json(visitor.ball.call, [b"%d" % now_ms()])
+            silent_s = 0 if visitor.holds else now - visitor.heard_at
+            if silent_s > limits.SILENT_S and not visitor.test_call:
+                visitor.test_call = visitor.call("whoami", CallKind.ASYNC)  # a refusal will do
+                visitor.heard_at = now - limits.SILENT_S
+            elif silent_s > limits.SILENT_S_MAX:
+                visitor.abort("idle")
+
+    def count_bytes(self, count: int) -> None:
+        """Hear that bytes were received, which may be in some buffer now."""
+        self._unweighed_bytes += count
+        if self._unweighed_bytes > limits.WEIGH_BYTES:
+            self._weigh()
+
+    def _weigh(self) -> None:
+        self._unweighed_bytes = 0
+        held = {each: size for each in self.visitors.values() if (size := each.buffered_bytes)}
+        total = sum(held.values())
+        while total > limits.BUFFERED_BYTES_MAX:
+            largest = max(held, key=held.__getitem__)
+            total -= held.pop(largest)
+            largest.abort("too-much-buffered")
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Let in whom the book allows. In a full room, a non-member gives way to a member."""
+        members = self.book.members
+        if peer == self.site.id or not members.may_connect(peer):
+            return False
+        if peer in self.visitors:
+            self._dismiss(self.visitors[peer], "replaced")
+        elif len(self.visitors) >= self.book.settings.policy.connections:
+            strangers = (each for each in self.visitors.values() if not members.role(each.id))
+            if members.role(peer) is None or (stranger := next(strangers, None)) is None:
+                link.abort("too-many-connections")
+                return False
+            self._dismiss(stranger, "gave-way")
+        return True
+
+    def ready(self, link: Link) -> None:
+        """Begin with a visitor."""
+        visitor = cast("Visitor", link)
+        self._handshakes.complete(link)
+        link.transport.set_write_buffer_limits(limits.QUEUE_BYTES_HIGH, limits.QUEUE_BYTES_LOW)
+        self.visitors[visitor.id] = visitor
+        self.review(visitor.id)
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        """Pass on the bytes of a tunnel, or handle a call."""
+        visitor = cast("Visitor", link)
+        end = visitor.ends.get(event.call)
+        if isinstance(event, ItemsReceived) and end is not None:
+            self.tunnels.pass_on(end, event)
+            return
+        visitor.frames.spend(1, visitor.heard_at)
+        if isinstance(event, CallReceived):
+            self._serve(visitor, event)
+        elif isinstance(event, ItemsReceived):
+            _volley(visitor, event.call)
+        elif event.call in visitor.questions:
+            answer = event.body if isinstance(event, AnswerReceived) else b""
+            visitor.questions.pop(event.call).set_result(answer)
+        elif event.call == visitor.test_call:
+            visitor.test_call = 0
+        elif isinstance(event, CallEnded):
+            if end is not None:
+                self.tunnels.close(end, event.error)
+            visitor.unended.discard(event.call)
+            self.attendants.stream_ended(visitor, event.call)
+
+    def _serve(self, visitor: Visitor, event: CallReceived) -> None:
+        method = METHODS.get(event.name)
+        if method is None or method.kind is not event.kind:
+            visitor.perform(EndCall(event.call, missing_method(event.name)))
+        elif method.is_costly and not visitor.costly.take(visitor.heard_at):
+            visitor.perform(EndCall(event.call, "too many calls: try again in a minute"))
+        else:
+            try:
+                result = method.serve(self, visitor, event)
+            except ApiError as error:
+                visitor.perform(EndCall(event.call, str(error.message)))
+                return
+            if isinstance(result, Coroutine):
+                self.spawn(_answer_later(visitor, event.call, result))
+            elif event.kind is CallKind.ASYNC:
+                visitor.perform(Answer(event.call, BodyType.JSON, orjson.dumps(result)))
+
+    def drained(self, link: Link) -> None:
+        """Let the senders of a visitor go on."""
+        self.tunnels.drained(cast("Visitor", link))
+
+    def lost(self, link: Link, reason: str) -> None:
+        """Forget a connection."""
+        self._handshakes.fail(link, reason)
+        if link.peer is not None and self.visitors.get(link.peer) is link:
+            self._dismiss(self.visitors[link.peer], reason)
+
+    def _dismiss(self, visitor: Visitor, reason: str) -> None:
+        if visitor.buffered_bytes:  # which nothing would count from now on
+            visitor.abort(reason)
+        visitor.close(reason)
+        del self.visitors[visitor.id]
+        self._handshakes.count(reason)
+        self.attendants.forget(visitor)
+        for end in list(visitor.ends.values()):
+            self.tunnels.close(end, GONE)
+        log.info("disconnected", peer=visitor.id[:9], reason=reason)
+
+
+async def _answer_later(visitor: Visitor, call: int, result: Awaitable[object]) -> None:
+    try:
+        visitor.send(Answer(call, BodyType.JSON, orjson.dumps(await result)))
+    except ApiError as error:
+        visitor.send(EndCall(call, str(error.message)))
+
+
+def _volley(visitor: Visitor, call: int) -> None:
+    ball, now = visitor.ball, monotonic()
+    if ball is not None and ball.call == call and ball.receive(now) is Stroke.VOLLEY:
+        visitor.send_json(call, [b"%d" % now_ms()])
+        visitor.serves_at = now + ball.interval_s

@@ -1,0 +1,79 @@
+"""Where the world finds a server, and the links that lead there."""
+
+from base64 import b64encode
+from urllib.parse import urlsplit
+
+import msgspec
+
+from lichen.feed.addresses import NetAddress, encode_address, make_net_address
+from lichen.feed.message import FeedId
+from lichen.feed.refs import feed_id_from_bytes
+from lichen.node.errors import ApiError
+from lichen.words import N_
+
+ROOM, PUB = "room", "pub"
+_OPEN_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
+_LOOPBACK = {"localhost", "127.0.0.1", "::1"}
+
+
+class Site(msgspec.Struct, frozen=True):
+    """A server from outside: ``url`` is its website, ``host`` and ``port`` are for peers."""
+
+    kind: str
+    id: FeedId
+    url: str
+    host: str
+    port: int
+
+    @property
+    def address(self) -> str:
+        """Return the multiserver address."""
+        transport = "onion" if self.host.endswith(".onion") else "net"
+        return encode_address(NetAddress(self.host, self.port, self.id, transport=transport))
+
+    @property
+    def open_code(self) -> str:
+        """Return the invite of an open room, as clients of version 1 know it."""
+        return f"{self.address}:{_OPEN_SEED}"
+
+    def invite_link(self, code: str) -> str:
+        """Return the page of an invite."""
+        return f"{self.url}/join?invite={code}"
+
+    def invite(self, code: str) -> str:
+        """Return what is pasted into an app: a room's link, or a pub's code for ssb-invite."""
+        if self.kind == ROOM:
+            return self.invite_link(code)
+        return f"{self.host}:{self.port}:{self.id}~{b64encode(bytes.fromhex(code)).decode()}"
+
+
+def parse_url(text: str) -> str:
+    """Return the origin that a domain or URL means, as browsers write it. Raises ApiError."""
+    scheme, _, place = text.strip().lower().rpartition("://")
+    scheme = scheme or "https"
+    host, port = parse_place(place.removesuffix("/"))
+    if scheme != "https" and not (
+        scheme == "http" and (host in _LOOPBACK or host.endswith(".onion"))
+    ):
+        raise ApiError("usage", N_("Apps accept invites over HTTPS only. Begin with https://."))
+    name = f"[{host}]" if ":" in host else host
+    is_usual = port in {None, 443 if scheme == "https" else 80}
+    return f"{scheme}://{name}" if is_usual else f"{scheme}://{name}:{port}"
+
+
+def parse_place(text: str) -> tuple[str, int | None]:
+    """Read ``HOST`` or ``HOST:PORT``. Raises ApiError."""
+    fault = ApiError(
+        "usage",
+        N_("{text} is not the name of a server.", text=text),
+        N_("Give a domain and perhaps a port, without a path: ssb.example.org:8443"),
+    )
+    try:
+        parts = urlsplit(f"//{text}")
+        host = (parts.hostname or "").encode("idna").decode()
+        make_net_address(host, parts.port or 0, feed_id_from_bytes(bytes(32)))
+    except ValueError as error:
+        raise fault from error
+    if parts.netloc != text or "@" in text:
+        raise fault
+    return host, parts.port

@@ -1,0 +1,120 @@
+"""The routes of the website, and the checks that every request passes."""
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from time import monotonic
+
+from starlette.applications import Starlette
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
+from starlette.routing import Route
+
+from lichen.node.errors import ApiError
+from lichen.rooms import limits
+from lichen.rooms.allowance import Allowance
+from lichen.rooms.server import Server
+from lichen.rooms.website import admin, monitoring, public, signing_in
+from lichen.rooms.website.visit import ASSETS, STATUS, Visit, no_page
+from lichen.words import N_
+
+Page = Callable[[Visit], Awaitable[Response]]
+_HEADERS = {
+    "content-security-policy": "default-src 'none'; style-src 'self'; img-src 'self' data:; "
+    "form-action 'self'; frame-ancestors 'none'; base-uri 'none'",
+    "x-content-type-options": "nosniff",
+    "referrer-policy": "same-origin",
+    "cache-control": "no-store",
+}
+_FOR_APPS = (public.claim, public.create_invite)
+"""They take a POST from anywhere, and so never act for the browser's session."""
+
+
+class Website:
+    """The ASGI application of one server."""
+
+    def __init__(self, server: Server, metrics_token: str | None) -> None:
+        self._server = server
+        self._clients: dict[str, Allowance] = {}
+        metrics = partial(monitoring.metrics, metrics_token)
+        self._cheap = (public.claim, monitoring.health, metrics, _static)
+        pages: list[tuple[str, str, Page]] = [
+            ("GET", "/", public.home),
+            ("GET", "/join", public.join),
+            ("POST", public.CLAIM_PATH, public.claim),
+            ("POST", "/create-invite", public.create_invite),
+            ("GET", "/notice/{name}", public.notice),
+            ("GET", "/login", signing_in.begin),
+            ("POST", "/login", signing_in.finish),
+            ("POST", "/logout", signing_in.sign_out),
+            ("GET", "/admin", admin.show),
+            ("GET", "/admin/{part}", admin.show),
+            ("POST", "/admin/{part}", admin.change),
+            ("GET", "/health", monitoring.health),
+            ("GET", "/metrics", metrics),
+            ("GET", "/static/{digest}/{file:path}", _static),
+            ("GET", "/alias/{name}", public.alias),
+            ("GET", "/{name:path}", public.alias),
+        ]
+        self.asgi = Starlette(
+            routes=[
+                Route(path, partial(self._serve, page), methods=[method])
+                for method, path, page in pages
+            ]
+        )
+
+    async def _serve(self, page: Page, request: Request) -> Response:
+        try:
+            response = await self._answer(page, Visit(self._server, request))
+        except ApiError as error:  # not even the page of a fault can be made without the book
+            response = PlainTextResponse(error.words, 503)
+        except ClientDisconnect:
+            response = Response(status_code=400)
+        for name, value in _HEADERS.items():
+            response.headers.setdefault(name, value)
+        return response
+
+    async def _answer(self, page: Page, visit: Visit) -> Response:
+        try:
+            if page not in self._cheap:
+                self._check_pace(visit.request)
+            if visit.request.method == "POST":
+                if page not in _FOR_APPS:
+                    _check_origin(visit)
+                visit.body = await _read_body(visit.request)
+                visit.identify()  # a body may take so long that the session has ended
+            return await page(visit)
+        except ApiError as error:
+            status, words = STATUS.get(error.slug, 503), visit.tell(error)
+            if visit.wants_json or page in self._cheap:
+                return JSONResponse({"status": "error", "error": words}, status)
+            return await visit.show("fault.html", status, problem=words)
+
+    def _check_pace(self, request: Request) -> None:
+        host, now = request.client.host if request.client else "", monotonic()
+        if host not in self._clients:
+            if len(self._clients) >= limits.CLIENTS_MAX:
+                del self._clients[next(iter(self._clients))]
+            self._clients[host] = Allowance(limits.PAGES_PER_S, limits.PAGES_BURST, now)
+        if not self._clients[host].take(now):
+            raise ApiError("limit", N_("Too many requests. Try again in a minute."))
+
+
+def _check_origin(visit: Visit) -> None:
+    if visit.request.headers.get("origin") != visit.site.url:
+        raise ApiError("refused", N_("Forms work only on pages of {url}.", url=visit.site.url))
+
+
+async def _read_body(request: Request) -> bytes:
+    body = bytearray()
+    async for piece in request.stream():
+        body += piece
+        if len(body) > limits.BODY_BYTES_MAX:
+            raise ApiError("usage", N_("The request is too large."))
+    return bytes(body)
+
+
+async def _static(visit: Visit) -> Response:
+    file = ASSETS.find(**visit.request.path_params)
+    if file is None:
+        raise no_page()
+    return FileResponse(file, headers={"cache-control": "max-age=31536000, immutable"})

@@ -1,0 +1,82 @@
+"""Pages for everybody. Rules: SSB HTTP Invites; Rooms 2, "alias web endpoint"."""
+
+import msgspec
+from starlette.responses import RedirectResponse, Response
+
+from lichen.feed.uris import ActionUri, encode_uri
+from lichen.node.errors import ApiError
+from lichen.rooms.book.invites import key_of
+from lichen.rooms.book.notices import choose_notice
+from lichen.rooms.policy import parse_feed
+from lichen.rooms.website.visit import Visit, no_page, successful
+from lichen.words import N_
+
+CLAIM_PATH = "/invite/consume"
+
+
+class _Claim(msgspec.Struct):
+    id: str
+    invite: str
+
+
+def action_uri(action: str, **parameters: str) -> str:
+    """Return a link that opens an SSB app."""
+    return encode_uri(ActionUri(action, {"action": action, **parameters}))
+
+
+async def home(visit: Visit) -> Response:
+    """Say what this server is, and how to join."""
+    return await visit.show("home.html")
+
+
+async def join(visit: Visit) -> Response:
+    """Show an invite. Looking at it does not use it."""
+    code = visit.query.get("invite") or visit.query.get("token", "")
+    visit.book.invites.check(key_of(code))
+    facts = {"invite": code, "postTo": visit.site.url + CLAIM_PATH}
+    if visit.wants_json:
+        return successful(**facts)
+    return await visit.show("join.html", code=code, uri=action_uri("claim-http-invite", **facts))
+
+
+async def claim(visit: Visit) -> Response:
+    """Make a member of whoever sends a valid code."""
+    try:
+        sent = msgspec.json.decode(visit.body, type=_Claim)
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise ApiError("usage", N_("Send a JSON object with id and invite.")) from error
+    await visit.server.admit(key_of(sent.invite), parse_feed(sent.id))
+    return successful(multiserverAddress=visit.site.address)
+
+
+async def create_invite(visit: Visit) -> Response:
+    """Give an invite to a visitor of an open server."""
+    link = visit.site.invite_link(await visit.book.write(visit.book.invites.create, None))
+    return successful(url=link) if visit.wants_json else RedirectResponse(link, 303)
+
+
+async def alias(visit: Visit) -> Response:
+    """Say who has an alias, and how to reach them."""
+    found = visit.book.aliases.find(visit.request.path_params["name"].lower().removesuffix("/"))
+    if found is None:
+        raise no_page()
+    facts = {
+        "multiserverAddress": visit.site.address,
+        "roomId": visit.site.id,
+        "userId": found.owner,
+        "alias": found.name,
+        "signature": found.signature,
+    }
+    if visit.wants_json:
+        return successful(**facts)
+    return await visit.show("alias.html", alias=found, uri=action_uri("consume-alias", **facts))
+
+
+async def notice(visit: Visit) -> Response:
+    """Show a notice in the language that was chosen, or that the browser prefers."""
+    name = visit.request.path_params["name"]
+    versions = [each for each in visit.book.notices.all() if each.name == name]
+    if not versions:
+        raise no_page()
+    wanted = visit.query.get("language") or visit.request.headers.get("accept-language", "")
+    return await visit.show("notice.html", notice=choose_notice(versions, wanted), others=versions)

@@ -1,0 +1,139 @@
+"""One request as a page sees it, and the ways to answer it."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache, lru_cache
+from pathlib import Path
+from urllib.parse import parse_qsl, quote
+
+import jinja2
+from markupsafe import Markup
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, JSONResponse, Response
+
+from lichen import web
+from lichen.node.errors import ApiError
+from lichen.node.meeting.qr import qr_svg
+from lichen.rooms.policy import NOTICES, moderates
+from lichen.rooms.server import Server
+from lichen.web.assets import Assets
+from lichen.web.text.markdown import render
+from lichen.words import N_, Words, choose_language, words_for
+
+_HERE = Path(__file__).parent
+ASSETS = Assets({"web": Path(web.__file__).with_name("static"), "rooms": _HERE / "static"})
+SESSION = "session"
+STATUS = {"usage": 400, "refused": 403, "not-found": 404, "limit": 429}
+"""By the slug of a fault; any other is the server's own."""
+_RENDERER = ThreadPoolExecutor(max_workers=1, thread_name_prefix="page")
+
+
+class Visit:
+    """Who asks what."""
+
+    def __init__(self, server: Server, request: Request) -> None:
+        self.server = server
+        self.book = server.book
+        self.site = server.site
+        self.request = request
+        self.query = request.query_params
+        self.body = b""
+        self.words = words_for(choose_language(request.headers.get("accept-language", "")))
+        self._is_secure = self.site.url.startswith("https:")
+        self.identify()
+
+    def identify(self) -> None:
+        """Look up who is signed in, and in which role."""
+        self.member = self.book.sessions.owner(self.cookie(SESSION))
+        self.role = None if self.member is None else self.book.members.role(self.member)
+
+    @property
+    def form(self) -> dict[str, str]:
+        """Return the fields that were sent."""
+        return dict(parse_qsl(self.body.decode("utf-8", "replace"), keep_blank_values=True))
+
+    @property
+    def wants_json(self) -> bool:
+        """Tell whether a program asks."""
+        return self.query.get("encoding") == "json" or any(
+            "application/json" in self.request.headers.get(name, "")
+            for name in ("accept", "content-type")
+        )
+
+    def _cookie_name(self, name: str) -> str:
+        return f"{'__Host-' if self._is_secure else ''}{self.site.kind}-{name}"
+
+    def cookie(self, name: str) -> str:
+        """Return a cookie, empty if there is none."""
+        return self.request.cookies.get(self._cookie_name(name), "")
+
+    def with_cookie(self, response: Response, name: str, value: str, lasts_s: float) -> Response:
+        """Return a response that sets a cookie."""
+        response.set_cookie(
+            self._cookie_name(name), value, int(lasts_s), secure=self._is_secure, httponly=True
+        )
+        return response
+
+    def tell(self, error: ApiError) -> str:
+        """Return a fault in the visitor's language."""
+        return " ".join(error.told(self.words)).strip()
+
+    async def show(self, template: str, status: int = 200, **data: object) -> Response:
+        """Answer with a page."""
+        data |= {
+            "site": self.site,
+            "policy": self.book.settings.policy,
+            "server_name": self.book.settings.name,
+            "notice_names": self.book.notices.names(),
+            "role": self.role,
+            "moderates": moderates(self.role),
+        }
+        page = _RENDERER.submit(lambda: _templates(self.words).get_template(template).render(data))
+        return HTMLResponse(await asyncio.wrap_future(page), status)
+
+
+def successful(**members: str) -> Response:
+    """Answer a program as the specifications of invites and aliases say."""
+    return JSONResponse({"status": "successful", **members})
+
+
+def no_page() -> ApiError:
+    """Return the fault of a path that leads nowhere."""
+    return ApiError("not-found", N_("There is no such page or alias. Check the spelling."))
+
+
+class _NoLinks:
+    """A server has no pages for ids; the sanitiser removes links of this scheme."""
+
+    def feed(self, *_target: str) -> str:
+        return "ssb:"
+
+    message = blob = channel = feed
+
+
+@lru_cache(maxsize=32)
+def _markdown(text: str) -> Markup:
+    return Markup(render(text, _NoLinks()))  # noqa: S704 (sanitised by render)
+
+
+@lru_cache(maxsize=32)
+def _qr(text: str) -> str:
+    return f"data:image/svg+xml,{quote(qr_svg(text))}"
+
+
+@cache
+def _templates(words: Words) -> jinja2.Environment:
+    made = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(_HERE / "templates"),
+        autoescape=True,
+        undefined=jinja2.StrictUndefined,
+        trim_blocks=True,
+        auto_reload=False,
+        extensions=["jinja2.ext.i18n"],
+    )
+    made.install_gettext_callables(  # type: ignore[attr-defined]
+        words.gettext, words.ngettext, newstyle=True
+    )
+    made.globals |= {"words": words, "static": ASSETS.path, "notice_titles": NOTICES}
+    made.filters |= {"markdown": _markdown, "qr": _qr}
+    return made
