@@ -1,0 +1,86 @@
+"""Real servers and the commands beside them."""
+
+import asyncio
+import json
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+import structlog
+from callers import Caller
+from lichen_room import LichenRoom
+from peers import PeerError, wait_until
+
+from lichen.cli.group import build_group
+from lichen.node.errors import ApiError
+from lichen.rooms.site import parse_url
+
+
+@pytest.fixture
+def run(capsys: pytest.CaptureFixture[str]) -> Iterator[Any]:
+    def run(server: LichenRoom, *words: str) -> list[Any]:
+        line = [server.kind, *words, "--json", "--home", str(server.home)]
+        build_group().main(line, standalone_mode=False)
+        return [json.loads(each) for each in capsys.readouterr().out.splitlines()]
+
+    umask, logging = os.umask(0o077), structlog.get_config()
+    yield run
+    os.umask(umask)
+    structlog.configure(**logging)
+
+
+def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) -> None:
+    room, feed, here = LichenRoom(tmp_path), Caller().id, ("--host", "127.0.0.1", "--port", "0")
+    with pytest.raises(ApiError, match="No server"):
+        run(room, "invite")
+    with room, room.browser() as browser:
+        address, code = room.address, run(room, "invite", "--note", "choir")[0]["url"][-64:]
+        browser.post("/invite/consume", json={"id": feed, "invite": code}).raise_for_status()
+        (tmp_path / "news.md").write_text("Grüße\r\n", "utf-16")
+        run(room, "notice", "news", "de", str(tmp_path / "news.md"))
+        assert "Grüße" in browser.get("/notice/news").text
+    with room:
+        assert room.address == address
+        assert [(each["id"], each["note"]) for each in run(room, "members")] == [(feed, "choir")]
+        room.renew_certificate()
+        assert room.metric("members") == 1
+        with pytest.raises(ApiError) as second:
+            run(room, "start", *here)
+        assert second.value.slug == "locked"
+        assert (room.stop(), room.printed) == (0, "")
+    assert run(room, "status")[0]["isRunning"] is False
+    (room.home / "secret").unlink()
+    with pytest.raises(ApiError, match="secret file"):
+        run(room, "start", *here)
+    with pytest.raises(ApiError, match="another server"):
+        run(LichenRoom(tmp_path, "pub"), "start", "--url", "localhost", *here)
+
+
+def test_pub_takes_more_than_a_peer_and_follows_its_book(tmp_path: Path, run: Any) -> None:
+    async def scene() -> None:
+        member, *strangers = [await Caller().connect(pub.address) for _ in range(260)]
+        run(pub, "add", member.id)
+        run(pub, "set", "--mode", "restricted")
+        await strangers[-1].until(lambda: strangers[-1].link.is_lost)
+        with pytest.raises(PeerError):
+            await Caller().connect(pub.address)
+        wait_until(lambda: pub.metric("messages") == 2)
+        said = await member.ask("createHistoryStream", {"id": pub.feed, "seq": 2}, kind="source")
+        assert said["value"]["content"]["contact"] == member.id
+        run(pub, "ban", member.id)
+        await member.until(lambda: member.link.is_lost)
+
+    with LichenRoom(tmp_path, "pub") as pub:
+        wait_until(lambda: pub.metric("messages") == 1)
+        asyncio.run(scene())
+        assert (pub.stop(), pub.printed) == (0, "")
+
+
+def test_url_is_written_as_browsers_do() -> None:
+    assert parse_url(" HTTPS://Mühle.example:443/") == "https://xn--mhle-0ra.example"
+    assert parse_url("[::1]:8443") == "https://[::1]:8443"
+    for text in ("http://a.example", "a.example/room", "a b", "a.example:port", "me@a.example"):
+        with pytest.raises(ApiError):
+            parse_url(text)

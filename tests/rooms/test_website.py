@@ -1,0 +1,114 @@
+"""Invites, sign-in, roles and notices over HTTP."""
+
+import asyncio
+import re
+from typing import Any
+from urllib.parse import unquote
+
+from callers import Caller
+
+from lichen.feed.room_claims import sign_in_claim
+from lichen.rooms import limits
+
+
+async def claim(browser: Any, code: str, feed: str = "") -> Any:
+    sent = {"id": feed or Caller().id, "invite": code}
+    return (await browser.post("/invite/consume", json=sent)).json()
+
+
+async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
+    browser, code = at.browser(), at.book.invites.create(at.site.id)
+    answers = await asyncio.gather(*(claim(browser, code) for _ in range(30)))
+    assert [each["status"] for each in answers].count("successful") == 1
+    (winner,) = at.book.members.all()
+    assert (await claim(browser, code, winner.id))["multiserverAddress"] == at.site.address
+
+
+async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
+    browser, invites, banned = at.browser(), at.book.invites, await at.caller()
+    good, revoked = invites.create(at.site.id), invites.create(banned.id)
+    at.book.members.ban(banned.id)
+    for code, words in (
+        (invites.create(at.site.id, days=-1), "expired"),
+        (revoked, "revoked"),
+        (good[:-3], "incomplete"),
+        ("0" * 64, "not known"),
+    ):
+        assert words in (await claim(browser, code))["error"]
+        assert words in (await browser.get(at.site.invite_link(code))).text
+    for body in (b"", b"[]", b"\xff", b'{"x":' + b"[" * 50_000, bytes(200_000)):
+        assert (await browser.post("/invite/consume", content=body)).status_code == 400
+    assert "banned" in (await claim(browser, good, banned.id))["error"]
+    assert "not a feed id" in (await claim(browser, good, "@short"))["error"]
+    at.book.settings.change({"members": 0})
+    assert "full" in (await claim(browser, good))["error"]
+    assert [each.uses for each in invites.all()] == [1]
+
+
+async def test_public_invites_are_bounded_and_end_with_the_mode(at: Any, monkeypatch: Any) -> None:
+    for name, value in (("PUBLIC_INVITES_MAX", 2), ("PAGES_BURST", 3), ("PAGES_PER_S", 1e-9)):
+        monkeypatch.setattr(limits, name, value)
+    at.book.settings.change({"mode": "open"})
+    browser, as_json = at.browser(), {"accept": "application/json"}
+    answers = [await browser.post("/create-invite", headers=as_json) for _ in range(4)]
+    assert [each.status_code for each in answers] == [200, 200, 200, 429]
+    assert answers[0].json()["url"].startswith(f"{at.site.url}/join?invite=")
+    assert len(at.book.invites.all()) == 2
+    at.book.settings.change({"mode": "community"})
+    assert at.book.invites.all() == []
+
+
+async def test_sign_in_needs_a_member_its_signature_and_the_same_browser(at: Any) -> None:
+    browser, member, stranger = at.browser(), await at.caller(), await at.caller(None)
+    ours = unquote(re.findall(r";sc=([^&]+)", (await browser.get("/login")).text)[0])
+    tries = [(stranger, stranger), (member, stranger), (member, member), (member, member)]
+    answers = []
+    for who, signer in tries:
+        solution = signer.sign(sign_in_claim(at.site.id, who.id, ours, "A" * 43))
+        answers.append(await who.ask("httpAuth.sendSolution", ours, "A" * 43, solution))
+    assert answers == [False, False, True, False]
+    assert (await at.browser().post("/login")).url.path == "/login"
+    assert (await browser.post("/login")).url.path == "/admin"
+    at.book.members.remove(member.id)
+    assert (await browser.get("/admin")).url.path == "/login"
+    link = {"token": at.book.sessions.make_link()}
+    assert [(await browser.post("/login", data=link)).status_code for _ in "12"] == [200, 403]
+
+
+async def test_roles_keep_to_their_own(at: Any) -> None:
+    member, moderator, admin = [(await at.caller(r)).id for r in ("member", "moderator", "admin")]
+    at.book.invites.create(admin)
+    for who, part, form, status in (
+        (member, "bans", {"id": Caller().id}, 403),
+        (member, "invites", {"revoke": "1"}, 404),
+        (member, "invites", {"uses": "5"}, 400),
+        (moderator, "settings", {"mode": "open"}, 403),
+        (moderator, "members", {"id": member, "role": "admin"}, 403),
+        (moderator, "bans", {"id": admin}, 403),
+        (admin, "settings", {"members": "-1"}, 400),
+        (moderator, "bans", {"id": f' "{member}" ', "comment": "why"}, 200),
+    ):
+        assert (await at.browser(who).post(f"/admin/{part}", data=form)).status_code == status
+    elsewhere = {"origin": "https://other.example"}
+    await at.browser(admin).post("/admin/bans", data={"id": moderator}, headers=elsewhere)
+    await at.browser().post("/admin/bans", data={"id": moderator})
+    assert [(ban.id, ban.comment) for ban in at.book.members.bans()] == [(member, "why")]
+    assert (await at.browser(admin).get("/metrics")).status_code == 401
+
+
+async def test_notice_is_in_the_language_of_the_browser(at: Any) -> None:
+    at.book.notices.put("conduct", "en", "**Be kind** <script>")
+    at.book.notices.put("conduct", "pt_BR", "Seja gentil")
+    for wanted, text in (("fi,pt;q=0.8", "Seja gentil"), ("fi", "kind</strong> &lt;script")):
+        page = await at.browser().get("/notice/conduct", headers={"accept-language": wanted})
+        assert text in page.text
+
+
+async def test_silent_connections_give_way(at: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr(limits, "WEB_CONNECTIONS_MAX", 3)
+    monkeypatch.setattr(limits, "WEB_CROWDED_S_MAX", 0.05)
+    silent = [await asyncio.open_connection(*at.web) for _ in range(5)]
+    assert (await at.browser().get("/health")).json() == {"status": "ok"}
+    assert await silent[0][0].read() == b""
+    for _, writer in silent:
+        writer.close()
