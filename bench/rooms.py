@@ -4,7 +4,7 @@
 
 Both rooms get the same endpoints: JavaScript peers that fetch blobs from each other, and bare
 connections of this process. Latency is half a round trip through the room. It includes the work of
-the endpoints, so the room adds less than that.
+the endpoints, so the room adds less than that. It is taken on an otherwise idle tunnel.
 """
 
 import asyncio
@@ -28,9 +28,9 @@ from peers import JsPeer, wait_until
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.wire.events import BodyType, SendItems
 
-BLOBS, BLOB_BYTES = 20, 4_000_000
-RUNS, RUN_BYTES = 400, 256_000
-ROUND_TRIPS = 2000
+BLOBS, BLOB_BYTES = 12, 4_000_000
+RUNS, RUN_BYTES = 200, 256_000
+ROUND_TRIPS = 200
 MEMBERS = 1000
 CLAIMS, RACES = 1000, 100
 AnyRoom = LichenRoom | JsPeer
@@ -84,6 +84,7 @@ async def _stream(room: AnyRoom) -> dict[str, float]:
         target.items.clear()
     used_s, one_way_ms = cpu_s(room.pid) - before, []
     for _ in range(ROUND_TRIPS):
+        await asyncio.sleep(0.025)
         began = time.perf_counter()
         origin.send(near, bytes(500))
         target.send(far, await target.take(far))

@@ -130,7 +130,7 @@ async def test_paused_sender_goes_on_when_the_target_reads(at: Any) -> None:
     await fill(at, sender, near)
     sender.send(near, b"last")
     slow.link.resume_reading()
-    await slow.until(lambda: slow.items[far][-1:] == [b"last"])
+    await slow.until(lambda: b"".join(slow.items[far][-1:]).endswith(b"last"))
 
 
 async def test_buffers_of_all_are_bounded(at: Any, monkeypatch: Any) -> None:

@@ -17,9 +17,9 @@ class Allowance:
         self._at = now
         return max(0.0, -self._left / self.per_s)
 
-    def take(self, now: float) -> bool:
-        """Spend one if there is one."""
-        if self.spend(1, now):
-            self._left += 1
+    def take(self, now: float, amount: float = 1) -> bool:
+        """Spend without credit; tell whether there was enough."""
+        if self.spend(amount, now):
+            self._left += amount
             return False
         return True

@@ -16,9 +16,15 @@ FRAMES_PER_S = 2000.0  # outside of tunnels; a faster peer is read more slowly
 FRAMES_BURST = 4000.0  # a legacy peer asks for thousands of feeds when it connects
 COSTLY_PER_S = 2.0  # calls that write, send a list or disturb another peer
 COSTLY_BURST = 200.0  # a peer opens a tunnel to each friend when it connects
+BULK_BYTES_PER_S = 1_000_000  # a peer that sends faster is in a bulk transfer
+BULK_BYTES_BURST = 64_000  # unless it sends no more than this: a few messages
+BULK_S = 0.02  # a bulk transfer is over after so long at a lower rate
+GATHER_S = 0.005  # between reads in bulk: waking up costs more than passing on a few kilobytes
+GATHER_BYTES = 100_000  # after a larger read the next follows at once, so speed is not limited
 
 PAIR_TUNNELS_MAX = 8  # from one peer to another: one is usual, a friend link needs a second
 STRANGER_TUNNELS_MAX = 32  # of non-members to one member, so that members still get through
+JOINED_BYTES_MAX = 64 << 10  # frames that came together go on as one, up to this size
 UNENDED_MAX = 1024  # tunnels that were ended here and whose target has not confirmed it
 QUEUE_BYTES_HIGH = 6 << 20  # wait for a slow peer before its senders are paused: a whole blob
 QUEUE_BYTES_LOW = 5 << 20  # they are read again from here down

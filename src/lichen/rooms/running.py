@@ -120,6 +120,9 @@ class _Run:
 
 
 async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
+    # Once glibc has freed a block this large, it reuses smaller ones instead of mapping new pages
+    # for each read of a socket.
+    bytes(2 << 20)
     loop, is_over = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, is_over.set)

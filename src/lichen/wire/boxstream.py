@@ -6,23 +6,37 @@ nonce. A header of zeros is the goodbye: a stream that stops without one was cut
 
 Refused: a header or body that does not open, a length of 0 or above 4096. Bytes after the goodbye
 mean nothing and are dropped, as JavaScript peers do.
+
+libsodium is called without PyNaCl's wrappers, which cost more than opening a small box: JavaScript
+peers send four boxes for each 4 KiB in a tunnel. So lengths are checked here: keys when a stream
+begins, bodies before they are written to the scratch buffer.
 """
 
 import struct
 
-from nacl.bindings import crypto_secretbox_easy, crypto_secretbox_open_easy
-from nacl.exceptions import CryptoError
+from nacl._sodium import ffi, lib  # type: ignore[import-not-found]
+from nacl.bindings import crypto_secretbox_easy
 
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 
 BODY_BYTES_MAX = 4096
 HEADER_BYTES = 34
 TAG_BYTES = 16
+KEY_BYTES = 32
 NONCE_BYTES = 24
 NONCE_MASK = (1 << 8 * NONCE_BYTES) - 1
 GOODBYE_HEADER = bytes(2 + TAG_BYTES)
 
 _length_bytes = struct.Struct(">H")
+_SCRATCH = ffi.typeof(f"unsigned char[{TAG_BYTES + BODY_BYTES_MAX}]")
+_seal, _open = lib.crypto_secretbox_easy, lib.crypto_secretbox_open_easy
+_TAMPERED = ("box-tampered", "a box does not open: changed, cut or out of order")
+
+
+def _checked(key: bytes) -> bytes:
+    if len(key) != KEY_BYTES:
+        raise LocalProtocolError(f"a key has {KEY_BYTES} bytes")
+    return key
 
 
 class Boxer:
@@ -31,7 +45,7 @@ class Boxer:
     __slots__ = ("_key", "_nonce", "is_ended")
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
-        self._key = key
+        self._key = _checked(key)
         self._nonce = int.from_bytes(nonce, "big")
         self.is_ended = False
 
@@ -39,15 +53,20 @@ class Boxer:
         """Box any amount of data, in as few boxes as hold it; empty data needs none."""
         if self.is_ended:
             raise LocalProtocolError("nothing is boxed after the goodbye")
+        if not data:
+            return b""
         key, nonce = self._key, self._nonce
+        scratch = ffi.new(_SCRATCH)
+        sealed = ffi.buffer(scratch)
         boxes: list[bytes] = []
         for offset in range(0, len(data), BODY_BYTES_MAX):
             body = data[offset : offset + BODY_BYTES_MAX]
-            body_nonce = (nonce + 1) & NONCE_MASK
-            body_box = crypto_secretbox_easy(body, body_nonce.to_bytes(NONCE_BYTES, "big"), key)
-            header = _length_bytes.pack(len(body)) + body_box[:TAG_BYTES]
-            boxes.append(crypto_secretbox_easy(header, nonce.to_bytes(NONCE_BYTES, "big"), key))
-            boxes.append(body_box[TAG_BYTES:])
+            size = len(body)
+            _seal(scratch, body, size, ((nonce + 1) & NONCE_MASK).to_bytes(NONCE_BYTES), key)
+            header = _length_bytes.pack(size) + sealed[:TAG_BYTES]
+            body_box = sealed[TAG_BYTES : TAG_BYTES + size]
+            _seal(scratch, header, len(header), nonce.to_bytes(NONCE_BYTES), key)
+            boxes += (sealed[:HEADER_BYTES], body_box)
             nonce = (nonce + 2) & NONCE_MASK
         self._nonce = nonce
         return b"".join(boxes)
@@ -71,7 +90,7 @@ class Unboxer:
     __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "fault", "is_ended")
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
-        self._key = key
+        self._key = _checked(key)
         self._nonce = int.from_bytes(nonce, "big")
         self._buffer = bytearray()
         self._body_bytes = 0
@@ -100,37 +119,28 @@ class Unboxer:
     def _open_boxes(self, data: bytes, bodies: list[bytes]) -> int:
         """Open every whole header and body; return how many bytes were used."""
         offset, size = 0, len(data)
-        try:
-            while True:
-                if not self._body_bytes:
-                    end = offset + HEADER_BYTES
-                    if end > size:
-                        return offset
-                    header = self._open(data[offset:end])
-                    offset = end
-                    if header == GOODBYE_HEADER:
-                        self.is_ended = True
-                        return offset
-                    (self._body_bytes,) = _length_bytes.unpack_from(header)
-                    self._body_tag = header[2:]
-                    if not 0 < self._body_bytes <= BODY_BYTES_MAX:
-                        self._fail("box-length", "a box of a length that does not occur")
-                        return offset
-                end = offset + self._body_bytes
-                if end > size:
-                    return offset
-                bodies.append(self._open(self._body_tag + data[offset:end]))
-                offset = end
-                self._body_bytes = 0
-        except CryptoError:
-            self._fail("box-tampered", "a box does not open: changed, cut or out of order")
-            return offset
-
-    def _open(self, box: bytes) -> bytes:
-        nonce = self._nonce.to_bytes(NONCE_BYTES, "big")
-        opened = crypto_secretbox_open_easy(box, nonce, self._key)
-        self._nonce = (self._nonce + 1) & NONCE_MASK
-        return opened
+        key, nonce, body_bytes, tag = self._key, self._nonce, self._body_bytes, self._body_tag
+        scratch = ffi.new(_SCRATCH)
+        opened = ffi.buffer(scratch)
+        while (end := offset + (body_bytes or HEADER_BYTES)) <= size:
+            box = tag + data[offset:end]
+            if _open(scratch, box, len(box), nonce.to_bytes(NONCE_BYTES), key):
+                self._fail(*_TAMPERED)
+                break
+            offset, nonce = end, (nonce + 1) & NONCE_MASK
+            if body_bytes:
+                bodies.append(opened[:body_bytes])
+                body_bytes, tag = 0, b""
+                continue
+            header = opened[: HEADER_BYTES - TAG_BYTES]
+            body_bytes, tag = header[0] << 8 | header[1], header[2:]
+            if not 0 < body_bytes <= BODY_BYTES_MAX:
+                self.is_ended = header == GOODBYE_HEADER
+                if not self.is_ended:
+                    self._fail("box-length", "a box of a length that does not occur")
+                break
+        self._nonce, self._body_bytes, self._body_tag = nonce, body_bytes, tag
+        return offset
 
     def _fail(self, reason: str, words: str) -> None:
         self.fault = RemoteProtocolError(reason, words)

@@ -11,7 +11,7 @@ from time import monotonic
 from lichen.feed.message import FeedId
 from lichen.rooms import limits
 from lichen.rooms.relay.visitor import Visitor
-from lichen.wire.events import CallKind, EndCall, ItemsReceived, SendItems
+from lichen.wire.events import BodyType, CallKind, EndCall, ItemsReceived, SendItems
 
 TOO_SLOW = "the other end of the tunnel reads too slowly"
 GONE = "the other end of the tunnel has left the room"
@@ -66,7 +66,10 @@ class Tunnels:
                 self._stalled.setdefault(end, monotonic())
                 end.visitor.hold(end)
         self.passed_bytes += size
-        receiver.send(SendItems(end.other.call, event.body_type, event.items))
+        items = event.items
+        if event.body_type is BodyType.BINARY and size <= limits.JOINED_BYTES_MAX:
+            items = [b"".join(items)]  # the borders of frames mean nothing in a tunnel
+        receiver.send(SendItems(end.other.call, event.body_type, items))
 
     def drained(self, receiver: Visitor) -> None:
         """Read again from those who waited for a receiver."""

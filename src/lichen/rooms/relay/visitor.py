@@ -43,6 +43,8 @@ class Visitor(Link):
         self.costly = Allowance(limits.COSTLY_PER_S, limits.COSTLY_BURST, now)
         self.holds: set[Hashable] = set()
         self._bytes: Allowance | None = None
+        self._unhurried = Allowance(limits.BULK_BYTES_PER_S, limits.BULK_BYTES_BURST, now)
+        self._bulk_until = now
         self._count_bytes: Callable[[int], None] = room.count_bytes
         self._last_call = 0
 
@@ -71,6 +73,10 @@ class Visitor(Link):
         wait_s = self.frames.spend(0, now)
         if self._bytes is not None:
             wait_s = max(wait_s, self._bytes.spend(len(data), now))
+        if not self._unhurried.take(now, len(data)):
+            self._bulk_until = now + limits.BULK_S
+        if now < self._bulk_until and len(data) < limits.GATHER_BYTES:
+            wait_s = max(wait_s, limits.GATHER_S)
         if wait_s:
             self.hold(_TOO_FAST)
             asyncio.get_running_loop().call_later(wait_s, self.release, _TOO_FAST)
