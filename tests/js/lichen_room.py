@@ -107,7 +107,7 @@ class LichenRoom:
     def admin_link(self) -> str:
         """Return a link that signs a browser in as admin."""
         with self.book() as book:
-            return f"{self.url}/login?token={book.sessions.make_link()}"
+            return f"{self.url}/login?token={book.sessions.make_link(book.settings.site.id)}"
 
     def browser(self) -> httpx.Client:
         """Return a client of its website that keeps cookies."""

@@ -69,6 +69,10 @@ def test_pub_takes_more_than_a_peer_and_follows_its_book(tmp_path: Path, run: An
         wait_until(lambda: pub.metric("messages") == 2)
         said = await member.ask("createHistoryStream", {"id": pub.feed, "seq": 2}, kind="source")
         assert said["value"]["content"]["contact"] == member.id
+        with pub.browser() as browser:
+            token = run(pub, "admin", "--for", member.id)[0]["url"][-64:]
+            assert member.id in browser.post("/login", data={"token": token}).text
+            assert browser.get("/admin/bans").status_code == 403
         run(pub, "ban", member.id)
         await member.until(lambda: member.link.is_lost)
 

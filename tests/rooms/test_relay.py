@@ -103,7 +103,7 @@ async def test_aliases_cannot_be_squatted(at: Any) -> None:
 async def fill(at: Any, sender: Caller, call: int) -> None:
     """Send until the room stops reading, or ends the tunnel."""
     for _ in range(500):
-        if call in sender.ended or at.room.visitors[sender.id].holds:
+        if call in sender.ended or at.room.tunnels._stalled:
             return
         sender.send(call, bytes(100_000))
         await asyncio.sleep(0.001)

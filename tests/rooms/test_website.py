@@ -71,7 +71,7 @@ async def test_sign_in_needs_a_member_its_signature_and_the_same_browser(at: Any
     assert (await browser.post("/login")).url.path == "/admin"
     at.book.members.remove(member.id)
     assert (await browser.get("/admin")).url.path == "/login"
-    link = {"token": at.book.sessions.make_link()}
+    link = {"token": at.book.sessions.make_link(at.site.id)}
     assert [(await browser.post("/login", data=link)).status_code for _ in "12"] == [200, 403]
 
 

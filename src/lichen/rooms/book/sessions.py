@@ -1,4 +1,4 @@
-"""Browsers that are signed in, and the operator's one-use links. Only hashes are stored."""
+"""Browsers that are signed in, and one-use links to sign in. Only hashes are stored."""
 
 import hashlib
 import secrets
@@ -8,8 +8,8 @@ from lichen.feed.message import FeedId
 from lichen.rooms import limits
 from lichen.rooms.book.database import Database
 
-_LINK = "link"
-"""The owner of a token that is not a session yet."""
+_LINK = "link:"
+"""Stands before the owner of a token that is not a session yet."""
 
 
 class Sessions:
@@ -33,7 +33,7 @@ class Sessions:
 
     def owner(self, token: str) -> FeedId | None:
         """Return who is signed in with a token."""
-        sql = "SELECT owner FROM sessions WHERE digest = ? AND owner != ? AND expires > ?"
+        sql = "SELECT owner FROM sessions WHERE digest = ? AND NOT instr(owner, ?) AND expires > ?"
         found = self._db.one(sql, _digest(token), _LINK, time.time())
         return None if found is None else FeedId(found)
 
@@ -45,14 +45,20 @@ class Sessions:
         """Sign out all browsers of a member."""
         self._db.run("DELETE FROM sessions WHERE owner = ?", owner)
 
-    def make_link(self) -> str:
-        """Return a token that signs the operator in, once."""
-        return self.begin(_LINK, limits.SIGN_IN_S_MAX)
+    def make_link(self, owner: FeedId) -> str:
+        """Return a token that signs somebody in, once."""
+        return self.begin(_LINK + owner, limits.SIGN_IN_S_MAX)
 
-    def use_link(self, token: str) -> bool:
-        """Use up such a token; tell whether it was valid."""
-        sql = "DELETE FROM sessions WHERE digest = ? AND owner = ? AND expires > ? RETURNING 1"
-        return bool(self._db.run(sql, _digest(token), _LINK, time.time()))
+    def use_link(self, token: str) -> FeedId | None:
+        """Use up such a token; return whose it was, None if it is not valid."""
+        found = self._db.one(
+            "DELETE FROM sessions WHERE digest = ? AND instr(owner, ?) AND expires > ?"
+            " RETURNING owner",
+            _digest(token),
+            _LINK,
+            time.time(),
+        )
+        return None if found is None else FeedId(found.removeprefix(_LINK))
 
 
 def _digest(token: str) -> bytes:

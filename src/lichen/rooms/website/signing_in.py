@@ -47,13 +47,14 @@ async def finish(visit: Visit) -> Response:
     if not token and isinstance(room, Room):
         member = room.challenges.finish(visit.cookie(_SECRET))
         return await (begin(visit, is_early=True) if member is None else _let_in(visit, member))
-    if not await visit.book.write(visit.book.sessions.use_link, token):
+    member = await visit.book.write(visit.book.sessions.use_link, token)
+    if member is None:
         raise ApiError(
             "refused",
             N_("This link has already been used or has expired."),
             N_("Run: {command}", command=f"lichen {visit.site.kind} admin"),
         )
-    return await _let_in(visit, visit.site.id)
+    return await _let_in(visit, member)
 
 
 async def _let_in(visit: Visit, member: FeedId) -> Response:

@@ -19,7 +19,7 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
 from lichen.feed.texts import TextError, decode_text
 from lichen.rooms import limits
-from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_QUOTAS, Mode
+from lichen.rooms.policy import NOTICES, QUOTA_MAX, QUOTAS, ROOM_QUOTAS, Mode, parse_feed
 from lichen.store.lock import is_locked
 
 if TYPE_CHECKING:
@@ -187,10 +187,14 @@ def notice_command(session: Session, name: str, language: str, file: BinaryIO) -
 
 
 @command("admin", examples=("admin",), exits=EXITS, sets=HOME)
-def admin_command(session: Session) -> None:
+@click.option("--for", "member", metavar="ID", help=_("Sign in this member, with their own role."))
+def admin_command(session: Session, member: str | None) -> None:
     """Print a link to the admin page. It works once, for ten minutes."""
     with book_of(session) as book:
-        url = f"{book.settings.site.url}/login?token={book.sessions.make_link()}"
+        who = book.settings.site.id if member is None else parse_feed(member)
+        if book.members.role(who) is None:
+            raise usage_error(_("This id is not a member."))
+        url = f"{book.settings.site.url}/login?token={book.sessions.make_link(who)}"
     session.out.value({"url": url, "seconds": limits.SIGN_IN_S_MAX}, url)
 
 
