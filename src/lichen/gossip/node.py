@@ -188,6 +188,10 @@ class Node:
         """Describe a room. It is not in ``snapshot``, because its list may be long."""
         return (self._parts.rooms.get(room) or Room()).status()
 
+    def limit_connections(self, connections_max: int) -> None:
+        """Set how many peers are accepted from now on: a pub takes more than a peer."""
+        self._lifecycle.connections_max = connections_max
+
     def is_reached(self, peer: FeedId) -> bool:
         """Tell whether a peer is connected and not being tested: ``Reached`` ends a test."""
         session = self._lifecycle.session_with(peer)
