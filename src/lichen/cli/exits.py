@@ -43,7 +43,9 @@ _MEANING = {
     Exit.DONE: _("done, or nothing to change; also if the output was no longer read"),
     Exit.FAILED: _("failed, and no other code applies"),
     Exit.USAGE: _("wrong usage: an option, an argument or an ambiguous id"),
-    Exit.PARTLY_DONE: _("partly done: some messages or runs were rejected"),
+    Exit.PARTLY_DONE: _(
+        "partly done: some messages or runs were rejected, or a sync is incomplete"
+    ),
     Exit.NOT_FOUND: _("not found: an id, a name"),
     Exit.UNREACHABLE: _("no peer can be reached right now, or no answer came in time; try again"),
     Exit.REFUSED: _("refused: by a permission, by the other side or to protect your feed"),

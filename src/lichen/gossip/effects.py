@@ -110,6 +110,13 @@ class SaveClock(msgspec.Struct, frozen=True):
     clock: dict[FeedId, int]
 
 
+class SaveReceipt(msgspec.Struct, frozen=True):
+    """Remember up to which message a peer has the own feed."""
+
+    peer: FeedId
+    sequence: int
+
+
 class SaveAddress(msgspec.Struct, frozen=True):
     """Remember how a peer was reached, or how often it was not."""
 
@@ -206,6 +213,7 @@ Effect = (
     | ResumeReading
     | Ingest
     | SaveClock
+    | SaveReceipt
     | SaveAddress
     | ForgetAddress
     | SaveGuard

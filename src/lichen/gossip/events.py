@@ -207,6 +207,19 @@ class GuardLifted(msgspec.Struct, frozen=True):
     """A person allowed publishing in words, although too few peers were asked."""
 
 
+class ReceiptRecalled(msgspec.Struct, frozen=True):
+    """A new connection's peer had the own feed up to here; changes are to be reported."""
+
+    connection: ConnectionId
+    sequence: int
+
+
+class ReceiptsWanted(msgspec.Struct, frozen=True):
+    """The own feed has grown, or (``is_urgent``) a person wants every peer asked for it now."""
+
+    is_urgent: bool = False
+
+
 class BlobRead(msgspec.Struct, frozen=True):
     """A ``ReadBlob`` was performed up to ``end``; not as far as asked: the blob is here no more."""
 
@@ -297,6 +310,8 @@ Event = (
     | HopsChanged
     | MembersChanged
     | GuardLifted
+    | ReceiptRecalled
+    | ReceiptsWanted
     | BlobRead
     | BlobStored
     | BlobFailed

@@ -10,6 +10,7 @@ The same machine runs on sockets and in the lab's virtual world.
 from collections.abc import Callable, Mapping
 
 from lichen.feed.message import FeedId
+from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.calls.table import Calls
 from lichen.gossip.connections.doubts import Doubts
 from lichen.gossip.connections.guard import Guard
@@ -203,6 +204,14 @@ class Node:
         """Who follows and blocks whom, as far as the log tells."""
         return self._parts.replication.graph
 
+    def wanted(self) -> list[FeedId]:
+        """Return the feeds that are replicated, nearest first."""
+        return list(self._parts.replication.wanted)
+
+    def exchanges(self) -> list[Exchange]:
+        """Return how far the exchange with each connected peer is."""
+        return self._calls.receipts.exchanges()
+
     def hops(self) -> Mapping[FeedId, float]:
         """Return how far away each known feed is; negative: blocked, or followed no longer."""
         return self._parts.replication.hops
@@ -324,4 +333,6 @@ class Node:
         session = parts.sessions.get(event.connection)
         if session is not None:
             session.confirm(parts.out, event, parts.ebt, now)
+            if event.feed == parts.own:
+                self._calls.receipts.expect(event.connection, now)
             parts.mark_dirty(session)

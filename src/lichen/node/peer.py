@@ -129,6 +129,10 @@ class Peer:
             raise store_fault(error) from error
         return [stored for message in messages if (stored := self.log.get(message.key)) is not None]
 
+    def copies(self, sequence: int) -> int:
+        """Return how many peers have confirmed that they have an own message."""
+        return self._service.shell.copies.count(sequence)
+
     def alone(self, kind: str) -> asyncio.Lock:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""
         return self._service.alone(kind)

@@ -22,6 +22,7 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node import limits
+from lichen.node.carrying.copies import Copies
 from lichen.node.hub import Hub, tell_ingested
 from lichen.node.keyring import Keyring
 from lichen.node.meeting.guests import Guests
@@ -92,6 +93,7 @@ class Shell:
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
         self.blobs = PeerBlobs(store, self.deliver)
+        self.copies = Copies(store)
 
     def deliver(self, event: Event) -> None:
         """Tell the brain; perform what it answers. Safe to call from within an effect."""
@@ -132,6 +134,7 @@ class Shell:
         for grown in result.progress:
             if grown.feed == self.keyring.id:
                 self._look_for_secrets(grown.first, grown.last)
+                self.deliver(events.ReceiptsWanted())
         if result.progress:
             self.hub.log_grew()
         # Live streams, just woken, come first; telling people reads the messages once more.
@@ -258,6 +261,7 @@ class Shell:
                 saved_clock=self.store.local.load_clock(link.peer),
             )
         )
+        self.deliver(events.ReceiptRecalled(connection, self.copies.held_by(link.peer)))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Pass on what a peer said."""
@@ -308,6 +312,8 @@ class Shell:
                 self.hub.tell(**msgspec.structs.asdict(effect))
             case effects.SaveClock():
                 self.store.local.save_clock(effect.peer, effect.clock)
+            case effects.SaveReceipt():
+                self.copies.save(effect.peer, effect.sequence)
             case effects.SaveAddress():
                 saved = msgspec.convert(effect, SavedAddress, from_attributes=True)
                 self.store.local.save_address(saved)

@@ -16,6 +16,7 @@ from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.web import limits
+from lichen.web.copies import copies_words
 from lichen.web.files import Shelf
 from lichen.web.places import Places
 from lichen.web.rendering import Frame
@@ -77,6 +78,7 @@ class Framing:
             text_size=self._choice(TEXT_SIZE_SETTING),
             state=line_state(self._service, visit.words),
             is_checked=self._service.store.log.is_checked,
+            copies=partial(copies_words, visit),
             folding=partial(folding_state, self._service, visit.words),
             waiting=waiting_state(self._service, visit.words),
             files=self._shelf,

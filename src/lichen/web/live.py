@@ -42,6 +42,7 @@ class Live:
         self._is_closed = False
         self._open_count = 0
         service.hub.listen(self._hear)
+        service.shell.copies.on_change = self._change
 
     @property
     def is_full(self) -> bool:

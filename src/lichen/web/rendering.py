@@ -42,7 +42,7 @@ class Frame(msgspec.Struct, frozen=True):
     ``state`` is the line's, for the bar; ``folding`` tells what is not sorted into the views of
     these names yet, or into any, None if everything is. ``waiting`` tells how far it is until one
     can publish, None if one can. ``is_checked`` tells of a message in the log whether its signature
-    was. ``files`` knows the files that texts link.
+    was, ``copies`` how many peers have an own one. ``files`` knows the files that texts link.
     """
 
     words: Words
@@ -56,6 +56,7 @@ class Frame(msgspec.Struct, frozen=True):
     text_size: str
     state: Mapping[str, JsonValue]
     is_checked: Callable[[Stored], bool]
+    copies: Callable[[int], str]
     folding: Callable[..., JsonValue]
     waiting: JsonValue
     files: Files

@@ -15,6 +15,7 @@ from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
+from lichen.gossip.calls.receipts import Receipts
 from lichen.gossip.calls.whoami import Whoami
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ConnectionId
@@ -43,6 +44,7 @@ class Calls:
         "events",
         "history",
         "methods",
+        "receipts",
         "timers",
         "whoami",
     )
@@ -50,12 +52,14 @@ class Calls:
     def __init__(self, parts: Parts) -> None:
         self._parts = parts
         self.history = HistoryCalls(parts)
+        self.receipts = Receipts(parts)
         self.blobs = BlobCalls(parts)
         self.downloads = BlobDownloads(parts)
         self.whoami = Whoami(parts)
         self._table: tuple[CallPart, ...] = (
             EbtCalls(parts, self.history),
             self.history,
+            self.receipts,
             Pings(parts),
             self.blobs,
             self.downloads,

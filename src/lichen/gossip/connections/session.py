@@ -217,7 +217,10 @@ class Session(Pipe):
     def confirm(self, out: list[Effect], event: MessagesSent, ebt: Ebt, now: float) -> None:
         """Take note that a run was sent, as far as it was found."""
         run, self.in_flight = self.in_flight, None
-        self.sent_count += event.last - event.first + 1
+        stream = self.server.streams.get(event.call)
+        is_receipt = stream is not None and stream.feed == self.peer and stream.left == 0
+        if not is_receipt:
+            self.sent_count += event.last - event.first + 1
         self.report_room(event.queued_bytes, now)
         self.keep_room(out, now)
         if run is None or run.call != event.call:
@@ -225,7 +228,6 @@ class Session(Pipe):
         if self.ebt is not None and run.call == self.ebt.call:
             ebt.confirm_run(self.ebt, run.feed, (run.first, run.last), event.last)
             return
-        stream = self.server.streams.get(run.call)
         if stream is None:
             return
         if event.last < event.first:

@@ -36,6 +36,7 @@ class Performer:
             effects.Dial: lambda peer, effect: world.dial(peer, effect.address),
             effects.WakeAt: self._wake_at,
             effects.SaveClock: self._save_clock,
+            effects.SaveReceipt: lambda _peer, _effect: None,
             effects.SaveGuard: self._save_guard,
             effects.SaveAddress: self._save_address,
             effects.ForgetAddress: lambda peer, effect: peer.addresses.pop(effect.address, None),

@@ -16,6 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import Item, Method, OwnCall, answer, source, to_json
+from lichen.node.carrying import methods as carrying
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE, read_binding
@@ -276,4 +277,5 @@ METHODS: dict[str, Method] = {
     "lichen.stepAside": answer(step_aside),
     "lichen.backup": source(backup),
     "lichen.rebuild": source(rebuild),
+    **carrying.METHODS,
 }

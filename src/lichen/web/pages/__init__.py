@@ -1,6 +1,7 @@
 """The pages about the peer itself: who is near, what is set, how it does, its files."""
 
 from lichen.node.page import Page, Watch
+from lichen.web.copies import watch_copies
 from lichen.web.files import watch_files
 from lichen.web.pages.files import add_files, show_blob, show_face
 from lichen.web.pages.network import (
@@ -37,4 +38,5 @@ WATCHES: tuple[Watch, ...] = (
     Watch("web.sync", watch_sync),
     Watch("web.views", watch_views),
     Watch("web.files", watch_files),
+    Watch("web.copies", watch_copies),
 )

@@ -12,6 +12,7 @@
 // Elements with data-each="NAME" and data-id="ID" ask one question of all their ids. The answer says
 // of each id: null, it is settled (the element goes, or says its data-settled); {text, title}, what
 // became of it; {type}, a file has come, which is shown in its place; nothing, it is as it was.
+// After {text, mayChange} the element goes on listening.
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -83,7 +84,7 @@ function settle(element, told) {
   if (told === null && !element.dataset.settled) return element.remove();
   element.textContent = told?.text ?? element.dataset.settled;
   element.title = told?.title ?? "";
-  delete element.dataset.each;
+  if (!told?.mayChange) delete element.dataset.each;
 }
 
 // A file that has come: a picture, a player, or what saves it.

@@ -1,0 +1,1 @@
+"""Commands for a peer that is rarely or never online."""

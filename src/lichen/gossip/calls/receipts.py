@@ -1,0 +1,203 @@
+"""Receipts: how much of the own feed each connected peer has.
+
+No peer acknowledges messages. One that notes the own feed in EBT has said how much it has. Any
+other is asked for the newest message, ``createHistoryStream({id, seq, limit: 1})``, and again at
+growing intervals while it wants the feed and lacks that message.
+
+Nobody is asked without need: ssb-replicate (npm) answers the first such call of a connection with
+one of its own for every feed. What comes back is never stored, and proves only the peer's word.
+"""
+
+import msgspec
+
+from lichen.feed.message import FeedId, RawMessage
+from lichen.gossip.calls.part import CallPart
+from lichen.gossip.connections.session import Listener, Session
+from lichen.gossip.effects import SaveReceipt
+from lichen.gossip.events import ConnectionId, ReceiptRecalled, ReceiptsWanted
+from lichen.gossip.exchange.slots import UNTOLD
+from lichen.gossip.parts import Parts
+from lichen.wire.events import CallEnded, CallKind, ItemsReceived
+
+ASK_S_MIN = 0.3
+"""Time for a peer to store what it was sent; messages in quick succession cost one question."""
+ASK_S_MAX = 300.0
+"""The longest wait between two looks at a peer that lacks the newest message."""
+ANSWER_S_MAX = 15.0
+"""A question that is not answered in this time is ended: it says nothing about the peer."""
+
+_HISTORY = ("createHistoryStream",)
+
+
+class Exchange(msgspec.Struct, frozen=True):
+    """How far the exchange with one connected peer is."""
+
+    connection: ConnectionId
+    peer: FeedId
+    confirmed: int
+    """Up to which message the peer has shown on this connection that it has the own feed."""
+    keeps_feeds: bool
+    """It has offered or asked for some feed. A room never does."""
+    wants_own: bool
+    is_asked: bool
+    """A question waits for its answer."""
+    has_begun: bool
+    """It is known how feeds are exchanged with it, or that they are not."""
+    is_busy: bool
+    """Messages or blobs are under way, or still to come."""
+    received: int
+    sent: int
+
+
+class _Receipt(msgspec.Struct):
+    """What is known of one peer, and the question that is open."""
+
+    saved: int
+    confirmed: int = 0
+    call: int = 0
+    asked: int = 0
+    """The sequence that was asked for last."""
+    wait_s: float = ASK_S_MIN
+
+
+class Receipts(CallPart):
+    """Finds out who has the own feed, on connections for which ``ReceiptRecalled`` was told."""
+
+    __slots__ = ("_listener", "_receipts")
+
+    def __init__(self, parts: Parts) -> None:
+        super().__init__(parts)
+        self._receipts: dict[ConnectionId, _Receipt] = {}
+        self._listener = Listener(items=self._receive, end=self._ended, expects_error=True)
+        self.timers = {"receipt": self._look, "receipt-answer": self._give_up}
+        self.events = {ReceiptRecalled: self._on_recalled, ReceiptsWanted: self._on_wanted}
+
+    def _on_recalled(self, event: ReceiptRecalled, now: float) -> None:
+        if event.connection in self._parts.sessions:
+            self._receipts[event.connection] = _Receipt(event.sequence)
+            self._parts.timers.set("receipt", now + ASK_S_MIN, event.connection)
+
+    def _on_wanted(self, event: ReceiptsWanted, now: float) -> None:
+        for connection in self._receipts:
+            self.expect(connection, now)
+            session = self._parts.sessions[connection]
+            if event.is_urgent and _has_begun(session):
+                self._ask(session, now)
+
+    def expect(self, connection: ConnectionId, now: float) -> None:
+        """Look at a peer soon: it is about to have more of the own feed."""
+        receipt = self._receipts.get(connection)
+        if receipt is not None:
+            if receipt.wait_s > ASK_S_MIN:
+                self._parts.timers.cancel("receipt", connection)
+            receipt.wait_s = ASK_S_MIN
+            self._parts.timers.set_if_unset("receipt", now + ASK_S_MIN, connection)
+
+    def disconnected(self, session: Session, _now: float) -> None:
+        """Forget a connection."""
+        self._receipts.pop(session.connection, None)
+
+    def _look(self, connection: ConnectionId, now: float) -> None:
+        """Take what a peer has noted, and ask it if that is not all."""
+        parts, receipt = self._parts, self._receipts[connection]
+        session, newest = parts.sessions[connection], parts.log.received(parts.own)
+        noted = self._noted(session)
+        if noted is not None:
+            self._confirm(session, noted)
+        if receipt.saved >= newest and (_has_begun(session) or not newest):
+            return
+        if self._wants_own(session) and session.in_flight is None:
+            self._ask(session, now)
+        receipt.wait_s = min(receipt.wait_s * 1.5, ASK_S_MAX)
+        parts.timers.set("receipt", now + receipt.wait_s, connection)
+
+    def _noted(self, session: Session) -> int | None:
+        """Return what a peer has noted of the own feed on this connection, None for nothing."""
+        own, ebt = self._parts.own, session.ebt
+        if ebt is None or own not in ebt.slots or ebt.slots[own].sent == UNTOLD:
+            return None
+        return ebt.claims.get(own)
+
+    def _wants_own(self, session: Session) -> bool:
+        own, ebt = self._parts.own, session.ebt
+        if ebt is not None and ebt.has_heard:
+            return ebt.claims.get(own, -1) >= 0
+        return own in session.server.live
+
+    def _ask(self, session: Session, now: float) -> None:
+        parts, receipt = self._parts, self._receipts[session.connection]
+        if receipt.call:
+            return
+        receipt.asked = max(1, parts.log.received(parts.own))
+        args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
+            parts.own.encode(),
+            receipt.asked,
+        )
+        receipt.call = session.open_call(parts.out, _HISTORY, args, CallKind.SOURCE, self._listener)
+        parts.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
+
+    def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
+        for item in event.items[:1]:
+            raw = self._parts.parse(item)
+            if isinstance(raw, RawMessage) and raw.author == self._parts.own:
+                self._confirm(session, raw.sequence)
+
+    def _ended(self, session: Session, event: CallEnded, _now: float) -> None:
+        receipt = self._receipts[session.connection]
+        receipt.call = 0
+        self._parts.timers.cancel("receipt-answer", session.connection)
+        if event.error is None and receipt.saved >= receipt.asked:
+            self._confirm(session, 0)  # if it gave nothing, it has lost what it once had
+
+    def _give_up(self, connection: ConnectionId, _now: float) -> None:
+        receipt = self._receipts[connection]
+        self._parts.sessions[connection].end_call(self._parts.out, receipt.call)
+        receipt.call = 0
+
+    def _confirm(self, session: Session, sequence: int) -> None:
+        """Take a peer's word; it replaces what was known from earlier connections."""
+        parts, receipt = self._parts, self._receipts[session.connection]
+        receipt.confirmed = min(max(receipt.confirmed, sequence), parts.log.received(parts.own))
+        if receipt.confirmed != receipt.saved:
+            receipt.saved = receipt.confirmed
+            parts.out.append(SaveReceipt(session.peer, receipt.saved))
+
+    def exchanges(self) -> list[Exchange]:
+        """Describe the exchange with each connected peer."""
+        return [self._exchange(self._parts.sessions[each]) for each in self._receipts]
+
+    def _exchange(self, session: Session) -> Exchange:
+        receipt = self._receipts[session.connection]
+        blobs = self._parts.blobs.peers.get(session.connection)
+        has_noted = session.ebt is not None and session.ebt.has_heard
+        has_streamed = session.server.streams or session.received_count or session.sent_count
+        is_moving = bool(session.pending or session.in_flight or session.awaits_room)
+        moves_blobs = blobs is not None and bool(blobs.served or blobs.download)
+        return Exchange(
+            connection=session.connection,
+            peer=session.peer,
+            confirmed=receipt.confirmed,
+            keeps_feeds=bool(has_noted or has_streamed or receipt.confirmed),
+            wants_own=self._wants_own(session),
+            is_asked=bool(receipt.call),
+            has_begun=_has_begun(session),
+            is_busy=is_moving or moves_blobs or self._may_have_more(session),
+            received=session.received_count,
+            sent=session.sent_count,
+        )
+
+    def _may_have_more(self, session: Session) -> bool:
+        """Tell whether a peer claims more than is here, or was not asked for every feed yet."""
+        if session.caller is not None:
+            return 0.0 in session.caller.queue.values()
+        claims = {} if session.ebt is None else session.ebt.claims
+        sources, received = self._parts.ebt.sources, self._parts.log.received
+        return any(
+            claims.get(feed, 0) > received(feed) and sources.is_behind(feed)
+            for feed in sources.behind
+        )
+
+
+def _has_begun(session: Session) -> bool:
+    has_noted = session.ebt is not None and session.ebt.has_heard
+    return has_noted or session.caller is not None or session.refuses_history

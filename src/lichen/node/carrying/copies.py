@@ -1,0 +1,40 @@
+"""Who has how much of the own feed, as peers have confirmed it; kept in local.db."""
+
+from collections.abc import Callable
+
+from lichen.feed.message import FeedId
+from lichen.store.store import Store
+
+SETTING = "receipts"
+PEERS_MAX = 256
+"""Peers that are remembered, twice as many as can be connected. Who has least is forgotten."""
+
+
+class Copies:
+    """The receipts of one peer. Reading may be done from any thread."""
+
+    __slots__ = ("_held", "_store", "on_change")
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        saved = store.local.setting(SETTING)
+        pairs = saved.items() if isinstance(saved, dict) else ()
+        self._held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        self.on_change: Callable[[], None] = lambda: None
+
+    def held_by(self, peer: FeedId) -> int:
+        """Return up to which message a peer has the own feed, 0 if nothing is known."""
+        return self._held.get(peer, 0)
+
+    def count(self, sequence: int) -> int:
+        """Return how many peers have an own message."""
+        return sum(held >= sequence for held in self._held.values())
+
+    def save(self, peer: FeedId, sequence: int) -> None:
+        """Remember what a peer has confirmed."""
+        held = {**self._held, peer: sequence}
+        if len(held) > PEERS_MAX:
+            del held[min(held, key=held.__getitem__)]
+        self._held = held
+        self._store.local.set_setting(SETTING, {**held})
+        self.on_change()

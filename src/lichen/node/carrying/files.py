@@ -1,0 +1,214 @@
+"""The two files that are carried: a clock, and a bundle. docs/offline.md describes both.
+
+A bundle is read and written piece by piece, and nothing that it says of sizes is believed beyond
+the limits. Everything here waits for a disk: it is for threads.
+"""
+
+import gzip
+import os
+import tempfile
+import zlib
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO, Annotated, Literal, NamedTuple
+
+import msgspec
+
+from lichen.feed.message import BlobId, FeedId
+from lichen.feed.refs import is_blob_id, is_feed_id
+from lichen.feed.texts import TextError, decode_text
+from lichen.gossip.limits import HOPS_LIMIT
+from lichen.node.errors import ApiError
+from lichen.node.net.blobs import BYTES_MAX
+from lichen.store.disk import flush, flush_folder
+from lichen.store.errors import DISK_FULL, reason_of
+from lichen.words import N_
+
+CLOCK_BYTES_MAX = 32 * 1024 * 1024
+"""The size of a clock: room for 200,000 feeds, also in UTF-16."""
+LINE_BYTES_MAX = 128 * 1024
+"""A line of a bundle: several times the largest valid message."""
+
+_GZIP = b"\x1f\x8b"
+_NAME = b"lichen-bundle "
+_FIRST_LINE = _NAME + b"1\n"
+_LAST_LINE = b"end\n"
+_BROKEN = (EOFError, zlib.error, gzip.BadGzipFile)
+
+
+class Clock(msgspec.Struct, frozen=True):
+    """What somebody has and wants."""
+
+    format: Literal["lichen-clock 1"]
+    id: FeedId
+    network: str
+    hops: Annotated[int, msgspec.Meta(ge=0, le=HOPS_LIMIT)]
+    feeds: dict[FeedId, Annotated[int, msgspec.Meta(ge=0)]] = {}
+    contacts: dict[FeedId, Annotated[int, msgspec.Meta(ge=-2, le=1)]] = {}
+    """Whom they follow and block in public: their feed may not have reached the other side."""
+    blobs: list[BlobId] = []
+    """Blobs that their messages link, and that they lack."""
+
+
+class Head(msgspec.Struct, frozen=True):
+    """For whom a bundle is, and the clock of who made it."""
+
+    recipient: FeedId
+    clock: Clock
+
+
+class Blob(NamedTuple):
+    """A blob as a bundle gives it: its id is a claim."""
+
+    id: BlobId
+    data: bytes
+
+
+class BrokenBundleError(Exception):
+    """A bundle ends too early, or cannot be understood from some place on."""
+
+
+@contextmanager
+def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
+    """Open a file that gets its name once all of it is on the disk. Raises ApiError."""
+    try:
+        if path.exists() and not path.is_file():
+            raise ApiError("usage", N_("{path} is not a file. Add a file name.", path=path))
+        if path.exists() and not is_replacing:
+            raise ApiError(
+                "usage",
+                N_("The file {path} already exists.", path=path),
+                N_("Choose another name, or replace it with --force."),
+            )
+        descriptor, scratch = tempfile.mkstemp(".new", ".lichen-", path.parent)
+        try:
+            with os.fdopen(descriptor, "wb") as file:
+                yield file
+                file.flush()
+                flush(descriptor)
+            Path(scratch).replace(path)
+            flush_folder(path.parent)
+        finally:
+            Path(scratch).unlink(missing_ok=True)
+    except OSError as error:
+        raise ApiError(
+            "limit" if reason_of(error) == DISK_FULL else "failed",
+            N_("{path} cannot be written: {words}.", path=path, words=error.strerror),
+            N_("Choose another place, or free up disk space."),
+        ) from error
+
+
+@contextmanager
+def _opened(path: Path) -> Iterator[IO[bytes]]:
+    try:
+        if not path.is_file():
+            raise ApiError("not-found", N_("There is no file {path}.", path=path))
+        with path.open("rb") as file:
+            yield file
+    except OSError as error:
+        words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
+        raise ApiError("failed", words) from error
+
+
+def write_clock(path: Path, clock: Clock, *, is_replacing: bool) -> None:
+    """Write a clock file. Raises ApiError."""
+    with new_file(path, is_replacing=is_replacing) as file:
+        file.write(msgspec.json.format(msgspec.json.encode(clock), indent=1) + b"\n")
+
+
+def read_clock(path: Path) -> Clock:
+    """Return the clock in a clock file, or that of the maker of a bundle. Raises ApiError."""
+    with _opened(path) as file:
+        if file.read(len(_GZIP)) == _GZIP:
+            return read_head(path).clock
+        file.seek(0)
+        data = file.read(CLOCK_BYTES_MAX)
+    try:
+        clock = msgspec.json.decode(decode_text(data), type=Clock)
+    except (TextError, msgspec.DecodeError, RecursionError):
+        clock = None
+    if clock is None or not is_feed_id(str(clock.id)):
+        raise ApiError(
+            "invalid",
+            N_("{path} is not a clock file, or it is incomplete.", path=path),
+            N_("Your friend makes one with: lichen bundle clock FILE"),
+        )
+    return clock
+
+
+def write_bundle(
+    file: IO[bytes], head: Head, pieces: Iterable[list[bytes] | Blob]
+) -> Generator[None, None, None]:
+    """Write runs of messages, then blobs; yields after each."""
+    with gzip.GzipFile("", "wb", compresslevel=1, fileobj=file, mtime=0) as packed:
+        packed.write(_FIRST_LINE + msgspec.json.encode(head) + b"\n")
+        for piece in pieces:
+            if isinstance(piece, Blob):
+                packed.write(b"%s %d\n%s" % (piece.id.encode(), len(piece.data), piece.data))
+            else:
+                packed.write(b"\n".join(piece) + b"\n")
+            yield
+        packed.write(_LAST_LINE)
+
+
+def read_head(path: Path) -> Head:
+    """Return what a bundle says of itself. Raises ApiError."""
+    with _opened(path) as file:
+        if not _GZIP.startswith(file.read(len(_GZIP))):
+            raise _no_bundle(path)
+        file.seek(0)
+        try:
+            with gzip.open(file) as packed:
+                first = packed.readline(LINE_BYTES_MAX)
+                if first and not first.startswith(_NAME):
+                    raise _no_bundle(path)
+                if first and first != _FIRST_LINE:
+                    words = N_("{path} needs a newer version of Lichen.", path=path)
+                    raise ApiError("invalid", words)
+                head = msgspec.json.decode(packed.readline(CLOCK_BYTES_MAX), type=Head)
+        except (*_BROKEN, ValueError, msgspec.DecodeError, RecursionError) as error:
+            raise broken_fault(path, "invalid") from error
+    if not all(map(is_feed_id, (head.recipient, head.clock.id))):
+        raise broken_fault(path, "invalid")
+    return head
+
+
+def read_pieces(path: Path) -> Generator[bytes | Blob, None, None]:
+    """Yield each message and blob after the head. Raises ``BrokenBundleError``, ApiError."""
+    with _opened(path) as file, gzip.open(file) as packed:
+        try:
+            packed.readline(LINE_BYTES_MAX)
+            packed.readline(CLOCK_BYTES_MAX)
+            while (line := packed.readline(LINE_BYTES_MAX)) != _LAST_LINE:
+                if not line.endswith(b"\n"):
+                    raise BrokenBundleError
+                yield line[:-1] if line.startswith(b"{") else _read_blob(line, packed)
+            if packed.read(1):  # reading to the end also compares the checksum
+                raise BrokenBundleError
+        except (*_BROKEN, ValueError) as error:
+            raise BrokenBundleError from error
+
+
+def _read_blob(line: bytes, packed: gzip.GzipFile) -> Blob:
+    blob, size = line.decode().split()
+    if not is_blob_id(blob) or not 0 <= int(size) <= BYTES_MAX:
+        raise BrokenBundleError
+    return Blob(blob, packed.read(int(size)))
+
+
+def _no_bundle(path: Path) -> ApiError:
+    return ApiError(
+        "invalid",
+        N_("{path} is not a bundle.", path=path),
+        N_("For a clock file, use lichen bundle make --clock; for an export, lichen import."),
+    )
+
+
+def broken_fault(path: Path, slug: str) -> ApiError:
+    """Return the fault of a bundle that cannot be read to its end."""
+    return ApiError(
+        slug,
+        N_("{path} is cut off or damaged.", path=path),
+        N_("What could be verified is kept. Copy the file again, or ask for a new bundle."),
+    )

@@ -1,0 +1,23 @@
+"""Work on a file, step by step in threads, so that the peer goes on serving meanwhile."""
+
+import asyncio
+from collections.abc import AsyncGenerator, Generator
+from typing import TypeVar
+
+Step = TypeVar("Step")
+
+
+async def in_threads(work: Generator[Step, None, None]) -> AsyncGenerator[Step, None]:
+    """Yield what a work yields, which is never None. If the caller leaves, the work is closed."""
+    step: asyncio.Future[Step | None] | None = None
+    try:
+        while True:
+            step = asyncio.ensure_future(asyncio.to_thread(lambda: next(work, None)))
+            done = await asyncio.shield(step)
+            if done is None:
+                return
+            yield done
+    finally:
+        if step is not None:
+            await asyncio.gather(step, return_exceptions=True)
+        await asyncio.to_thread(work.close)

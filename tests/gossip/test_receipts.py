@@ -1,0 +1,79 @@
+"""Who has the own feed: what peers note, what they are asked, and what their answers count for."""
+
+from typing import Any
+
+import orjson
+import pytest
+
+from lichen.gossip import effects, events
+from lichen.gossip.calls.receipts import ANSWER_S_MAX
+from lichen.wire.events import EndCall, OpenCall
+
+
+@pytest.fixture
+def brain(make_probe: Any) -> Any:
+    probe = make_probe()
+    probe.hold(0, 3)
+    return probe
+
+
+def meet(brain: Any, notes: dict[int, int], saved: int = 0) -> Any:
+    connection = brain.connect_ebt(1, notes)
+    brain.tell(events.ReceiptRecalled(connection, saved))
+    brain.wait(1)
+    return connection
+
+
+def questions(brain: Any) -> list[Any]:
+    calls = brain.commands(OpenCall, brain.everything)
+    return [each for each in calls if each.name == ("createHistoryStream",)]
+
+
+def receipts(brain: Any) -> list[int]:
+    return [each.sequence for each in brain.of(effects.SaveReceipt, brain.everything)]
+
+
+def has(sequence: int) -> dict[int, int]:
+    """Return notes of a peer that gets the own feed from somebody else."""
+    return {0: sequence * 2 + 1}
+
+
+@pytest.mark.parametrize(
+    ("notes", "saved", "told"),
+    [(has(3), 0, [3]), (has(900), 0, [3]), ({0: -1}, 0, []), ({}, 3, [])],
+)
+def test_nobody_is_asked_without_need(brain: Any, notes: Any, saved: int, told: Any) -> None:
+    meet(brain, notes, saved)
+    brain.wait(60)
+    assert (questions(brain), receipts(brain)) == ([], told)
+
+
+def test_a_peer_is_asked_until_it_gives_the_newest_message(brain: Any) -> None:
+    connection = meet(brain, has(1))
+    (first,) = questions(brain)
+    assert orjson.loads(first.args) == [{"id": brain.own, "seq": 3, "limit": 1, "keys": False}]
+    brain.end(connection, first.call)
+    brain.wait(1)
+    second = questions(brain)[1]
+    brain.give(connection, brain.message(0, 3), call=second.call)
+    brain.end(connection, second.call)
+    brain.wait(60)
+    assert (len(questions(brain)), receipts(brain)) == (2, [1, 3])
+
+
+def test_wrong_answers_count_for_nothing_and_an_endless_one_is_ended(brain: Any) -> None:
+    connection = meet(brain, has(0))
+    call = questions(brain)[0].call
+    for item in (b"true", b"\xff", brain.message(2, 3)):
+        brain.give(connection, item, call=call)
+    assert EndCall(call) in brain.commands(EndCall, brain.wait(ANSWER_S_MAX))
+    assert not receipts(brain)
+    assert not brain.of(effects.Ingest, brain.everything)
+
+
+@pytest.mark.parametrize(("error", "told"), [(None, [0]), ("too many streams", [])])
+def test_a_peer_that_lost_the_feed_counts_no_longer(brain: Any, error: Any, told: Any) -> None:
+    connection = meet(brain, {}, saved=3)
+    brain.tell(events.ReceiptsWanted(is_urgent=True))
+    brain.end(connection, questions(brain)[0].call, error)
+    assert receipts(brain) == told
