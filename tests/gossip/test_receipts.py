@@ -7,7 +7,7 @@ import pytest
 
 from lichen.gossip import effects, events
 from lichen.gossip.calls.receipts import ANSWER_S_MAX
-from lichen.wire.events import EndCall, OpenCall
+from lichen.wire.events import CallKind, EndCall, OpenCall
 
 
 @pytest.fixture
@@ -77,3 +77,10 @@ def test_a_peer_that_lost_the_feed_counts_no_longer(brain: Any, error: Any, told
     brain.tell(events.ReceiptsWanted(is_urgent=True))
     brain.end(connection, questions(brain)[0].call, error)
     assert receipts(brain) == told
+
+
+def test_a_peer_that_asks_back_is_not_sent_a_feed_twice(brain: Any) -> None:
+    connection = meet(brain, has(1))
+    args = orjson.dumps([{"id": brain.own, "seq": 2, "live": True}])
+    brain.call(connection, "createHistoryStream", args=args, kind=CallKind.SOURCE)
+    assert (brain.commands(EndCall), brain.of(effects.SendMessages)) == ([EndCall(-1)], [])

@@ -46,6 +46,9 @@ class HistoryCalls(CallPart):
         if feed != parts.own and (not parts.replication.is_wanted(feed) or feed in blockers):
             session.end_call(parts.out, event.call)
             return
+        if request.is_live and _asks_back(session, feed):
+            session.end_call(parts.out, event.call)
+            return
         if session.caller is not None and session.caller.hint(feed):
             self._pump(session, now)
         session.server.set_friend(is_friend=parts.replication.is_wanted(session.peer))
@@ -171,3 +174,14 @@ class HistoryCalls(CallPart):
         if feed == parts.own and event.error is None:
             parts.hear_own_feed(session, 0, now)
         self._pump(session, now)
+
+
+def _asks_back(session: Session, feed: FeedId) -> bool:
+    """Tell whether a peer asks for a feed that it gets by EBT, only because we asked it something.
+
+    ssb-replicate (npm) does, and would be sent every message twice.
+    """
+    ebt = session.ebt
+    if not session.is_asked_for_receipt or ebt is None or not ebt.has_heard:
+        return False
+    return ebt.claims.get(feed, -1) >= 0

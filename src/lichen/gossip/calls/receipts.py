@@ -128,6 +128,7 @@ class Receipts(CallPart):
         parts, receipt = self._parts, self._receipts[session.connection]
         if receipt.call:
             return
+        session.is_asked_for_receipt = True
         receipt.asked = max(1, parts.log.received(parts.own))
         args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
             parts.own.encode(),

@@ -85,6 +85,7 @@ class Session(Pipe):
         "ebt_sessions",
         "faults",
         "ignored_count",
+        "is_asked_for_receipt",
         "is_client",
         "last_error",
         "malformed_count",
@@ -120,6 +121,7 @@ class Session(Pipe):
         self.ebt_retries = self.ebt_sessions = 0
         self.caller: HistoryCaller | None = None
         self.refuses_history = False
+        self.is_asked_for_receipt = False
         self.server = HistoryServer()
         self.pings: dict[int, PingBall] = {}
         self.faults = self.malformed_count = 0

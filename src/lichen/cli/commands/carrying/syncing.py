@@ -128,7 +128,7 @@ def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
         ]
         for peer in items_in(report, "peers")
     ]
-    out.table([_("Peer"), _("Yours"), _("Received"), _("Sent"), _("State")], rows)
+    out.table([_("Peer"), _("Has of yours"), _("Received"), _("Sent"), _("State")], rows)
 
 
 def _unreached(reason: str) -> str:
