@@ -15,6 +15,7 @@ from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
+from lichen.gossip.calls.receipts import Receipts
 from lichen.gossip.calls.relay import RelayedCalls
 from lichen.gossip.calls.rooms import RoomCalls
 from lichen.gossip.calls.whoami import Whoami
@@ -46,6 +47,7 @@ class Calls:
         "events",
         "history",
         "methods",
+        "receipts",
         "rooms",
         "timers",
         "whoami",
@@ -54,6 +56,7 @@ class Calls:
     def __init__(self, parts: Parts, schedule: Schedule) -> None:
         self._parts = parts
         self.history = HistoryCalls(parts)
+        self.receipts = Receipts(parts)
         self.blobs = BlobCalls(parts)
         self.downloads = BlobDownloads(parts)
         self.whoami = Whoami(parts)
@@ -61,6 +64,7 @@ class Calls:
         self._table: tuple[CallPart, ...] = (
             EbtCalls(parts, self.history),
             self.history,
+            self.receipts,
             Pings(parts),
             self.blobs,
             self.downloads,

@@ -19,6 +19,7 @@ from lichen.node.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.node.api.files import import_file
 from lichen.node.api.keeping import phrase_json
 from lichen.node.app import App, Encoded, Item, Method, OwnCall, answer, source, to_json
+from lichen.node.carrying import methods as carrying
 from lichen.node.errors import ApiError
 from lichen.node.meeting import methods as meeting
 from lichen.node.net.runs import encode_for_program
@@ -251,6 +252,7 @@ METHODS: dict[str, Method] = {
     **keeping.METHODS,
     **private.METHODS,
     **meeting.METHODS,
+    **carrying.METHODS,
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
     "lichen.folding": answer(folding, reads="always"),

@@ -96,7 +96,7 @@ class PeerBlobs:
         if size:
             if self.mark(blob) == BEGUN:
                 self.set_mark(blob, ADDED)
-            self._tell(events.BlobStored(blob, size))
+            self.report(events.BlobStored(blob, size))
             self._deliver(events.BlobPushed(blob))
 
     def want(self, blob: BlobId) -> bool:
@@ -176,9 +176,10 @@ class PeerBlobs:
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
         event = self._incoming.perform(effect)
         if event is not None:
-            self._loop.call_soon_threadsafe(self._tell, event)
+            self._loop.call_soon_threadsafe(self.report, event)
 
-    def _tell(self, event: events.BlobStored | events.BlobFailed) -> None:
+    def report(self, event: events.BlobStored | events.BlobFailed) -> None:
+        """Tell the brain, and whoever waits, what became of a blob."""
         self._deliver(event)
         if isinstance(event, events.BlobStored):
             if event.connection is not None:
