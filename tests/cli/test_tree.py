@@ -44,12 +44,19 @@ def find(path: tuple[str, ...]) -> LichenCommand:
 def test_all_promised_commands_are_there() -> None:
     promised = """addresses allow-publishing backup block connect disconnect doctor export follow
         forget fsck help hops import lan log name nearby open peers people post private publish
-        rebuild restore search start status thread trust unfollow whoami"""
+        rebuild restore search start status thread trust unfollow whoami join proxy sync"""
+    serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
     assert {path for path in PATHS if len(path) == 2} == {
         *(("blob", name) for name in ("add", "get", "has", "pin", "room", "want")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
         *(("group", name) for name in ("show", "write")),
+        *((kind, name) for kind in ("room", "pub") for name in serving.split()),
+        ("room", "aliases"),
+        *(("rooms", name) for name in ("alias", "find", "leave", "list", "who")),
+        *(("rooms", name) for name in ("sign-in", "sign-out")),
+        *(("invite", name) for name in ("friend", "list", "revoke")),
+        *(("bundle", name) for name in ("clock", "make", "read")),
         ("identity", "import"),
         ("lab", "corpus"),
         ("lab", "list"),
