@@ -98,6 +98,7 @@ ssb.getVectorClock((error, feeds) => {
     load,
     askAll,
     ...groupMethods,
+    consumeAlias: async (link) => (await call(ssb.roomClient, "consumeAliasUri", link)).id,
     discovered: () => discovered,
     connect: async (address) => (await call(ssb.conn, "connect", address, {})).id
   })

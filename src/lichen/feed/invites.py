@@ -114,7 +114,8 @@ Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerA
 
 def parse_invite(text: str) -> Invite | Flaw:
     """Return what a pasted text leads to."""
-    words = [word for word in text[:PASTED_CHARACTERS_MAX].split() if word.strip(">")]
+    text = text[:PASTED_CHARACTERS_MAX].replace("](", ") (")  # a link in Markdown
+    words = [word for word in text.split() if word.strip(">")]
     starts = [at for at, word in enumerate(words) if ":" in word][:BEGINNINGS_MAX]
     found = (_parse(each) for at in starts for each in _readings(words[at : at + LINES_MAX]))
     return min(found, key=_rank, default=Flaw.UNKNOWN)
@@ -165,11 +166,20 @@ def _readings(words: Sequence[str]) -> Iterator[str]:
     ends = range(1, len(words) + 1)
     likely = next((at for at in ends[:-1] if _is_apart(words[at - 1], words[at])), len(words))
     for end in (likely, *ends):
-        yield undress(re.split(r'["<>]|\]\(', undress("".join((first, *words[1:end]))))[0])
+        yield undress(re.split(r'["<>]', undress("".join((first, *words[1:end]))))[0])
 
 
 def _is_apart(before: str, word: str) -> bool:
-    return before.endswith((",", ")")) or "://" in word or _match_prose(word) is not None
+    return (
+        before.endswith((",", ")"))
+        or "://" in word
+        or _is_count(word)
+        or _match_prose(word) is not None
+    )
+
+
+def _is_count(word: str) -> bool:
+    return word.isdecimal() and len(word) <= 2
 
 
 def _rank(found: Invite | Flaw) -> int:

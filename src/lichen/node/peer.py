@@ -167,8 +167,9 @@ class Peer:
         return feed == self.id or is_near or brain.is_member(feed)
 
     def neighbours(self) -> list[FeedId]:
-        """Return who is connected now, in the order in which they came."""
-        return [peer.peer for peer in self._service.shell.brain.snapshot().peers]
+        """Return who is connected now, in the order in which they came; rooms are left out."""
+        peers = self._service.shell.brain.snapshot().peers
+        return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
 
     async def faces(self, feeds: Iterable[FeedId]) -> dict[FeedId, Face]:
         """Return names and pictures, the owner's too; a picture that is not here is left out.
@@ -243,5 +244,9 @@ class Peer:
         found = set(self.log.feeds_with_prefix(beginning, CANDIDATES_MAX))
         ask = self.views.contacts_with_prefix
         found |= set(await asyncio.to_thread(ask, beginning, CANDIDATES_MAX))
-        found |= {peer for peer in self.neighbours() if peer.startswith(beginning)}
+        found |= {
+            peer
+            for peer in (*self.neighbours(), *self._service.rooms.joined)
+            if peer.startswith(beginning)
+        }
         return sorted(found)[:CANDIDATES_MAX]

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 SETTING = "friend-links"
 DAY_S = 86_400
+LINK_CHARACTERS_MAX = 2_900
+"""What the largest QR code holds."""
 OPEN_LINKS_MAX = 500
 """Links that wait to be used: all are saved together."""
 CLOSED_LINKS_MAX = 100
@@ -85,10 +87,10 @@ class FriendLinks:
         for key in closed[:-CLOSED_LINKS_MAX]:
             del self.given[key]
         link = FriendLink(PeerAddress(address, keyring.id), seed, room, room_invite, name, note)
-        key = keyring.for_invite(seed).id
-        return await self._keep(
-            GivenLink(key, encode_friend_link(link), note, now_s, now_s + days * DAY_S)
-        )
+        key, text = keyring.for_invite(seed).id, encode_friend_link(link)
+        if len(text) > LINK_CHARACTERS_MAX:
+            raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+        return await self._keep(GivenLink(key, text, note, now_s, now_s + days * DAY_S))
 
     def find(self, beginning: str) -> GivenLink:
         """Return a link by the beginning of its id."""

@@ -1,0 +1,70 @@
+"""Two people meet through a room with a friend link; one of them has no JavaScript."""
+
+from pathlib import Path
+from urllib.parse import quote
+
+import pytest
+from lichen_room import LichenRoom
+from looking import look_through
+from playwright.sync_api import expect
+from windows import MakeWebPeer, OpenWindow
+
+NOTE = "<script>alert(1)</script> {name} see you"
+
+
+def test_from_no_room_to_friends(
+    make_web_peer: MakeWebPeer,
+    open_window: OpenWindow,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with LichenRoom(tmp_path) as room:
+        monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+        monkeypatch.setenv("SSL_CERT_FILE", str(room.authority))
+        host = open_window(make_web_peer())
+        guest = open_window(make_web_peer(), java_script_enabled=False)
+        page = host.page
+        page.get_by_role("link", name="Invite a friend").click()
+        expect(page.get_by_text("There is no place to meet")).to_be_visible()
+        look_through(page)
+        page.get_by_label("Invite or peer address").fill(room.invite(days=-1))
+        page.keyboard.press("Enter")
+        expect(page.get_by_role("alert")).to_contain_text("expired")
+        page.get_by_label("Invite or peer address").fill(f"Here: {room.invite()} Have fun")
+        page.keyboard.press("Enter")
+        page.get_by_label("Your name in the link").fill("<b>Host")
+        page.get_by_label("Note for your friend").fill(NOTE)
+        page.get_by_role("button", name="Make a link").click()
+        expect(page.get_by_alt_text("QR code")).to_be_visible()
+        look_through(page)
+        link = page.get_by_label("Link", exact=True).input_value()
+        with page.expect_download() as download:
+            page.get_by_role("link", name="Save as a file").click()
+
+        guest.go("/network")
+        guest.page.get_by_text("I have it as a file").click()
+        guest.page.get_by_label("File with the invite").set_input_files(download.value.path())
+        guest.page.get_by_role("button", name="Connect", exact=True).click()
+        expect(guest.page.get_by_text(NOTE)).to_be_visible()
+        assert guest.peer.call("rooms.list") == []
+        guest.page.get_by_role("button", name="Accept and follow").click()
+        expect(guest.page.get_by_text("now follow each other")).to_be_visible()
+        expect(page.get_by_text("has used this link")).to_be_visible()
+        expect(page.get_by_alt_text("QR code")).to_be_hidden()
+
+        host.go(f"/network/connect?address={quote(link)}")
+        expect(page.get_by_role("heading", name="<b>Host invites you")).to_be_visible()
+        look_through(page)
+        host.peer.wait_for({guest.peer.feed: 1})
+        host.go("/network")
+        look_through(page)
+        page.locator("#rooms a").first.click()
+        page.get_by_label("New alias").fill("host")
+        page.keyboard.press("Enter")
+        expect(page.locator("#aliases li")).to_contain_text(room.url)
+        page.get_by_role("button", name="Sign in to its website").click()
+        expect(page.get_by_role("link", name="Open the website")).to_be_visible()
+        page.get_by_text("Leave", exact=True).click()
+        look_through(page)
+        page.get_by_role("button", name="Leave this room").click()
+        expect(page.get_by_role("link", name="Find a room")).to_be_visible()

@@ -1,0 +1,110 @@
+"""Every kind of invite is found in what people really paste."""
+
+import json
+import textwrap
+from base64 import b64encode
+from collections.abc import Callable
+from pathlib import Path
+from urllib.parse import urlencode
+
+import pytest
+
+from lichen.feed import invites
+from lichen.feed.identity import generate_identity
+from lichen.feed.invites import Flaw, PeerAddress, parse_invite
+from lichen.feed.room_claims import alias_claim, encode_signature, is_signed, sign_in_claim
+from lichen.feed.tunnels import tunnel_address
+
+MEMBER, HOST = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
+SEED = bytes(range(200, 232))
+SEED_TEXT = b64encode(SEED).decode()
+SERVER = PeerAddress(f"net:room.example.net:8008~shs:{HOST[1:45]}", HOST)
+TUNNEL = PeerAddress(tunnel_address(HOST, MEMBER.id), MEMBER.id)
+LINK = "https://room.example/join?token=39c0ac1850ec9af14f1bb73_39c0Ac1850eC9af14f1bb73"
+FRIEND = invites.FriendLink(TUNNEL, SEED, SERVER, LINK, "Zoë & co", "See you (soon): 1+1!")
+ALIAS = {
+    "action": "consume-alias",
+    "alias": "anna",
+    "userId": MEMBER.id,
+    "multiserverAddress": SERVER.address,
+    "signature": encode_signature(MEMBER.sign(alias_claim(HOST, MEMBER.id, "anna"))),
+}
+
+
+def uri(**fields: str) -> str:
+    return f"ssb:experimental?{urlencode(fields)}"
+
+
+KINDS = {
+    f"room.example.net:8008:{HOST}~{SEED_TEXT}": invites.PubInvite(SERVER, SEED),
+    f"{SERVER.address}:{SEED_TEXT}#hint": invites.PubInvite(SERVER, SEED),
+    f"{SERVER.address}:{invites.ROOM_SEED}": invites.OpenRoom(SERVER),
+    SERVER.address: SERVER,
+    TUNNEL.address: TUNNEL,
+    LINK: invites.WebLink(LINK),
+    "https://anna.room.example": invites.WebLink("https://anna.room.example"),
+    uri(action="claim-http-invite", invite="c0de", postTo=LINK): invites.RoomInvite("c0de", LINK),
+    uri(action="start-http-auth", sid=HOST, sc=SEED_TEXT): invites.SignIn(HOST, SEED_TEXT),
+    uri(**ALIAS): invites.Alias("anna", MEMBER.id, SERVER),
+    invites.encode_friend_link(FRIEND): FRIEND,
+}
+DRESSES: dict[str, Callable[[str], str]] = {
+    "bare": str,
+    "quotes": "\ufeff“{}”\r\n".format,
+    "sentence": "Hi, at 10:30 use this: {}. Don't wait!".format,
+    "numbers": "{} 2 days only".format,
+    "markdown": "[join]({}) please".format,
+    "signature": "{}\nAnna\n--\nhttps://blog.example".format,
+    "mail": lambda text: "Here:\r\n> " + "\r\n> ".join(textwrap.wrap(text, 60)) + "\r\nBye",
+}
+
+
+@pytest.mark.parametrize("dress", DRESSES)
+def test_every_kind_is_found(dress: str) -> None:
+    assert [parse_invite(DRESSES[dress](text)) for text in KINDS] == list(KINDS.values())
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "windows-1252"])
+def test_files_in_any_encoding(encoding: str) -> None:
+    data = f"Grüße\r\n{invites.encode_friend_link(FRIEND)}\r\n".encode(encoding)
+    assert parse_invite(invites.text_of_file(data)) == FRIEND
+
+
+def test_a_friend_link_is_incomplete_wherever_it_is_cut() -> None:
+    text = invites.encode_friend_link(FRIEND)
+    assert {parse_invite(text[:end]) for end in range(text.index("&"), len(text))} == {
+        Flaw.INCOMPLETE
+    }
+
+
+@pytest.mark.parametrize(
+    ("text", "flaw"),
+    [
+        (f"{SERVER.address}:{SEED_TEXT[:30]}", Flaw.INCOMPLETE),
+        (f"pub.example:8008:{HOST}~{SEED_TEXT[:30]}", Flaw.INCOMPLETE),
+        (uri(**ALIAS | {"alias": "bert"}), Flaw.FORGED),
+        (uri(**ALIAS | {"userId": HOST}), Flaw.FORGED),
+        (uri(action="start-http-auth", sid=HOST, sc="short"), Flaw.INCOMPLETE),
+        (uri(action="claim-http-invite", invite="x", postTo="http://a.example"), Flaw.NOT_HTTPS),
+        ("http://room.example/join?invite=x", Flaw.NOT_HTTPS),
+        ("inv:seed,invite,cap,address", Flaw.UNSUPPORTED),
+        ("anna", Flaw.UNKNOWN),
+    ],
+)
+def test_flaws(text: str, flaw: Flaw) -> None:
+    assert parse_invite(text) is flaw
+
+
+def test_signatures_are_those_of_ssb_keys() -> None:
+    file = Path(__file__).parents[1] / "vectors/discovery/room-signatures.json"
+    for case in json.loads(file.read_text())["cases"]:
+        member = generate_identity(bytes.fromhex(case["seed_hex"]))
+        for claim, signature in (
+            (alias_claim(case["room"], member.id, case["alias"]), case["alias_signature"]),
+            (
+                sign_in_claim(case["room"], member.id, case["sc"], case["cc"]),
+                case["http_auth_solution"],
+            ),
+        ):
+            assert encode_signature(member.sign(claim)) == signature
+            assert is_signed(claim, member.id, signature[:88].replace("+", "-").replace("/", "_"))

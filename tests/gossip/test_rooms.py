@@ -1,0 +1,96 @@
+"""The brain in a room: whom it dials and admits, and what a room that lies can cause."""
+
+from typing import Any
+
+import pytest
+
+from lichen.feed.content import Contact
+from lichen.feed.tunnels import tunnel_address
+from lichen.gossip import effects, events
+from lichen.gossip.limits import ATTENDANTS_MAX, CONNECTIONS_MAX
+from lichen.lab.world.peers import lab_feed_id
+from lichen.wire.events import AnswerReceived, BodyType
+
+ROOM, STRANGER = 900, 901
+LIKE_GO = b'{"name":"go","membership":true,"features":["tunnel","httpAuth","httpInvite"]}'
+
+
+class Visit:
+    def __init__(self, probe: Any) -> None:
+        self.probe, self.room = probe, probe.ids[ROOM]
+        probe.tell(events.RoomsChanged((self.room,)))
+        self.connection = probe.connect(ROOM)
+        ping, metadata = probe.opened()
+        assert (ping.name, metadata.name) == (("gossip", "ping"), ("room", "metadata"))
+        probe.hear(self.connection, AnswerReceived(metadata.call, BodyType.JSON, LIKE_GO))
+        (self.listing,) = probe.opened()
+        assert self.listing.name == ("room", "attendants")
+
+    def say(self, notice: object) -> list[str]:
+        self.probe.say(self.connection, notice, call=self.listing.call)
+        return [dial.address for dial in self.probe.of(effects.Dial)]
+
+
+@pytest.fixture
+def visit(make_probe: Any) -> Visit:
+    return Visit(make_probe(follows=1))
+
+
+def test_of_a_crowd_only_friends_are_dialled(visit: Visit) -> None:
+    crowd = [lab_feed_id(number) for number in range(ATTENDANTS_MAX + 100)]
+    assert visit.say({"type": "state", "ids": crowd}) == [tunnel_address(visit.room, crowd[1])]
+    assert 10_000 < len(visit.probe.node.room(visit.room).attendants) <= ATTENDANTS_MAX
+    assert len(visit.probe.node.snapshot().addresses) == 1
+
+
+def test_a_friend_is_dialled_for_as_long_as_they_are_there(visit: Visit) -> None:
+    probe, joined = visit.probe, {"type": "joined", "id": visit.probe.ids[1]}
+    (address,) = visit.say(joined)
+    for _ in range(40):
+        probe.tell(events.DialFailed(address, "no-answer"))
+        while not visit.say(joined):
+            assert probe.node.snapshot().addresses
+            probe.now += 20
+    probe.tell(events.DialFailed(address, "no-answer"))
+    visit.say({"type": "left", "id": probe.ids[1]})
+    assert probe.node.snapshot().addresses == ()
+
+
+def test_following_an_attendant_admits_and_dials_them(visit: Visit) -> None:
+    probe, peer = visit.probe, visit.probe.ids[STRANGER]
+    assert visit.say({"type": "joined", "id": peer}) == []
+    assert not probe.node.may_tunnel(visit.room, peer)
+    probe.tell(events.Ingested(None, 0, (), contacts=(Contact(probe.own, peer, 1, 9),)))
+    assert probe.node.may_tunnel(visit.room, peer)
+    assert [dial.peer for dial in probe.of(effects.Dial, probe.wait(2))] == [peer]
+
+
+def test_nonsense_is_ignored_and_a_flood_ends_the_connection(visit: Visit) -> None:
+    for notice in (b"\xff", b"[" * 9000, None, 7, [1], ["x"], {"type": "joined", "id": "@"}):
+        assert visit.say(notice) == []
+    assert visit.probe.node.room(visit.room).attendants == ()
+    visit.probe.give(visit.connection, *[b"[]"] * 10_000, call=visit.listing.call)
+    assert visit.probe.closed() == ["room-flood"]
+
+
+def test_only_joined_rooms_open_tunnels(visit: Visit) -> None:
+    probe = visit.probe
+    args = f'[{{"target":"{probe.own}","origin":"{probe.ids[1]}"}}]'.encode()
+    assert not probe.of(effects.Relay, probe.call(probe.connect(1), "tunnel", "connect", args=args))
+    assert probe.of(effects.Relay, probe.call(visit.connection, "tunnel", "connect", args=args))
+    probe.tell(events.RoomsChanged(()))
+    assert visit.say([probe.ids[1]]) == []
+    probe.call(visit.connection, "tunnel", "connect", args=args, number=-2)
+    assert not probe.of(effects.Relay)
+
+
+def test_a_silent_room_is_closed(visit: Visit) -> None:
+    assert visit.probe.closed(visit.probe.wait(70)) == ["no-answer"]
+
+
+def test_a_room_does_not_give_way(visit: Visit) -> None:
+    for number in range(CONNECTIONS_MAX - 1):
+        visit.probe.connect(100 + number, is_client=False)
+    visit.probe.connect(1, is_client=False)
+    (closed,) = visit.probe.of(effects.Close)
+    assert closed.connection != visit.connection
