@@ -119,7 +119,7 @@ def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
         text = words.gettext("Data on disk is damaged")
         return {"text": text, "mood": "off", "place": "/status"}
     status = service.shell.brain.snapshot()
-    count = len(visit.peer.neighbours())
+    count = sum(each.peer not in service.rooms.joined for each in status.peers)
     if count == 0:
         return {"text": words.gettext("Not connected"), "mood": "off"}
     near = words.ngettext("{n} peer connected", "{n} peers connected", count).format(n=count)
