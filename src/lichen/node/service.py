@@ -50,15 +50,14 @@ from lichen.node.private import unseal
 from lichen.node.progress import CatchingUp, Pace
 from lichen.node.secret_contacts import all_contacts
 from lichen.node.shell import Shell
-from lichen.store.audit.auditor import AuditNews
+from lichen.node.store_news import StoreNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
-from lichen.store.errors import StoreError, StoreWriteFailed, Unreadable, opening
+from lichen.store.errors import StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
-from lichen.store.keeping.trouble import Trouble
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.sources import ViewsFile
-from lichen.words import N_, phrase_of
+from lichen.words import N_
 
 log = structlog.get_logger()
 
@@ -94,12 +93,10 @@ class Service:
         self._audit_pace = Pace()
         self._stopped = asyncio.Event()
         self._alone: dict[str, asyncio.Lock] = {}
-        self._loop = asyncio.get_running_loop()
-        self._is_closing = False
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
         self.groups = Groups(self)
-        self._retrying: asyncio.TimerHandle | None = None
+        self._news = StoreNews(self, WRITE_RETRY_S)
 
     def peer_for(self, app: str) -> Peer:
         """Return this peer as an app gets it, always the same."""
@@ -150,7 +147,7 @@ class Service:
 
     async def close(self) -> None:
         """Close doors and connections, finish what is being written, leave a clean mark."""
-        self._is_closing = True
+        self._news.close()
         if self._watch is not None:
             self._watch.stop()
         if self._lan is not None:
@@ -278,17 +275,20 @@ class Service:
                 views=views_of(self.apps),
                 further=[
                     ViewsFile(
-                        PRIVATE_FILE, private_views_of(self.apps), rows, self._hear_private_rows
+                        PRIVATE_FILE,
+                        private_views_of(self.apps),
+                        rows,
+                        self._news.hear_private_rows,
                     )
                 ],
                 on_notice=lambda words: log.warning("store", words=words),
-                on_audit=self._hear_audit,
-                on_trouble=self._hear_trouble,
+                on_audit=self._news.hear_audit,
+                on_trouble=self._news.hear_trouble,
             )
         except BaseException:
             rows.close()
             raise
-        store.faults.on_damage = self._hear_damage
+        store.faults.on_damage = self._news.hear_damage
         try:
             identity, self.is_new_identity = open_identity(self.home, store)
         except BaseException:
@@ -305,49 +305,6 @@ class Service:
             self.started_at = now.wall - (now.boot - self._clocks.boot)
             self.store.follow_clock()
         self.shell.deliver(event)
-
-    def _hear_private_rows(self) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._look_at_groups)
-
-    def _look_at_groups(self) -> None:
-        if hasattr(self, "shell") and not self._is_closing:
-            self.groups.memberships.written()
-
-    def _hear_audit(self, news: AuditNews) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._tell_audit, news)
-
-    def _tell_audit(self, news: AuditNews) -> None:
-        if hasattr(self, "shell"):  # before that, the brain will find it in the log
-            self.shell.audited(news)
-
-    def _hear_damage(self, reason: str) -> None:
-        """Pass on what any thread says."""
-        self._loop.call_soon_threadsafe(lambda: self.hub.tell("damaged", detail=phrase_of(reason)))
-
-    def _hear_trouble(self, trouble: Trouble | None) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._tell_trouble, trouble)
-
-    def _tell_trouble(self, trouble: Trouble | None) -> None:
-        """Tell once that nothing can be written, and once that it works again; try meanwhile."""
-        if trouble is None:
-            self.hub.tell("store-works")
-            return
-        self.hub.tell("store-failed", detail=StoreWriteFailed(trouble.reason).message)
-        if self._retrying is None:
-            self._retrying = self._loop.call_later(WRITE_RETRY_S, self._try_writing)
-
-    def _try_writing(self) -> None:
-        """Write what waits for room on the disk; the brain asks for messages again by itself."""
-        self._retrying = None
-        if self._is_closing:
-            return
-        if self.store.local.has_unsaved:
-            self.store.local.save_again()
-        if self.store.trouble is not None or self.store.local.has_unsaved:
-            self._retrying = self._loop.call_later(WRITE_RETRY_S, self._try_writing)
 
     async def _start_run(self, is_online: bool) -> None:
         self.is_clean_start = self.store.local.begin_run()

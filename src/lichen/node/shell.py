@@ -31,7 +31,8 @@ from lichen.node.net.dialling import Dialling
 from lichen.node.net.links import Handshakes, Link
 from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.relays import Relays
-from lichen.node.net.runs import Run, is_short, read_run, report_run
+from lichen.node.net.runs import Run, read_run
+from lichen.node.net.sending import Outgoing, Remote, Sending
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.secret_contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews
@@ -39,31 +40,14 @@ from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.local import SavedAddress
 from lichen.store.store import Store
-from lichen.wire.events import BodyType, Command, MuxrpcEvent, SendItems
+from lichen.wire.events import Command, MuxrpcEvent, SendItems
+
+__all__ = ["OWN_AT_ONCE", "Outgoing", "Remote", "Shell"]
 
 log = structlog.get_logger()
 
 OWN_AT_ONCE = 10
 """New own messages that are opened at once, as few as a person writes: a thread adds a delay."""
-
-Outgoing = Command | Run | effects.AwaitRoom
-"""What is done for one peer in the order the brain gave."""
-
-
-class Remote:
-    """A connected peer as the shell sees it.
-
-    While a run of messages is being read for it, later commands wait in ``commands``, so that
-    everything leaves in the order the brain gave.
-    """
-
-    __slots__ = ("commands", "connection", "is_sending_run", "link")
-
-    def __init__(self, connection: ConnectionId, link: Link) -> None:
-        self.connection = connection
-        self.link = link
-        self.commands: deque[Outgoing] = deque()
-        self.is_sending_run = False
 
 
 class Shell:
@@ -86,7 +70,6 @@ class Shell:
         self._is_handling = False
         self._remotes: dict[ConnectionId, Remote] = {}
         self._connections: dict[Link, ConnectionId] = {}
-        self._dirty: dict[Link, None] = {}
         self._connection_last = 0
         self._timer: asyncio.TimerHandle | None = None
         self._dialling = Dialling(
@@ -95,6 +78,7 @@ class Shell:
         self._waiters: dict[FeedId, list[asyncio.Future[None]]] = {}
         self._all_lost: asyncio.Event | None = None
         self._readers = ThreadPoolExecutor(max_workers=1, thread_name_prefix="read")
+        self._sending = Sending(self._remotes, self._read_run, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self.deliver)
@@ -114,9 +98,7 @@ class Shell:
                     self._perform(effect)
         finally:
             self._is_handling = False
-        dirty, self._dirty = self._dirty, {}
-        for link in dirty:
-            link.flush()
+        self._sending.flush()
 
     def ingested(self, result: IngestResult, connection: ConnectionId | None) -> None:
         """Tell brain and listeners what a batch, an import or an own message came to."""
@@ -196,7 +178,7 @@ class Shell:
     def send_now(self, connection: ConnectionId, command: Command) -> None:
         """Send on a relayed call, behind what the brain has sent."""
         if connection in self._remotes:
-            self._send(connection, command)
+            self._sending.send(connection, command)
             self.link_of(connection).flush()
 
     def remote_hosts(self) -> set[str]:
@@ -294,7 +276,7 @@ class Shell:
     def lost(self, link: Link, reason: str) -> None:
         """Forget a socket."""
         self.handshakes.fail(link, reason)
-        self._dirty.pop(link, None)
+        self._sending.forget(link)
         connection = self._connections.pop(link, None)
         if connection is not None:
             del self._remotes[connection]
@@ -309,9 +291,9 @@ class Shell:
     def _perform(self, effect: Effect) -> None:
         match effect:
             case effects.Send():
-                self._send(effect.connection, effect.command)
+                self._sending.send(effect.connection, effect.command)
             case effects.SendMessages() | effects.ReadBlob() | effects.AwaitRoom():
-                self._send(effect.connection, effect)
+                self._sending.send(effect.connection, effect)
             case effects.Ingest():
                 future = self.store.ingest(
                     effect.batch, source=effect.source, verifies_all=effect.verifies_all
@@ -359,51 +341,8 @@ class Shell:
         else:
             remote.link.close(effect.reason)
 
-    def _send(self, connection: ConnectionId, command: Outgoing) -> None:
-        remote = self._remotes.get(connection)
-        if remote is None:
-            return
-        if remote.is_sending_run:
-            remote.commands.append(command)
-        elif isinstance(command, Run):
-            self._send_run(remote, command)
-        elif isinstance(command, effects.AwaitRoom):
-            remote.link.flush()
-            if not remote.link.is_full:
-                self.deliver(events.Drained(connection, remote.link.queued_bytes))
-        else:
-            remote.link.perform(command)
-            self._dirty[remote.link] = None
-
-    def _send_run(self, remote: Remote, run: Run) -> None:
-        remote.is_sending_run = True
-        if is_short(run):
-            # What has just been written is in memory: a thread would only add its own delay.
-            self._run_was_read(remote, run, partial(read_run, self.store, run))
-            return
-        future = self._readers.submit(read_run, self.store, run)
-        future.add_done_callback(
-            lambda done: self._loop.call_soon_threadsafe(
-                self._run_was_read, remote, run, done.result
-            )
-        )
-
-    def _run_was_read(self, remote: Remote, run: Run, read: Callable[[], SendItems]) -> None:
-        remote.is_sending_run = False
-        if remote.connection not in self._remotes:
-            return
-        try:
-            sent = read()
-        except StoreError as error:
-            log.warning("run-unreadable", reason=str(error))
-            sent = SendItems(run.call, BodyType.JSON, ())
-        if sent.items:
-            remote.link.perform(sent)
-            remote.link.flush()
-        waiting, remote.commands = remote.commands, deque()
-        for command in waiting:
-            self._send(remote.connection, command)
-        self.deliver(report_run(run, sent, remote.link.queued_bytes))
+    def _read_run(self, run: Run) -> SendItems:
+        return read_run(self.store, run)
 
     def _report_ingest(
         self, future: "Future[IngestResult]", connection: ConnectionId, count: int

@@ -1,0 +1,112 @@
+"""Sending to connected peers in the order the brain gave, while runs are read in a thread."""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Mapping
+from concurrent.futures import Executor
+from functools import partial
+
+import structlog
+
+from lichen.gossip import effects, events
+from lichen.gossip.events import ConnectionId, Event
+from lichen.node.net.links import Link
+from lichen.node.net.runs import Run, is_short, report_run
+from lichen.store.errors import StoreError
+from lichen.wire.events import BodyType, Command, SendItems
+
+log = structlog.get_logger()
+
+Outgoing = Command | Run | effects.AwaitRoom
+"""What is done for one peer in the order the brain gave."""
+
+
+class Remote:
+    """A connected peer as the shell sees it.
+
+    While a run of messages is being read for it, later commands wait in ``commands``, so that
+    everything leaves in the order the brain gave.
+    """
+
+    __slots__ = ("commands", "connection", "is_sending_run", "link")
+
+    def __init__(self, connection: ConnectionId, link: Link) -> None:
+        self.connection = connection
+        self.link = link
+        self.commands: deque[Outgoing] = deque()
+        self.is_sending_run = False
+
+
+class Sending:
+    """Gives commands and runs to links, and tells the brain what was sent."""
+
+    def __init__(
+        self,
+        remotes: Mapping[ConnectionId, Remote],
+        read: Callable[[Run], SendItems],
+        readers: Executor,
+        deliver: Callable[[Event], None],
+    ) -> None:
+        self._remotes = remotes
+        self._read = read
+        self._readers = readers
+        self._deliver = deliver
+        self._loop = asyncio.get_running_loop()
+        self._dirty: dict[Link, None] = {}
+
+    def flush(self) -> None:
+        """Write what the links were given to their sockets."""
+        dirty, self._dirty = self._dirty, {}
+        for link in dirty:
+            link.flush()
+
+    def forget(self, link: Link) -> None:
+        """Write nothing more to a link that is lost."""
+        self._dirty.pop(link, None)
+
+    def send(self, connection: ConnectionId, command: Outgoing) -> None:
+        """Send behind all that was given before; nothing if the peer is gone."""
+        remote = self._remotes.get(connection)
+        if remote is None:
+            return
+        if remote.is_sending_run:
+            remote.commands.append(command)
+        elif isinstance(command, Run):
+            self._send_run(remote, command)
+        elif isinstance(command, effects.AwaitRoom):
+            remote.link.flush()
+            if not remote.link.is_full:
+                self._deliver(events.Drained(connection, remote.link.queued_bytes))
+        else:
+            remote.link.perform(command)
+            self._dirty[remote.link] = None
+
+    def _send_run(self, remote: Remote, run: Run) -> None:
+        remote.is_sending_run = True
+        if is_short(run):
+            # What has just been written is in memory: a thread would only add its own delay.
+            self._run_was_read(remote, run, partial(self._read, run))
+            return
+        future = self._readers.submit(self._read, run)
+        future.add_done_callback(
+            lambda done: self._loop.call_soon_threadsafe(
+                self._run_was_read, remote, run, done.result
+            )
+        )
+
+    def _run_was_read(self, remote: Remote, run: Run, read: Callable[[], SendItems]) -> None:
+        remote.is_sending_run = False
+        if remote.connection not in self._remotes:
+            return
+        try:
+            sent = read()
+        except StoreError as error:
+            log.warning("run-unreadable", reason=str(error))
+            sent = SendItems(run.call, BodyType.JSON, ())
+        if sent.items:
+            remote.link.perform(sent)
+            remote.link.flush()
+        waiting, remote.commands = remote.commands, deque()
+        for command in waiting:
+            self.send(remote.connection, command)
+        self._deliver(report_run(run, sent, remote.link.queued_bytes))

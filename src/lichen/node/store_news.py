@@ -1,0 +1,72 @@
+"""What the threads of the store report, passed on in the event loop to brain and listeners."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from lichen.store.audit.auditor import AuditNews
+from lichen.store.errors import StoreWriteFailed
+from lichen.store.keeping.trouble import Trouble
+from lichen.words import phrase_of
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+
+class StoreNews:
+    """Hears the store of one peer, and tries a disk that refused to write every ``retry_s``."""
+
+    def __init__(self, service: "Service", retry_s: float) -> None:
+        self._service = service
+        self._retry_s = retry_s
+        self._loop = asyncio.get_running_loop()
+        self._is_closing = False
+        self._retrying: asyncio.TimerHandle | None = None
+
+    def close(self) -> None:
+        """Begin no more work on the store: the peer is closing."""
+        self._is_closing = True
+
+    def hear_private_rows(self) -> None:
+        """Pass on what the writer thread says."""
+        self._loop.call_soon_threadsafe(self._look_at_groups)
+
+    def _look_at_groups(self) -> None:
+        if hasattr(self._service, "shell") and not self._is_closing:
+            self._service.groups.memberships.written()
+
+    def hear_audit(self, news: AuditNews) -> None:
+        """Pass on what the writer thread says."""
+        self._loop.call_soon_threadsafe(self._tell_audit, news)
+
+    def _tell_audit(self, news: AuditNews) -> None:
+        if hasattr(self._service, "shell"):  # before that, the brain will find it in the log
+            self._service.shell.audited(news)
+
+    def hear_damage(self, reason: str) -> None:
+        """Pass on what any thread says."""
+        self._loop.call_soon_threadsafe(
+            lambda: self._service.hub.tell("damaged", detail=phrase_of(reason))
+        )
+
+    def hear_trouble(self, trouble: Trouble | None) -> None:
+        """Pass on what the writer thread says."""
+        self._loop.call_soon_threadsafe(self._tell_trouble, trouble)
+
+    def _tell_trouble(self, trouble: Trouble | None) -> None:
+        """Tell once that nothing can be written, and once that it works again; try meanwhile."""
+        if trouble is None:
+            self._service.hub.tell("store-works")
+            return
+        self._service.hub.tell("store-failed", detail=StoreWriteFailed(trouble.reason).message)
+        if self._retrying is None:
+            self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
+
+    def _try_writing(self) -> None:
+        """Write what waits for room on the disk; the brain asks for messages again by itself."""
+        self._retrying = None
+        if self._is_closing:
+            return
+        if self._service.store.local.has_unsaved:
+            self._service.store.local.save_again()
+        if self._service.store.trouble is not None or self._service.store.local.has_unsaved:
+            self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
