@@ -10,6 +10,7 @@ import random
 import time
 from collections.abc import Sequence
 from functools import partial
+from typing import TYPE_CHECKING
 
 import structlog
 
@@ -350,3 +351,14 @@ class Service:
             )
             for entry in self.store.local.addresses()
         )
+
+
+if not TYPE_CHECKING:  # a type checker would accept every name
+
+    def __getattr__(name: str) -> object:
+        """Give the released names that are now in ``running``, which imports this module."""
+        if name not in {"run_service", "LOCK_POLL_S"}:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        from lichen.node import running  # noqa: PLC0415
+
+        return getattr(running, name)

@@ -66,6 +66,10 @@ class Words:
         """Return a text whose English has several meanings; the context says which is meant."""
         return self._form(context, text, text, 1)
 
+    def npgettext(self, context: str, one: str, many: str, n: int) -> str:
+        """Return the form that fits a number, of a text with a context."""
+        return self._form(context, one, many, n)
+
     def tell(self, text: str) -> str:
         """Return a phrase in this language; a plain text has been told already and stays."""
         if not isinstance(text, Phrase):

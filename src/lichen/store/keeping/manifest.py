@@ -11,7 +11,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.store.disk import flush_folder, new_file
+from lichen.store.disk import flush_file, flush_folder, new_file
 from lichen.store.errors import (
     MAKE_ROOM,
     BackupDamaged,
@@ -119,3 +119,7 @@ def choosing(folder: Path, hint: str) -> Iterator[None]:
         raise BackupRefused(
             N_("The folder {path} cannot be used: {words}.", path=folder, words=words), hint
         ) from error
+
+
+sync = flush_file
+"""The released name, which programs may import."""

@@ -321,7 +321,7 @@ class Log:
             )
             return [wanted[key] for (key,) in rows]
 
-    def last_no_at(self, at_ms: float) -> int:
+    def last_no_at(self, received_ms: float) -> int:
         """Return the ``received_no`` of the last message received at or before a time, or 0.
 
         Whoever was given a message while the clock was ahead finds it by the time it had then.
@@ -336,7 +336,7 @@ class Log:
                 ).fetchone()
                 return (first, math.inf) if found is None else found
 
-            return last_no_at(self._ahead, self._last_no, at_ms, noted)
+            return last_no_at(self._ahead, self._last_no, received_ms, noted)
 
     def ids_with_prefix(self, prefix: str, limit: int) -> list[MsgId]:
         """Return up to ``limit`` message ids that begin like ``prefix``, with or without ``%``."""

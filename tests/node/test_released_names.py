@@ -1,0 +1,36 @@
+"""Programs written against the first release still find what they import."""
+
+import subprocess
+import sys
+
+PROGRAM = """
+import sys
+from importlib import import_module
+from importlib.util import find_spec
+from inspect import signature
+
+from lichen.node.home import sync_directory
+from lichen.node.service import run_service
+from lichen.store.keeping.manifest import sync
+from lichen.store.log import Log
+from lichen.words.words import Words
+
+assert "lichen.moved" not in sys.modules
+assert callable(Words.npgettext)
+signature(Log.last_no_at).bind(None, received_ms=0)
+
+import lichen.lab.experiments.experiment
+from lichen.apps.social.reading import names
+
+assert lichen.lab.experiments.experiment is import_module("lichen.research.experiments.experiment")
+assert names is import_module("lichen.people.names")
+assert names.__spec__.name == "lichen.people.names"
+for old in import_module("lichen.moved").MOVED:
+    assert find_spec(old), old
+for never in ("lichen.lab.nothing", "lichen.lab.experiments.nothing"):
+    assert find_spec(never) is None, never
+"""
+
+
+def test_old_paths_give_the_same_modules_and_load_nothing_before_they_are_used() -> None:
+    subprocess.run([sys.executable, "-c", PROGRAM], check=True)
