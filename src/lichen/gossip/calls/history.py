@@ -8,7 +8,14 @@ from collections.abc import Iterable
 from lichen.feed.message import FeedId, RawMessage
 from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
-from lichen.gossip.exchange.history import HistoryCaller, ServedStream, parse_request
+from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.history import (
+    HistoryCaller,
+    HistoryRequest,
+    ServedStream,
+    parse_request,
+)
+from lichen.gossip.exchange.notes import encode_note
 from lichen.gossip.exchange.replication import Changes
 from lichen.gossip.parts import Parts
 from lichen.wire.events import CallEnded, CallKind, CallReceived, ItemsReceived
@@ -20,12 +27,13 @@ _HISTORY = ("createHistoryStream",)
 class HistoryCalls(CallPart):
     """Deals with the feeds that are exchanged one by one."""
 
-    __slots__ = ("_asked", "_served")
+    __slots__ = ("_asked", "_asking_back", "_served")
 
     def __init__(self, parts: Parts) -> None:
         super().__init__(parts)
         self._asked = Listener(items=self._receive, end=self._ended)
         self._served = Listener(end=self._served_ended)
+        self._asking_back: set[ConnectionId] = set()
         self.methods = {_HISTORY: Method(CallKind.SOURCE, self._serve)}
         self.timers = {
             "history": lambda connection, now: self._pump(parts.sessions[connection], now)
@@ -46,7 +54,7 @@ class HistoryCalls(CallPart):
         if feed != parts.own and (not parts.replication.is_wanted(feed) or feed in blockers):
             session.end_call(parts.out, event.call)
             return
-        if request.is_live and _asks_back(session, feed):
+        if request.is_live and self._leave_to_ebt(session, request, now):
             session.end_call(parts.out, event.call)
             return
         if session.caller is not None and session.caller.hint(feed):
@@ -57,6 +65,27 @@ class HistoryCalls(CallPart):
             parts.mark_dirty(session)
         else:
             session.end_call(parts.out, event.call, "too many streams")
+
+    def _leave_to_ebt(self, session: Session, request: HistoryRequest, now: float) -> bool:
+        """Offer a feed by EBT instead, if the peer would take it both ways; tell whether it would.
+
+        Once asked for a receipt, ssb-replicate (npm) asks back for every feed, beside EBT. It is
+        recognised by a call for a feed that it has noted. A feed that it declined and wants now is
+        noted only after the first message, so its call counts as that note.
+        """
+        ebt = session.ebt
+        if not session.is_asked_for_receipt or ebt is None or not ebt.has_heard:
+            return False
+        if ebt.claims.get(request.feed, -1) >= 0:
+            self._asking_back.add(session.connection)
+        elif session.connection in self._asking_back:
+            note = encode_note(request.first - 1, receives=False)
+            self._parts.ebt.receive_notes(ebt, {request.feed: note}, now)
+        return session.connection in self._asking_back
+
+    def disconnected(self, session: Session, _now: float) -> None:
+        """Forget a connection."""
+        self._asking_back.discard(session.connection)
 
     def _served_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         session.server.remove(event.call)
@@ -174,14 +203,3 @@ class HistoryCalls(CallPart):
         if feed == parts.own and event.error is None:
             parts.hear_own_feed(session, 0, now)
         self._pump(session, now)
-
-
-def _asks_back(session: Session, feed: FeedId) -> bool:
-    """Tell whether a peer asks for a feed that it gets by EBT, only because we asked it something.
-
-    ssb-replicate (npm) does, and would be sent every message twice.
-    """
-    ebt = session.ebt
-    if not session.is_asked_for_receipt or ebt is None or not ebt.has_heard:
-        return False
-    return ebt.claims.get(feed, -1) >= 0
