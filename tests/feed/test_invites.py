@@ -53,6 +53,11 @@ DRESSES: dict[str, Callable[[str], str]] = {
     "quotes": "\ufeff“{}”\r\n".format,
     "sentence": "Hi, at 10:30 use this: {}. Don't wait!".format,
     "numbers": "{} 2 days only".format,
+    "capitals": "{} THANKS".format,
+    "time": "{} 10:30".format,
+    "closed": "'{}' B2B".format,
+    "bold": "**{}**".format,
+    "sender": "{}\nanna@example.org".format,
     "markdown": "[join]({}) please".format,
     "signature": "{}\nAnna\n--\nhttps://blog.example".format,
     "mail": lambda text: "Here:\r\n> " + "\r\n> ".join(textwrap.wrap(text, 60)) + "\r\nBye",
@@ -68,6 +73,21 @@ def test_every_kind_is_found(dress: str) -> None:
 def test_files_in_any_encoding(encoding: str) -> None:
     data = f"Grüße\r\n{invites.encode_friend_link(FRIEND)}\r\n".encode(encoding)
     assert parse_invite(invites.text_of_file(data)) == FRIEND
+
+
+def test_a_code_is_not_sent_to_a_website_named_before_it() -> None:
+    assert parse_invite(f"See https://blog.example/ and use {LINK}") == invites.WebLink(LINK)
+
+
+def test_the_work_for_a_paste_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+    parse, texts = invites.parse_uri, []
+    monkeypatch.setattr(invites, "parse_uri", lambda text: texts.append(text) or parse(text))
+    parse_invite("ssb:experimental?action=x& " * 32 + "a" * 15_000 + " a" * 8)
+    assert 0 < sum(map(len, texts)) < 300_000
+
+
+def test_an_invite_is_found_at_the_end_of_a_chat() -> None:
+    assert parse_invite("10:30 Anna: hello\n" * 40 + LINK) == invites.WebLink(LINK)
 
 
 def test_a_friend_link_is_incomplete_wherever_it_is_cut() -> None:
@@ -88,6 +108,7 @@ def test_a_friend_link_is_incomplete_wherever_it_is_cut() -> None:
         (uri(action="claim-http-invite", invite="x", postTo="http://a.example"), Flaw.NOT_HTTPS),
         ("http://room.example/join?invite=x", Flaw.NOT_HTTPS),
         ("inv:seed,invite,cap,address", Flaw.UNSUPPORTED),
+        (f"{TUNNEL.address}:{invites.ROOM_SEED}", Flaw.UNSUPPORTED),
         ("anna", Flaw.UNKNOWN),
     ],
 )

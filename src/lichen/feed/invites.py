@@ -30,6 +30,8 @@ LINK_CHARACTERS_MAX = 1_000
 """Of a link to a room: real ones have about a hundred."""
 LINES_MAX = 40
 """Pieces of one invite: the longest friend link, wrapped at 72 columns, has fewer."""
+TRIED_CHARACTERS_MAX = 250_000
+"""Of all readings of one text: four times what the longest friend link needs."""
 
 _FRIEND_ACTION = "add-friend"
 _find_beginning = re.compile(
@@ -37,6 +39,8 @@ _find_beginning = re.compile(
 ).search
 _match_seeded = re.compile(r"(.+~shs:[^:]+)(?::([A-Za-z0-9+/]{43}=))?(?:#.*)?").fullmatch
 _match_prose = re.compile(r"\W*(?:[^\W\d_][^\W\d_A-Z]{0,19}(?:\W+|$)){0,2}").fullmatch
+_match_other_word = re.compile(r"(?:[A-Z]{2,12}|\d\d?(?::\d\d)?|[^@=]+@[\w.-]*\w)\W*").fullmatch
+_find_port = re.compile(r":\d+:(?:@|$)").search
 
 
 class Flaw(Enum):
@@ -115,10 +119,8 @@ Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerA
 def parse_invite(text: str) -> Invite | Flaw:
     """Return what a pasted text leads to."""
     text = text[:PASTED_CHARACTERS_MAX].replace("](", ") (")  # a link in Markdown
-    words = [word for word in text.split() if word.strip(">")]
-    starts = [at for at, word in enumerate(words) if ":" in word][:BEGINNINGS_MAX]
-    found = (_parse(each) for at in starts for each in _readings(words[at : at + LINES_MAX]))
-    return min(found, key=_rank, default=Flaw.UNKNOWN)
+    words = [word.strip("*") for word in text.split() if word.strip(">*")]
+    return min(map(_parse, _candidates(words)), key=_rank, default=Flaw.UNKNOWN)
 
 
 def text_of_file(data: bytes) -> str:
@@ -159,27 +161,37 @@ def parse_alias(fields: Mapping[str, object]) -> Alias | Flaw:
     return Alias(name, member, room)
 
 
+def _candidates(words: Sequence[str]) -> Iterator[str]:
+    """Yield the texts that may be an invite, first those that begin like one."""
+    starts = [at for at, word in enumerate(words) if ":" in word]
+    starts.sort(key=lambda at: not (_find_beginning(words[at]) or _find_port(words[at])))
+    tried = 0
+    for at in starts[:BEGINNINGS_MAX]:
+        for reading in _readings(words[at : at + LINES_MAX]):
+            tried += len(reading)
+            if tried > TRIED_CHARACTERS_MAX:
+                return
+            yield reading
+
+
 def _readings(words: Sequence[str]) -> Iterator[str]:
     """Yield the texts that begin in the first word. The first ends where prose seems to begin."""
     beginning = _find_beginning(words[0])
     first = beginning[0].lower() + words[0][beginning.end() :] if beginning else words[0]
     ends = range(1, len(words) + 1)
     likely = next((at for at in ends[:-1] if _is_apart(words[at - 1], words[at])), len(words))
-    for end in (likely, *ends):
+    # A web link is valid wherever it ends: a longer reading would send its host the other words.
+    for end in (likely,) if first.startswith(("https://", "http://")) else (likely, *ends):
         yield undress(re.split(r'["<>]', undress("".join((first, *words[1:end]))))[0])
 
 
 def _is_apart(before: str, word: str) -> bool:
     return (
-        before.endswith((",", ")"))
+        before.endswith((",", ")", "!", "'", "`", "”", "“", "»", "«"))
         or "://" in word
-        or _is_count(word)
+        or _match_other_word(word) is not None
         or _match_prose(word) is not None
     )
-
-
-def _is_count(word: str) -> bool:
-    return word.isdecimal() and len(word) <= 2
 
 
 def _rank(found: Invite | Flaw) -> int:
@@ -258,7 +270,7 @@ def _parse_address(text: str) -> PeerAddress | PubInvite | OpenRoom | FriendLink
     if not seed:
         return address
     if seed == ROOM_SEED:
-        return OpenRoom(address)
+        return Flaw.UNSUPPORTED if "tunnel:" in address.address else OpenRoom(address)
     kind = FriendLink if "tunnel:" in address.address else PubInvite
     return kind(address, a2b_base64(seed))
 
