@@ -13,6 +13,9 @@ from lichen.words import N_
 QUOTED_CHARACTERS_MAX = 200
 """Of what a remote server says: one sentence."""
 
+NOT_ACCEPTED = "handshake-not-accepted"
+"""Why a dial failed: the other side hung up when it saw our key."""
+
 ASK_FOR_NEW = N_("Ask for a new invite.")
 TRY_LATER = N_("Check your network connection, or try again later.")
 _FLAWS = {
@@ -50,8 +53,8 @@ def flaw_fault(flaw: Flaw) -> ApiError:
 
 
 def quoted(text: object) -> str:
-    """Return words of a remote peer as one harmless line."""
-    return clean_line(str(text), QUOTED_CHARACTERS_MAX)
+    """Return words of a remote peer as one harmless line, without what we add ourselves."""
+    return clean_line(str(text), QUOTED_CHARACTERS_MAX).removesuffix(f" {ASK_FOR_NEW}").rstrip(".")
 
 
 def unreachable(error: OSError, hint: str) -> ApiError:

@@ -31,6 +31,8 @@ TEXT_BYTES_MAX = 600
 """Name and note together, in UTF-8: escaped, they take up most of the largest QR code."""
 ALIAS_MESSAGES_MAX = 1_000
 """The latest ``room/alias`` messages, in which rooms of friends are looked for."""
+_ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
+"""A room with one of these is open, admits guests, or gives us invites."""
 
 
 class LinkOptions(msgspec.Struct, frozen=True):
@@ -104,10 +106,13 @@ def _can_be_reached(service: "Service", room: JoinedRoom) -> bool:
 
 
 def best_rooms(service: "Service") -> list[JoinedRoom]:
-    """Return the joined rooms, first those through which this peer can be reached now."""
-    return sorted(
-        service.rooms.joined.values(), key=lambda room: not _can_be_reached(service, room)
-    )
+    """Return the joined rooms, first those in which a newcomer can reach this peer now."""
+
+    def rank(room: JoinedRoom) -> tuple[bool, bool]:
+        features = service.shell.brain.room(room.id).metadata.features or ()
+        return not _can_be_reached(service, room), _ADMITTING_FEATURES.isdisjoint(features)
+
+    return sorted(service.rooms.joined.values(), key=rank)
 
 
 def own_addresses(service: "Service", *, is_local: bool) -> list[str]:

@@ -9,7 +9,7 @@ from lichen.feed.invites import PeerAddress
 from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.meeting.faults import ASK_FOR_NEW, quoted, unreachable
+from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, quoted, unreachable
 from lichen.node.meeting.friend_links import REFUSALS
 from lichen.node.meeting.guests import INVITE_USE
 from lichen.node.net.dialling import Dialling
@@ -22,14 +22,13 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 _CALL = 1
-_NOT_ACCEPTED = "handshake-not-accepted"
 _UNKNOWN = N_("This invite is used up, or the other side does not know it.")
 _REFUSED = {
     REFUSALS["used"]: N_("Somebody has already used this invite."),
     REFUSALS["revoked"]: N_("This invite was revoked."),
     REFUSALS["expired"]: N_("This invite has expired."),
     missing_method(INVITE_USE): _UNKNOWN,
-    _NOT_ACCEPTED: _UNKNOWN,
+    NOT_ACCEPTED: _UNKNOWN,
 }
 
 
@@ -76,7 +75,7 @@ async def redeem(service: "Service", host: PeerAddress, seed: bytes, offline_hin
         dialling.stop()
         if guest.link is not None:
             guest.link.close("stopping")
-    if isinstance(heard, str) and heard != _NOT_ACCEPTED:
+    if isinstance(heard, str) and heard != NOT_ACCEPTED:
         raise unreachable(ConnectionError(heard), offline_hint)
     refusal = heard.error if isinstance(heard, CallEnded) else heard
     if isinstance(refusal, str) and refusal != "already following":

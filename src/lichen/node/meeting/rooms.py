@@ -24,7 +24,7 @@ from lichen.node.api.people import reach
 from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.meeting import websites
-from lichen.node.meeting.faults import ASK_FOR_NEW, TRY_LATER, asking_room
+from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, asking_room
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -99,9 +99,15 @@ class Rooms:
         self._change(room.peer, website=website if is_its_own else known.website)
         try:
             await self._enter(room)
-        except ApiError as error:
-            if is_new and error.slug != "unreachable":
+        except NoRoomError:
+            if is_new:
                 self._forget(room.peer)
+            raise
+        except ApiError as error:
+            # With a website, an invite has just been used up: that room is kept in any case.
+            if is_new and not website and error.slug != "unreachable":
+                self._forget(room.peer)
+                self._service.shell.deliver(events.AddressForgotten(room.address))
             raise
         name = self._service.shell.brain.room(room.peer).metadata.name
         return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
@@ -113,7 +119,7 @@ class Rooms:
     async def _enter(self, room: PeerAddress) -> None:
         service = self._service
         if self._presence(room.peer) is Presence.AWAY:
-            await reach(service, events.Address(room.address, room.peer, source=events.FROM_INVITE))
+            await self._reach(room)
         with asking_room(TRY_LATER):
             async with asyncio.timeout(limits.ANSWER_S_MAX):
                 await service.hub.until(lambda: self._presence(room.peer) is not Presence.ENTERING)
@@ -123,6 +129,16 @@ class Rooms:
             raise NoRoomError(
                 "refused", N_("The server at this address is not a room."), ASK_FOR_NEW
             )
+
+    async def _reach(self, room: PeerAddress) -> None:
+        address = events.Address(room.address, room.peer, source=events.FROM_INVITE)
+        try:
+            await reach(self._service, address)
+        except ApiError as error:
+            if str(error.__cause__) != NOT_ACCEPTED:
+                raise
+            hint = N_("It may be full, or for members only. Ask its operator for an invite.")
+            raise ApiError("refused", N_("The room does not let you in."), hint) from error
 
     def _presence(self, room: FeedId) -> Presence:
         return self._service.shell.brain.room(room).presence

@@ -77,7 +77,7 @@ def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
     if isinstance(answer, dict) and answer.get("status") in ("successful", "success"):
         return answer
     if isinstance(answer, dict) and answer.get("error"):
-        words = N_("The room refused: “{words}”.", words=quoted(answer["error"]).rstrip("."))
+        words = N_("The room refused: “{words}”.", words=quoted(answer["error"]))
         raise ApiError("refused", words, TRY_LATER if status == 429 else ASK_FOR_NEW)
     if status == 429 or status >= 500:
         words = N_("The website answered with error {status}.", status=str(status))

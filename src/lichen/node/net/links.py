@@ -10,8 +10,16 @@ from typing import Protocol, cast
 from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.wire.connection import Connection
-from lichen.wire.errors import RemoteProtocolError
-from lichen.wire.events import Command, GoodbyeReceived, Identified, MuxrpcEvent, Ready, WireEvent
+from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
+from lichen.wire.events import (
+    CallReceived,
+    Command,
+    GoodbyeReceived,
+    Identified,
+    MuxrpcEvent,
+    Ready,
+    WireEvent,
+)
 
 
 class LinkOwner(Protocol):
@@ -53,6 +61,8 @@ class Link(asyncio.Protocol):
         self.is_full = False
         self._connection = connection
         self._reason = ""
+        self._remote_call_last = 0
+        self._may_reuse_numbers = False
         self._transport: asyncio.Transport | None = None
         self._timer: asyncio.TimerHandle | None = None
 
@@ -146,9 +156,18 @@ class Link(asyncio.Protocol):
         self.owner.drained(self)
 
     def perform(self, command: Command) -> None:
-        """Put one command on the session; ``flush`` sends it."""
-        if self.is_open:
-            self._connection.perform(command)
+        """Put one command on the session; ``flush`` sends it.
+
+        A peer can give the number of an ended stream to a call of another kind before we have
+        answered the first. The command is then impossible, by the peer's fault.
+        """
+        try:
+            if self.is_open:
+                self._connection.perform(command)
+        except LocalProtocolError:
+            if not self._may_reuse_numbers:
+                raise
+            self.abort("call-number-reused")
 
     def flush(self) -> None:
         """Send what the stack has ready."""
@@ -195,6 +214,10 @@ class Link(asyncio.Protocol):
         self._timer = loop.call_later(limits.CLOSE_S_MAX, self.transport.abort)
 
     def _hear(self, events: list[WireEvent]) -> None:
+        for event in events:
+            if type(event) is CallReceived:  # numbers of the peer's calls count down
+                self._may_reuse_numbers |= event.call >= self._remote_call_last
+                self._remote_call_last = event.call
         for event in events:
             if not self.is_open:
                 return
