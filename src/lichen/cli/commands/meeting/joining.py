@@ -1,6 +1,5 @@
 """``join``: use whatever somebody has sent."""
 
-from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -11,7 +10,7 @@ from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
 from lichen.cli.session import Session, text_member
 from lichen.cli.words import WORDS, _
-from lichen.feed.invites import FriendLink, SignIn, parse_invite, text_of_file
+from lichen.feed.invites import Flaw, FriendLink, SignIn, parse_invite, text_of_file
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.text.lines import clean_line
 
@@ -60,6 +59,12 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
 def _read(given: str) -> str:
     if given == "-":
         return read_stdin(None)[:PASTED_CHARACTERS_MAX]
-    with suppress(OSError, ValueError), Path(given).open("rb") as file:
-        return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
+    try:
+        with Path(given).open("rb") as file:
+            return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
+    except OSError as error:
+        is_file = given.lower().endswith(".txt") or isinstance(error, PermissionError)
+        if is_file and parse_invite(given) is Flaw.UNKNOWN:
+            words = _("Cannot read {file}: {reason}.").format(file=given, reason=error.strerror)
+            raise usage_error(words, _("Check the name of the file, or paste its text.")) from error
     return given
