@@ -67,7 +67,7 @@ def test_an_address_names_its_peer_and_an_invite_does_not(
     assert followed(f"<{address}>,") == ANNA
     ended = followed(f"{address}:{BERT[1:45]}")
     assert ended.code == Exit.USAGE
-    assert "invite code of a pub" in ended.fault["message"]
+    assert "an invite" in ended.fault["message"]
     assert len(client.asked("social.follow")) == 1
 
 

@@ -72,6 +72,8 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
         "createHistoryStream": "source",
         "gossip": {"ping": "duplex"},
         "conn": {"ping": "duplex"},
+        "tunnel": {"connect": "duplex"},
+        "httpAuth": {"requestSolution": "async"},
         "manifest": "sync",
         "whoami": "sync",
         "blobs": {

@@ -275,14 +275,13 @@ def test_dialling(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
 @pytest.mark.parametrize(
     ("text", "words", "helps"),
     [
-        (f"pub.example:8008:{FRIEND}~{SEED}", "invite code of a pub", "lichen connect 'net:pub."),
-        (f"net:pub.example:8008~shs:{FRIEND[1:45]}:{SEED}", "invite code of a pub", "the invite"),
-        ("https://room.example/join?invite=abc", "invite to a room", "direct connection"),
-        ("ssb:experimental?action=consume-alias&alias=a", "the alias of", "direct connection"),
+        (f"pub.example:8008:{FRIEND}~{SEED}", "an invite", "lichen join"),
+        (f"net:pub.example:8008~shs:{FRIEND[1:45]}:{SEED}", "an invite", "lichen join"),
+        ("https://room.example/join?invite=abc", "an invite", "lichen join"),
         (FRIEND, "id of a peer", f"lichen follow {FRIEND}"),
     ],
 )
-def test_what_cannot_be_dialled_yet_is_named_and_not_remembered(
+def test_what_is_not_an_address_is_named_and_not_remembered(
     text: str, words: str, helps: str, open_peer: OpenPeer, open_calls: OpenCalls
 ) -> None:
     async def run() -> None:

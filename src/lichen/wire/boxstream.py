@@ -30,7 +30,6 @@ GOODBYE_HEADER = bytes(2 + TAG_BYTES)
 _length_bytes = struct.Struct(">H")
 _SCRATCH = ffi.typeof(f"unsigned char[{TAG_BYTES + BODY_BYTES_MAX}]")
 _seal, _open = lib.crypto_secretbox_easy, lib.crypto_secretbox_open_easy
-_TAMPERED = ("box-tampered", "a box does not open: changed, cut or out of order")
 
 
 def _checked(key: bytes) -> bytes:
@@ -125,7 +124,7 @@ class Unboxer:
         while (end := offset + (body_bytes or HEADER_BYTES)) <= size:
             box = tag + data[offset:end]
             if _open(scratch, box, len(box), nonce.to_bytes(NONCE_BYTES), key):
-                self._fail(*_TAMPERED)
+                self._fail("box-tampered", "a box does not open: changed, cut or out of order")
                 break
             offset, nonce = end, (nonce + 1) & NONCE_MASK
             if body_bytes:

@@ -55,7 +55,11 @@ def test_a_million_messages_asked_for_and_not_read(siege: BeginSiege, archive: A
             written = len(archive.messages)
             for call in range(1, 1_000_000 // written + 1):
                 await attacker.perform(history(call, archive.id))
-            await under.until(lambda: under.peer(attacker))
+
+            async def has_begun() -> bool:
+                return bool((await under.peer(attacker) or {}).get("messages_sent"))
+
+            await under.until(has_begun)
             await under.exchange(5)
             status = await under.peer(attacker)
             assert 0 < status["messages_sent"] < 2 * written, "it waits for the reader"

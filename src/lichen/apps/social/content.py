@@ -15,7 +15,18 @@ from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
-from lichen.people.abouts import is_link, link_of
+from lichen.people.abouts import (  # noqa: F401 (most were released in this module)
+    ABOUT_FIELDS,
+    About,
+    encode_block,
+    encode_follow,
+    encode_name,
+    encode_profile,
+    encode_unfollow,
+    is_link,
+    link_of,
+    parse_about,
+)
 from lichen.text.reading import links_in
 from lichen.text.references import Target
 

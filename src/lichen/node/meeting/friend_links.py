@@ -35,6 +35,7 @@ CLOSED_LINKS_MAX = 100
 REFUSALS = {
     "used": "invite has been used",
     "revoked": "invite was revoked",
+    "failed": "cannot publish now",
     "expired": "invite has expired",
 }
 """What a guest is told; the last is the text of ssb-invite."""
@@ -126,7 +127,7 @@ class FriendLinks:
                 if relation != FOLLOWS:
                     await service.publish([follow])
             except (ApiError, StoreError) as error:  # their texts are for the owner
-                raise ApiError("failed", "cannot publish now, try again later") from error
+                raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
 
     async def _keep(self, given: GivenLink) -> GivenLink:

@@ -9,7 +9,7 @@ from lichen.feed.invites import PeerAddress
 from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, quoted, unreachable
+from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, quoted, unreachable
 from lichen.node.meeting.friend_links import REFUSALS
 from lichen.node.meeting.guests import INVITE_USE
 from lichen.node.net.dialling import Dialling
@@ -78,6 +78,8 @@ async def redeem(service: "Service", host: PeerAddress, seed: bytes, offline_hin
     if isinstance(heard, str) and heard != NOT_ACCEPTED:
         raise unreachable(ConnectionError(heard), offline_hint)
     refusal = heard.error if isinstance(heard, CallEnded) else heard
+    if refusal == REFUSALS["failed"]:
+        raise ApiError("unreachable", N_("The other side cannot publish right now."), TRY_LATER)
     if isinstance(refusal, str) and refusal != "already following":
         other = N_("The invite was refused: “{words}”.", words=quoted(refusal))
         raise ApiError("refused", _REFUSED.get(refusal, other), ASK_FOR_NEW)

@@ -16,6 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.rooms.policy import Mode
 from lichen.rooms.relay.visitor import Visitor
 from lichen.wire.events import CallKind, CallReceived, EndCall
+from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.rooms.relay.room import Room
@@ -46,7 +47,7 @@ def _texts(event: CallReceived, count: int) -> list[str]:
     except (msgspec.MsgspecError, ValueError):
         texts = []
     if len(texts) != count:
-        raise ApiError("usage", f"expected {count} strings as arguments")
+        raise ApiError("usage", N_("expected {count} strings as arguments", count=count))
     return texts
 
 
@@ -76,7 +77,7 @@ def _is_room(room: "Room", *_call: object) -> object:
 
 def _use_open_code(room: "Room", *_call: object) -> bool:
     if room.book.settings.policy.mode is not Mode.OPEN:
-        raise ApiError("refused", "this room is not open: ask a member for an invite")
+        raise ApiError("refused", N_("this room is not open: ask a member for an invite"))
     return True
 
 
@@ -96,10 +97,10 @@ def _endpoints(room: "Room", visitor: Visitor, event: CallReceived) -> None:
 def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
     feed = first_option(event.args).get("target")
     if not is_feed_id(feed):
-        raise ApiError("usage", "the target is not a feed id")
+        raise ApiError("usage", N_("the target is not a feed id"))
     target = room.visitors.get(feed)
     if target is None or target is visitor or not target.is_member or target.has_left:
-        raise ApiError("unreachable", f"could not connect to: {feed}")
+        raise ApiError("unreachable", N_("could not connect to: {feed}", feed=feed))
     room.tunnels.open(visitor, event.call, target, room.book.settings.policy.tunnels)
 
 

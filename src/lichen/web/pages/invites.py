@@ -1,6 +1,7 @@
 """Using an invite, and inviting a friend. What is published or signed is confirmed first."""
 
 import asyncio
+from contextlib import suppress
 from urllib.parse import urlencode
 
 from lichen.feed import invites
@@ -118,7 +119,9 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
     """Tell that a link was used, or that its user's name has arrived."""
-    return {"version": await _link_version(visit)}
+    with suppress(ApiError):  # it was forgotten meanwhile
+        return {"version": await _link_version(visit)}
+    return {"version": ""}
 
 
 async def _link_version(visit: OwnVisit) -> str:

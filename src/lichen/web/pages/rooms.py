@@ -1,5 +1,7 @@
 """One joined room: who is in it, aliases, its website, leaving."""
 
+from contextlib import suppress
+
 from lichen.feed.canonical import JsonValue
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -43,7 +45,9 @@ async def show_room(
 
 async def watch_room(visit: OwnVisit) -> JsonValue:
     """Tell that somebody came, went or was connected."""
-    return {"version": _version(visit)}
+    with suppress(ApiError):  # it was left meanwhile
+        return {"version": _version(visit)}
+    return {"version": ""}
 
 
 async def act_in_room(visit: OwnVisit) -> Answer:
