@@ -1,4 +1,4 @@
-"""``lichen`` as a process whose audit stops after a while, until a file is there.
+"""``lichen`` as a process whose audit stops in the middle of a feed, until a file is there.
 
     python held_audit.py FILE start --home ...
 
@@ -12,23 +12,22 @@ from typing import Any
 
 from lichen.cli.main import run
 from lichen.store.audit import auditor
-from lichen.store.audit.auditor import Auditor
+from lichen.store.audit.auditor import Auditor, Piece
 
-ERRANDS_BEFORE = 10
+AUDITED_SEQUENCE_MAX = 1000
+"""Errands are not counted: they are small when the audit keeps up with a slow sender."""
 ERRAND_MESSAGES = 100
 PAUSE_S = 0.02
 
 
 def hold(file: Path) -> None:
-    """Let audits come to a stop after some errands, and go on slowly once the file is there."""
+    """Let audits stop at a place in the feed, and go on slowly once the file is there."""
     auditor.ERRAND_MESSAGES = ERRAND_MESSAGES
     auditor.MARK_MESSAGES = 1
     check = Auditor._check
-    done: list[None] = []
 
-    def check_slowly(self: Auditor, errand: list[Any]) -> Any:
-        done.append(None)
-        while len(done) > ERRANDS_BEFORE and not file.exists():
+    def check_slowly(self: Auditor, errand: list[Piece]) -> Any:
+        while errand[-1].last > AUDITED_SEQUENCE_MAX and not file.exists():
             time.sleep(PAUSE_S)
         time.sleep(PAUSE_S)
         return check(self, errand)
