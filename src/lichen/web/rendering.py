@@ -6,9 +6,11 @@ others, ``web``. What every page has around its own matter is its ``Frame``.
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
+from types import CodeType
 
 import jinja2
 import msgspec
+from jinja2.bccache import Bucket
 from jinja2.runtime import Context
 from markupsafe import Markup
 
@@ -62,6 +64,22 @@ class Frame(msgspec.Struct, frozen=True):
     files: Files
 
 
+class _Compiled(jinja2.BytecodeCache):
+    """The code of templates: it is the same in every language, so a process compiles it once."""
+
+    def __init__(self) -> None:
+        self._code: dict[tuple[str, str], CodeType | None] = {}
+
+    def load_bytecode(self, bucket: Bucket) -> None:
+        bucket.code = self._code.get((bucket.key, bucket.checksum))
+
+    def dump_bytecode(self, bucket: Bucket) -> None:
+        self._code[bucket.key, bucket.checksum] = bucket.code
+
+
+_COMPILED = _Compiled()
+
+
 class Renderer:
     """Turns templates into HTML. From any thread."""
 
@@ -95,6 +113,7 @@ class Renderer:
             trim_blocks=True,
             lstrip_blocks=True,
             auto_reload=False,
+            bytecode_cache=_COMPILED,
             extensions=["jinja2.ext.i18n"],
         )
         made.policies["ext.i18n.trimmed"] = True
