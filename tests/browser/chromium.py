@@ -2,6 +2,7 @@
 
 Looked for: what ``LICHEN_CHROMIUM`` names, then Chromium or Chrome under their usual names. A
 machine without one gets Debian's, where we may install it; elsewhere this says what to do.
+The headless shell comes first: it has the same engine, and draws no toolbar for each window.
 """
 
 import os
@@ -10,8 +11,9 @@ import subprocess
 import sys
 
 VARIABLE = "LICHEN_CHROMIUM"
-NAMES = ("chromium", "chromium-browser", "google-chrome")
-PACKAGES = ("chromium", "fonts-noto-core", "fonts-noto-color-emoji", "fonts-droid-fallback")
+SHELL = "chromium-headless-shell"
+NAMES = (SHELL, "chromium", "chromium-browser", "google-chrome")
+PACKAGES = (SHELL, "chromium", "fonts-noto-core", "fonts-noto-color-emoji", "fonts-droid-fallback")
 INSTALL_S_MAX = 540
 
 

@@ -33,6 +33,7 @@ FLAGS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    "--js-flags=--max-opt=1",  # no page stays open long enough to gain from optimised code
 )
 NARROW = {"width": 360, "height": 740}
 WIDE = {"width": 1280, "height": 900}
