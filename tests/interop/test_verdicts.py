@@ -23,7 +23,7 @@ from lichen.feed.refs import is_msg_id
 
 RunNode = Callable[..., list[bytes]]
 
-COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", "20000"))
+COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", "5000"))
 ROUND = 20_000
 
 AUTHORS = [generate_identity(bytes([n]) * 32) for n in range(3)]

@@ -36,11 +36,23 @@ RARE = {
 }
 """Bugs that take more lives than every test run has time for."""
 FOUND_SHARE = 0.95
+LIKELY_SEEDS = {
+    "a_failed_blob_is_not_tried_again": 55,
+    "what_waits_for_its_audit_is_forgotten_with_the_run": 52,
+    "what_was_sent_counts_as_received": 158,
+}
+"""Late lives that showed a bug are tried first. One that no longer shows it only costs time."""
 
 
 def lives_until_found(seeds: int) -> int | None:
     """Return how many lives it takes to see that something is wrong."""
     return next((seed + 1 for seed in range(seeds) if live(draw_plan(seed)).failure), None)
+
+
+def failing_plan(bug: str, seeds: int) -> Plan | None:
+    """Return the plan of a life in which something is wrong."""
+    order = sorted(range(seeds), key=lambda seed: seed != LIKELY_SEEDS.get(bug))
+    return next((plan for plan in map(draw_plan, order) if live(plan).failure), None)
 
 
 def test_there_are_enough_bugs_to_say_something() -> None:
@@ -51,7 +63,7 @@ def test_there_are_enough_bugs_to_say_something() -> None:
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in RARE])
 def test_a_planted_bug_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name](monkeypatch)
-    assert lives_until_found(SEEDS_QUICK) is not None
+    assert failing_plan(name, SEEDS_QUICK) is not None
 
 
 @pytest.mark.campaign
@@ -87,9 +99,8 @@ def test_a_claim_that_was_taken_back_and_is_still_believed_shows(
 
 def test_a_failing_life_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS["what_was_sent_counts_as_received"](monkeypatch)
-    lives = lives_until_found(200)
-    assert lives is not None
-    plan = draw_plan(lives - 1)
+    plan = failing_plan("what_was_sent_counts_as_received", 200)
+    assert plan is not None
     small = shrink(plan)
     assert live(small).check == live(plan).check
     assert len(small.faults) <= 10 < len(plan.faults)
