@@ -7,6 +7,8 @@ BUILD := build
 READY := $(BUILD)/ready
 # Files of tests run side by side, each whole, so that its tests share what is slow to make.
 PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile
+# Many containers set this. Every process would then compile all that it imports.
+unexport PYTHONDONTWRITEBYTECODE
 
 .DEFAULT_GOAL := help
 .PHONY: help setup run test lint unit lowest interop browser screenshots bench campaign-canonical campaign-fuzz lock words clean
@@ -19,7 +21,7 @@ setup: $(READY) ## make the environment in .venv, nothing else
 $(READY): requirements-dev.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-dev.lock
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-dev.lock
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	mkdir -p $(BUILD) && touch $@
 
@@ -29,7 +31,14 @@ run: setup ## start a peer and open its web app (its data: LICHEN_HOME, else you
 # The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
 HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
 
-test: lint unit $(if $(HAS_LOWEST),lowest) interop browser ## everything: rules, unit tests, JavaScript peers, a real browser
+# Each job prints its output whole when it ends, if this make can do that.
+WHOLE := --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+
+# Two suites at a time, the longest first: one computes while the other waits for a peer.
+test: setup ## everything: rules, unit tests, JavaScript peers, a real browser
+	@$(MAKE) $(WHOLE) --jobs 4 lint js chromium $(if $(HAS_LOWEST),$(LOWEST)/ready)
+	@echo "The tests take some minutes. Each suite prints its result when it ends."
+	@$(MAKE) $(WHOLE) --jobs 2 unit browser interop $(if $(HAS_LOWEST),lowest)
 	@echo "All tests passed."
 
 lint: setup ## style, types and the borders between rooms
@@ -50,22 +59,33 @@ $(LOWEST)/ready: requirements-lowest.lock pyproject.toml
 	$(LOWEST)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	touch $@
 
-# Only what touches dependencies. Left out: the research part of the lab, minutes of mostly numpy;
-# attacks, damage, crashes, fuzzing and worlds of peers, slow and nearly all our own code; the catalogues,
-# which hold the texts of the locked Click. Old libraries may use what new ones beside them deprecate.
+# The tests nearest to each dependency. A new dependency adds its tests here.
+# msgspec, orjson, pynacl
+NEAREST := feed wire/test_boxstream.py wire/test_discovery.py wire/test_handshake.py
+# apsw
+NEAREST += $(patsubst %,store/test_%.py,beside disk failures local log migrations opening released views) \
+	$(patsubst %,store/keeping/test_%.py,backup check heal) apps/test_plans.py apps/social/test_search.py
+# jinja2, markdown-it-py, nh3, python-multipart, starlette, uvicorn
+NEAREST += text web apps/social/test_pages_files.py
+# babel, click
+NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands languages output terminal tree)
+# h11, socksio, wsproto; pillow; segno
+NEAREST += node/transports node/attachments node/test_qr.py
+# platformdirs, psutil, structlog
+NEAREST += $(patsubst %,node/test_%.py,calls home lan)
+# distributed, matplotlib, numba, numpy, scipy
+NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
+	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told
+
+# Old libraries may use what new ones beside them deprecate.
 lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.toml allows
-	$(LOWEST)/bin/pytest $(PARALLEL) -W ignore::DeprecationWarning \
-		$(addprefix tests/,apps cli feed node store web words) \
-		$(addprefix tests/research/test_,arrays.py commands.py graphs.py readings.py) \
-		tests/research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told \
-		$(addprefix --ignore tests/,apps/social/test_growth.py node/hostile words/test_catalogue.py) \
-		$(addprefix --ignore tests/store/,keeping/test_random_damage.py test_adversary.py)
+	$(LOWEST)/bin/pytest $(PARALLEL) -W ignore::DeprecationWarning $(addprefix tests/,$(NEAREST))
 
 interop: setup js ## tests against real JavaScript peers
-	$(BIN)/pytest tests/interop
+	$(BIN)/pytest $(PARALLEL) tests/interop
 
 browser: setup js chromium ## tests of the web app in a real browser
-	$(BIN)/pytest tests/browser
+	$(BIN)/pytest $(PARALLEL) tests/browser
 
 screenshots: setup chromium ## pictures of every page, into build/screenshots
 	$(BIN)/python tests/browser/screenshots.py
@@ -132,6 +152,10 @@ campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEE
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/python tests/crash/kills/kills.py --kills 2000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/pytest -m campaign tests/crash/power
+
+.PHONY: campaign-damage
+campaign-damage: setup ## 400 randomly damaged data folders, checked or healed
+	LICHEN_KEEPING_SEEDS=100 $(BIN)/pytest tests/store/keeping/test_random_damage.py
 
 campaign-fuzz: setup ## the fuzz targets for long: every parser, any bytes
 	LICHEN_FUZZ_EXAMPLES=200000 $(BIN)/pytest --timeout 0 tests/fuzz

@@ -27,6 +27,8 @@ from lichen.store.audit import auditor
 from lichen.web import server as web
 
 os.environ["LICHEN_LANGUAGE"] = "en"
+# Tests start hundreds of processes; without bytecode on disk each compiles all that it imports.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 # A job in a shell's background ignores interrupts, and its children with it; tests send them.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
