@@ -6,6 +6,7 @@ Nothing gets into the healed log that nobody wrote, and with what peers have it 
 import os
 import random
 from collections.abc import Callable
+from contextlib import closing
 from typing import Any
 
 import apsw
@@ -80,6 +81,14 @@ def test_any_damage_is_healed(peer: Peer, seed: int) -> None:
     assert store.log.damage() == ""
     store.wait_folded().result(30)
     assert store.views.read("SELECT count(*) FROM messages") == [(store.log.last_no,)]
+
+
+def test_a_last_own_message_without_an_author_guards_publishing(peer: Peer) -> None:
+    with closing(apsw.Connection(str(peer.log))) as db:
+        db.execute("UPDATE messages SET data = x'7b' WHERE data = ?", (peer.me.messages[-1].data,))
+    healed = peer.heal()
+    assert [(cut.feed, cut.sequence) for cut in healed.cuts] == [(peer.me.id, 60)]
+    assert healed.is_guarded
 
 
 def change_value(peer: Peer, rng: random.Random) -> str:

@@ -69,6 +69,9 @@ class Rescue:
         self._last_ms = 0.0
         self._ahead: tuple[Ahead, ...] = ()
         self._newest_read: dict[int, int] = {}
+        self._newest_kept: dict[FeedId, int] = {}
+        self._with_aside: set[int] = set()
+        """Numbers of the feeds under which the old log filed a message that is set aside."""
         self._counts: Counter[FeedId] = Counter()
 
     def run(self) -> Iterator[Progress]:
@@ -107,6 +110,9 @@ class Rescue:
                 self._newest_read[feed_no] = max(sequence, self._newest_read.get(feed_no, 0))
                 if found.message is None:
                     self._put_aside(aside, found)
+                    self._with_aside.add(feed_no)
+                else:
+                    self._newest_kept[found.message.author] = found.message.sequence
             yield Progress("rescue", rows[-1][0], last)
         self._find_missing(old, judge)
         with immediate(new):
@@ -117,7 +123,10 @@ class Rescue:
         )
 
     def _find_missing(self, old: apsw.Connection, judge: Judge) -> None:
-        """Name the feeds whose last messages the index knows and nobody has read."""
+        """Name the feeds whose last messages the index knows, and that were not read or not kept.
+
+        A damaged text may name no author, or a wrong one.
+        """
         missing = 0
         with suppress(*UNREADABLE):
             for feed_no, feed, newest in old.execute(
@@ -128,6 +137,9 @@ class Rescue:
                 if isinstance(newest, int) and read < newest:
                     missing += newest - read
                     judge.ended.setdefault(feed, read + 1)
+                kept = self._newest_kept.get(feed, 0)
+                if feed_no in self._with_aside and kept < read:
+                    judge.ended.setdefault(feed, kept + 1)
         self.result.unread = max(self.result.unread, missing)
 
     def _keep(self, new: apsw.Connection, judged: list[Judged]) -> None:
