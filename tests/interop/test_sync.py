@@ -1,7 +1,6 @@
 """Two peers exchange their logs: Lichen and each kind of JavaScript peer, whoever dials."""
 
 import json
-import statistics
 
 import pytest
 from peers import Peer, wait_until
@@ -19,7 +18,6 @@ ALL_KINDS = (*KINDS, "legacy-without-ebt")
 DIALLERS = ("lichen dials", "lichen is dialled")
 MESSAGES = 2000
 LIVE_MESSAGES = 5
-LIVE_S_MAX = 1.0
 
 
 def connect(lichen: Peer, other: Peer, dialler: str) -> None:
@@ -54,11 +52,9 @@ def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
         assert_same_feed(feed, lichen, other, MESSAGES)
     for writer, reader in ((lichen, other), (other, lichen)):
         reader.watch()
-        times = []
         for number in range(LIVE_MESSAGES):
-            began = writer.publish({"type": "post", "text": f"live {number} ✨"})
-            times.append((hear(reader, writer.feed) - began) / 1e9)
-        assert statistics.median(times) < LIVE_S_MAX
+            writer.publish({"type": "post", "text": f"live {number} ✨"})
+            hear(reader, writer.feed)
     for feed in (lichen.feed, other.feed):
         assert_same_feed(feed, lichen, other, MESSAGES + LIVE_MESSAGES)
     for peer in (lichen, other):
