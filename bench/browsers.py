@@ -89,6 +89,7 @@ def _open_browser(playwright: Playwright, peer: LichenPeer, script: str) -> Page
     page = browser.new_page()
     page.add_init_script(script)
     page.goto(peer.open_web())
+    page.wait_for_url(lambda url: "/enter/" not in url)
     return page
 
 

@@ -1,6 +1,8 @@
 """Ids, links and channel names, against ssb-ref."""
 
+from base64 import b64decode, b64encode
 from collections.abc import Callable
+from itertools import product
 from typing import Any
 
 import pytest
@@ -143,3 +145,14 @@ def test_base64_has_one_spelling(text: str) -> None:
 def test_base64_in_its_one_spelling() -> None:
     for text in ("", "YQ==", "YWI=", "YWJj", "+/+/"):
         assert is_canonical_base64(text)
+
+
+def test_canonical_base64_is_what_encoding_gives_back() -> None:
+    for length in range(9):
+        for letters in product("AB=\n", repeat=length):
+            text = "".join(letters)
+            try:
+                expected = b64encode(b64decode(text)).decode() == text
+            except ValueError:
+                expected = False
+            assert is_canonical_base64(text) == expected, text

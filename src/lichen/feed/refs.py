@@ -15,6 +15,7 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId, MsgId
 
+_BASE64_LETTERS = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 KEY_PATTERN: Final = r"[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]="
 _match_feed_id = re.compile(rf"@{KEY_PATTERN}\.ed25519").fullmatch
 _match_msg_id = re.compile(rf"%{KEY_PATTERN}\.sha256").fullmatch
@@ -155,8 +156,11 @@ def normalize_channel(text: str) -> str | None:
 
 def is_canonical_base64(text: str) -> bool:
     """Tell whether a text is the one spelling in standard base64 of some bytes."""
+    # Only the last four letters can spell the same bytes in two ways; decoding all is slower.
     try:
-        return b2a_base64(a2b_base64(text), newline=False).decode("ascii") == text
+        body, last = text[:-4].encode("ascii"), text[-4:].encode("ascii")
+        is_whole = not len(body) % 4 and not body.translate(None, _BASE64_LETTERS)
+        return is_whole and b2a_base64(a2b_base64(last), newline=False) == last
     except ValueError:
         return False
 

@@ -5,8 +5,6 @@ An app that reads another one's tables breaks when these change; so it is refuse
 
 from collections.abc import Collection, Mapping, Sequence
 
-from apsw.ext import query_info
-
 from lichen.store.errors import ForeignTable
 from lichen.store.views.queries import SqlValue, Views
 
@@ -33,6 +31,8 @@ class LimitedViews(Views):
 
     def _refuse_foreign(self, sql: str) -> None:
         """Look at a question once: the texts of questions are fixed, so there are few."""
+        from apsw.ext import query_info  # noqa: PLC0415 (slow, and not needed to start)
+
         with self._readers.lend() as db:
             found = db.execute("SELECT name, view FROM view_tables").fetchall()
             owners = {str(name): str(view) for name, view in found}

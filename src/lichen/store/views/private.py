@@ -23,6 +23,7 @@ from lichen.words import N_
 PRIVATE_FILE: Final = "private.db"
 BOXED_MARK: Final = b',"content":"'
 """Stands in every message whose content is private text; in few others."""
+ENVELOPE_MARK: Final = b'.box2"'
 
 PAUSE_SHARE: Final = 3
 """While messages come in, this thread rests so much longer than it works: both need the one lock of
@@ -71,8 +72,8 @@ class PrivateView:
 class PrivateRows:
     """Opens messages for the views of private.db, in threads of its own.
 
-    Nearly all the work is in libsodium, which runs beside other threads. So two of them share it
-    when nothing comes in.
+    Most of the work on a ``.box`` is one long call of libsodium, so two threads share those when
+    nothing comes in. A ``.box2`` takes many short calls: two threads need three times as long.
     """
 
     __slots__ = ("_is_busy", "_open", "_second", "_thread")
@@ -106,9 +107,12 @@ class PrivateRows:
         boxed = [each for each in log.between(*interval) if BOXED_MARK in each.data]
         if len(boxed) < SHARED_FROM or self._is_busy():
             return self._open_all(boxed, open_message)
-        middle = len(boxed) // 2
-        later = self._second.submit(self._open_all, boxed[middle:], open_message)
-        return [*self._open_all(boxed[:middle], open_message), *later.result()]
+        envelopes = [each for each in boxed if ENVELOPE_MARK in each.data]
+        boxes = [each for each in boxed if ENVELOPE_MARK not in each.data]
+        second = self._second.submit(self._open_all, boxes[1::2], open_message)
+        rows = [*self._open_all(boxes[::2], open_message), *second.result()]
+        rows += self._open_all(envelopes, open_message)
+        return sorted(rows, key=lambda row: row.received_no)
 
     def _open_all(self, boxed: Sequence[Stored], open_message: Open) -> list[FoldRow]:
         rows: list[FoldRow] = []
