@@ -5,6 +5,8 @@ An app that reads another one's tables breaks when these change; so it is refuse
 
 from collections.abc import Collection, Mapping, Sequence
 
+import apsw
+
 from lichen.store.errors import ForeignTable
 from lichen.store.views.queries import SqlValue, Views
 
@@ -25,18 +27,27 @@ class LimitedViews(Views):
     ) -> list[tuple[SqlValue, ...]]:
         """Ask the tables anything; nothing can be changed. Raises ``ForeignTable``."""
         if sql not in self._looked_at:
-            self._refuse_foreign(sql)
+            self._refuse_foreign(sql, bindings)
             self._looked_at.add(sql)
         return super().read(sql, bindings)
 
-    def _refuse_foreign(self, sql: str) -> None:
+    def _refuse_foreign(
+        self, sql: str, bindings: Sequence[SqlValue] | Mapping[str, SqlValue]
+    ) -> None:
         """Look at a question once: the texts of questions are fixed, so there are few."""
-        from apsw.ext import query_info  # noqa: PLC0415 (slow, and not needed to start)
+        tables: set[str | None] = set()
+
+        def note(action: int, table: str | None, *_rest: str | None) -> int:
+            if action == apsw.SQLITE_READ:
+                tables.add(table)
+            return apsw.SQLITE_OK
 
         with self._readers.lend() as db:
-            found = db.execute("SELECT name, view FROM view_tables").fetchall()
-            owners = {str(name): str(view) for name, view in found}
-            for action in query_info(db, sql, actions=True).actions or ():
-                owner = owners.get(action.table_name or "")
-                if owner is not None and owner not in self._allowed:
-                    raise ForeignTable(str(action.table_name))
+            db.authorizer = note
+            try:
+                db.execute(sql, bindings, can_cache=False, explain=1).fetchall()
+            finally:
+                db.authorizer = None
+            for name, view in db.execute("SELECT name, view FROM view_tables").fetchall():
+                if name in tables and view not in self._allowed:
+                    raise ForeignTable(str(name))

@@ -39,10 +39,9 @@ _MARKS = re.compile(
     "\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]+"
 )
 _WITHOUT_SPACES = re.compile(
-    "[\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
-    "\uf900-\ufaff\U00020000-\U0003ffff]"
+    "([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
+    "\uf900-\ufaff\U00020000-\U0003ffff])"
 )
-_APART = re.compile(f"({_WITHOUT_SPACES.pattern})")
 
 
 def fold_text(text: str) -> str:
@@ -157,7 +156,7 @@ def _fold(text: str) -> str:
     text = _MARKS.sub("", unicodedata.normalize("NFKD", text))
     text = unicodedata.normalize("NFC", text).casefold().replace(_FACET, " ")
     # Parted with the signs kept and joined by spaces: half the time of putting spaces around each.
-    return " ".join(_APART.split(text))
+    return " ".join(_WITHOUT_SPACES.split(text))
 
 
 class _FoldedSigns(dict[str, str]):

@@ -9,7 +9,6 @@ import socket
 from urllib.parse import unquote_to_bytes, urlsplit
 
 import msgspec
-from socksio import socks5
 
 from lichen.feed.addresses import is_host
 from lichen.node.errors import ApiError
@@ -67,6 +66,8 @@ def parse_proxy(text: str) -> Proxy | None:
 
 async def greet(sock: socket.socket, proxy: Proxy) -> None:
     """Begin to talk to a proxy, and sign in if it asks for that. Raises OSError."""
+    from socksio import socks5  # noqa: PLC0415 (only with a proxy)
+
     loop = asyncio.get_running_loop()
     methods = [socks5.SOCKS5AuthMethod.NO_AUTH_REQUIRED]
     if proxy.user:
@@ -86,6 +87,8 @@ async def greet(sock: socket.socket, proxy: Proxy) -> None:
 
 async def ask_for(sock: socket.socket, host: str, port: int) -> None:
     """Have a greeted proxy connect; what follows on the socket is the host's. Raises OSError."""
+    from socksio import socks5  # noqa: PLC0415 (only with a proxy)
+
     target = host.partition("%")[0], port  # the zone of an IPv6 address means nothing over there
     request = socks5.SOCKS5CommandRequest.from_address(socks5.SOCKS5Command.CONNECT, target)
     await asyncio.get_running_loop().sock_sendall(sock, request.dumps())
