@@ -10,6 +10,8 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.social",
     "lichen.apps.private",
     "lichen.apps.groups",
+    "lichen.apps.activity",
+    "lichen.apps.gatherings",
     # One line for each app that comes with Lichen.
 )
 
