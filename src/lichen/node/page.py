@@ -1,7 +1,8 @@
 """What an app shows in a browser: a page is a function from a visit to an answer.
 
 An app knows no HTTP. The web room turns requests into visits and answers into responses; whoever a
-visit reaches has been let in by it: right host, right origin, a session of this peer's own person.
+visit reaches has been let in by it: right host, right origin, a session of this peer's own person
+or a read-only token.
 """
 
 import hashlib
@@ -40,6 +41,10 @@ class Visit(msgspec.Struct, frozen=True):
     query: Mapping[str, str] = {}
     form: Mapping[str, str] = {}
     uploads: Mapping[str, Upload] = {}
+    origin: str = ""
+    """What makes a path an absolute address, e.g. ``http://127.0.0.1:8990``."""
+    feed_url: Callable[[str], str] = str
+    """Give the absolute address of a page with ``is_feed``, with the token for that path alone."""
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
@@ -59,6 +64,8 @@ class OwnVisit(Visit, frozen=True, kw_only=True):
             self.query,
             self.form,
             self.uploads,
+            self.origin,
+            self.feed_url,
         )
 
 
@@ -96,6 +103,8 @@ class Page(msgspec.Struct, frozen=True):
     function: Callable[[Any], Awaitable[Answer]]
     """Takes a ``Visit``."""
     method: str = "GET"
+    is_feed: bool = False
+    """Also served without a session, at ``visit.feed_url``. It answers ``Sent``, all public."""
 
 
 class Watch(msgspec.Struct, frozen=True):

@@ -22,6 +22,7 @@ from lichen.node.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Upload
 from lichen.store.errors import StoreError
 from lichen.web import limits
 from lichen.web.access import Access
+from lichen.web.data.tokens import opens_feed
 from lichen.web.forms import Sending, read_form
 from lichen.web.framing import Framing
 from lichen.web.guard import Guard
@@ -137,6 +138,8 @@ class Application:
 
     def _endpoint(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
+            if page.is_feed and page.method == "GET" and "token" in request.query_params:
+                return await self._feed(page, app, request)
             if not self._is_let_in(request):
                 return await self._closed(request)
             fields: Mapping[str, str] = {}
@@ -167,6 +170,21 @@ class Application:
             return response
 
         return endpoint
+
+    async def _feed(self, page: Page, app: App, request: Request) -> Response:
+        """Answer a feed reader. It never gets a page: the frame tells of private things."""
+        visit = self._framing.visit(request)
+        if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
+            return await self._closed(request)
+        try:
+            answer = await page.function(visit.for_app(app.name))
+        except (ApiError, StoreError) as error:
+            answer = _fault_page(error, visit)
+        if isinstance(answer, Sent):
+            return _sent(answer, request)
+        is_fault = isinstance(answer, Shown) and answer.status != HTTPStatus.OK
+        status = HTTPStatus(answer.status if isinstance(answer, Shown) and is_fault else 404)
+        return Response(f"{status.phrase}\n", status, media_type="text/plain")
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None

@@ -17,6 +17,7 @@ from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.web import limits
 from lichen.web.copies import copies_words
+from lichen.web.data.tokens import feed_url
 from lichen.web.files import Shelf
 from lichen.web.places import Places
 from lichen.web.rendering import Frame
@@ -53,6 +54,7 @@ class Framing:
         uploads: Mapping[str, Upload] | None = None,
     ) -> OwnVisit:
         """Return a request as pages see it."""
+        origin = f"http://{request.headers.get('host', '')}"  # the guard has checked it
         return OwnVisit(
             peer=self._service.peer_for(""),
             service=self._service,
@@ -62,6 +64,8 @@ class Framing:
             query=dict(request.query_params),
             form=form or {},
             uploads=uploads or {},
+            origin=origin,
+            feed_url=partial(feed_url, self._service.store.local, origin),
         )
 
     async def frame(self, visit: OwnVisit, path: str) -> Frame:
