@@ -1,4 +1,4 @@
-"""``import`` and ``export``: the log as JSON in a file."""
+"""``import`` and ``export``: the log as JSON in a file, its public part as a database."""
 
 import asyncio
 import contextlib
@@ -212,31 +212,37 @@ def _refusal_words(refusal: JsonValue) -> str:
     examples=(
         "lichen export backup.jsonl.gz",
         "lichen export | grep gathering",
+        "lichen export --sqlite public.db",
     ),
     exits=OPENS_DATA,
 )
 @click.argument("file", type=click.Path(path_type=Path), required=False)
 @click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
-async def export_command(session: Session, file: Path | None, force: bool) -> None:
+@click.option(
+    "--sqlite",
+    is_flag=True,
+    help=_("Write only public messages, as a SQLite database for Datasette and other programs."),
+)
+async def export_command(session: Session, file: Path | None, force: bool, sqlite: bool) -> None:
     """Export all messages in the order received, one {key, value, timestamp} per line.
 
     Without FILE, they are written to standard output. If the name ends in .gz, the file is
     compressed. The file appears when it is complete. lichen import and other programs can read it.
     """
+    if sqlite and (file is None or file == _STDIN or file.suffix == ".gz"):
+        raise usage_error(
+            _("--sqlite needs the name of a file that does not end in .gz."),
+            "lichen export --sqlite public.db",
+        )
     if file is None:
         async with session.client() as client:
             async for item in _messages(client):
                 session.out.line_of_json(item)
         return
-    count = 0
     try:
-        with _new_file(file, is_replacing=force) as lines:
+        with _new_file(file, is_replacing=force) as opened:
             async with session.client() as client:
-                async for item in _messages(client):
-                    lines.write((encode_compact(item) + "\n").encode("utf-8", "replace"))
-                    count += 1
-                    if count % 1000 == 0:
-                        await asyncio.sleep(0)
+                count = await (_write_database if sqlite else _write_lines)(client, opened)
     except OSError as error:
         raise ApiError(
             Exit.FAILED.slug,
@@ -249,6 +255,23 @@ async def export_command(session: Session, file: Path | None, force: bool) -> No
             "{count} message written to {path}", "{count} messages written to {path}", count
         ).format(count=WORDS.number(count), path=file),
     )
+
+
+async def _write_lines(client: "Client", file: BinaryIO) -> int:
+    count = 0
+    async for item in _messages(client):
+        file.write((encode_compact(item) + "\n").encode("utf-8", "replace"))
+        count += 1
+        if count % 1000 == 0:
+            await asyncio.sleep(0)
+    return count
+
+
+async def _write_database(client: "Client", file: BinaryIO) -> int:
+    from lichen.node.carrying.database import write_database  # noqa: PLC0415 (not for --help)
+
+    messages = client.source("createLogStream", {"keys": True, "values": True})
+    return await write_database(Path(file.name), messages)
 
 
 async def _messages(client: "Client") -> AsyncIterator[JsonValue]:

@@ -1,0 +1,106 @@
+"""Public messages as a SQLite database for other programs, such as Datasette.
+
+It is made from signed messages alone, so it holds nothing that this machine has decrypted or noted.
+Encrypted messages are left out, and so are those that name recipients but were never encrypted.
+"""
+
+from collections.abc import AsyncIterator
+from contextlib import closing
+from pathlib import Path
+
+import apsw
+
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.store.errors import reason_of
+from lichen.store.views.rows import decode_value
+
+_SCHEMA = """
+CREATE TABLE people(id TEXT PRIMARY KEY, name TEXT, description TEXT);
+CREATE TABLE messages(
+    key TEXT PRIMARY KEY, author TEXT REFERENCES people(id), sequence INTEGER, time TEXT,
+    type TEXT, content TEXT, is_checked INTEGER);
+CREATE TABLE posts(
+    key TEXT PRIMARY KEY REFERENCES messages(key), author TEXT REFERENCES people(id), time TEXT,
+    root TEXT REFERENCES messages(key), channel TEXT, content_warning TEXT, text TEXT);
+CREATE VIRTUAL TABLE posts_fts USING FTS5(text, content="posts");
+CREATE TABLE contacts(
+    author TEXT REFERENCES people(id), contact TEXT REFERENCES people(id),
+    following INTEGER, blocking INTEGER, PRIMARY KEY (author, contact));
+CREATE TABLE votes(
+    message TEXT REFERENCES messages(key), author TEXT REFERENCES people(id),
+    value INTEGER, expression TEXT, PRIMARY KEY (message, author));
+"""
+_ADD = """
+REPLACE INTO messages VALUES (
+    ?1, ?2, ?3, strftime('%Y-%m-%dT%H:%M:%SZ', ?4 / 1000, 'unixepoch'), ?5 ->> 'type', ?5, ?6)
+"""
+# The messages of a feed come in their order, so what its author said last stays.
+_DERIVE = """
+CREATE INDEX messages_by_author ON messages(author, sequence);
+CREATE INDEX messages_by_type ON messages(type);
+INSERT INTO people(id) SELECT DISTINCT author FROM messages;
+INSERT INTO posts SELECT key, author, time, content ->> 'root', content ->> 'channel',
+    content ->> 'contentWarning', content ->> 'text' FROM messages WHERE type = 'post';
+CREATE INDEX posts_by_author ON posts(author);
+CREATE INDEX posts_by_root ON posts(root);
+INSERT INTO posts_fts(posts_fts) VALUES ('rebuild');
+REPLACE INTO contacts SELECT author, content ->> 'contact', content -> 'following' IS 'true',
+    (content ->> 'blocking' OR content ->> 'flagged') IS TRUE
+    FROM messages WHERE type = 'contact' AND json_type(content, '$.contact') = 'text'
+    ORDER BY rowid;
+UPDATE contacts SET following = 0 WHERE blocking;
+REPLACE INTO votes SELECT content ->> '$.vote.link', author, content ->> '$.vote.value',
+    content ->> '$.vote.expression'
+    FROM messages WHERE type = 'vote' AND json_type(content, '$.vote.link') = 'text' ORDER BY rowid;
+"""
+_DESCRIBE = """
+INSERT INTO people(id, {field})
+SELECT author, iif(json_type(content, '$.{field}') = 'text', content ->> '{field}', NULL)
+    FROM messages WHERE type = 'about' AND content ->> 'about' = author
+    AND content ->> '{field}' IS NOT NULL ORDER BY rowid
+ON CONFLICT DO UPDATE SET {field} = excluded.{field}
+"""
+
+
+async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
+    """Write the public ones of ``{key, value}`` to an empty file; return how many. Raises OSError.
+
+    The file is not flushed, and is useless after a fault.
+    """
+    try:
+        with closing(apsw.Connection(str(path))) as db:
+            db.pragma("journal_mode", "off")
+            db.pragma("synchronous", "off")
+            db.execute(f"BEGIN; {_SCHEMA}")
+            count = 0
+            async for message in messages:
+                if row := _public_row(message):
+                    db.execute(_ADD, row)
+                    count += 1
+            db.execute(_DERIVE)
+            for field in ("name", "description"):
+                db.execute(_DESCRIBE.format(field=field))
+            db.execute("COMMIT")
+            return count
+    except apsw.Error as error:
+        raise OSError(None, reason_of(error)) from error
+
+
+def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
+    assert isinstance(message, dict), "the log is asked for keys and values"
+    value = message["value"]
+    assert isinstance(value, dict), "only valid messages are in the log"
+    content, claimed_ms = value["content"], value.get("timestamp")
+    if not isinstance(content, dict) or content.get("recps"):
+        return ()
+    text = encode_compact(content)
+    if "\\ud" in text:  # half a character would become text that no reader of SQLite decodes
+        text = encode_compact(decode_value(text.encode()))
+    return (
+        str(message["key"]),
+        str(value["author"]),
+        str(value["sequence"]),
+        float(claimed_ms) if isinstance(claimed_ms, int | float) else None,
+        text,
+        message.get("audited") is not False,
+    )
