@@ -10,7 +10,7 @@ import os
 import re
 import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +38,7 @@ from lichen.node.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.web import server as web
+from lichen.web.data.tokens import create_token, feed_url
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall
 
@@ -228,6 +229,59 @@ def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
         asyncio.run(run())
     assert CANARY not in str(told)
     assert holding(tmp_path) == {PRIVATE_FILE}
+
+
+def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        key, _text = await write_some(house.service)
+        local = house.service.store.local
+        (group,) = house.service.groups.all()
+        refs = [*map(segment_of, (house.own, FRIEND.id, key, group.root))]
+        declared = [route.path for route in house.server.application.starlette.routes]
+        paths = {re.sub(r"\{.*?\}", ref, path) for path in declared for ref in refs}
+        twins = {path for path in paths if path.endswith(".json")}
+        twins |= {"/people.json?kind=blocked", "/search.json?q=is:private+xylophone"}
+        house.browser.cookies.clear()
+
+        async def read(addresses: set[str], token: str = "") -> str:
+            headers = {"authorization": f"Bearer {token}"}
+            answers = [await house.get(address, headers) for address in addresses]
+            assert [each.url for each in answers if each.is_server_error] == []
+            return "".join(each.text for each in answers)
+
+        public = await create_token(local, "public", 0, reads_private=False)
+        private = await create_token(local, "private", 0, reads_private=True)
+        settings = local.settings()
+        told = await read(twins, private)
+        assert CANARY in told
+        enemy = {f"/people/{segment_of(ENEMY)}.json"}
+        assert '"mine":"blocks"' in await read(enemy, private)
+        assert '"mine":"none"' in await read(enemy, public)
+        assert "groupKey" not in told
+        assert local.settings() == settings
+        feeds = {feed_url(local, "", path) for path in paths}
+        for told in (await read(twins, public), await read(feeds)):
+            assert LOUD in told
+            assert [each for each in (CANARY, ENEMY, group.id) if each in told] == []
+
+    visit(scene)
+
+
+def test_the_public_database_holds_nothing_private(visit: Any, tmp_path: Path) -> None:
+    hidden = [CANARY, ENEMY, ".box", "recps", "groupKey"]
+
+    async def scene(house: Any) -> None:
+        hidden.extend(await write_some(house.service))
+        house.service.store.local.save_draft("new", CANARY, 0)
+
+    visit(scene)
+    file = tmp_path / "public.db"
+    assert run(["export", "--home", str(tmp_path / "house"), "--sqlite", str(file)]) == 0
+    data = file.read_bytes()
+    assert LOUD.encode() in data
+    assert [each for each in hidden if each.encode() in data] == []
+    with closing(apsw.Connection(str(file))) as db:
+        assert db.execute("SELECT type FROM messages ORDER BY 1").get == ["contact", "post"]
 
 
 def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:

@@ -6,7 +6,7 @@ or a read-only token.
 """
 
 import hashlib
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
 import msgspec
@@ -93,7 +93,15 @@ class Sent(msgspec.Struct, frozen=True):
     """The same path never gives other bytes."""
 
 
-Answer = Shown | Moved | Sent
+class Download(msgspec.Struct, frozen=True):
+    """A file to save. Its pieces are made in threads, as fast as the browser takes them."""
+
+    pieces: Iterator[bytes]
+    media_type: str
+    name: str
+
+
+Answer = Shown | Moved | Sent | Download
 
 
 class Page(msgspec.Struct, frozen=True):

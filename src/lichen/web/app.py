@@ -11,6 +11,7 @@ WEB_APP = App(
     name=OWN_PAGES,
     package="lichen.web",
     pages=PAGES,
+    private_pages=("/settings/data",),
     watches=(*FRAME_WATCHES, *WATCHES),
     places=(
         Place("/network", N_("Network"), "network", 70),

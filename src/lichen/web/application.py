@@ -2,32 +2,43 @@
 
 A request that the guard lets pass needs a session; without one a page answers with the closed door,
 and a form comes back with everything that was typed in it, to be sent again once the door is open.
+Feeds and the JSON twins of pages take a token instead.
 """
 
 import asyncio
 import re
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from http import HTTPStatus
+from urllib.parse import quote
 
 from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import RedirectResponse, Response, StreamingResponse
-from starlette.routing import BaseRoute, Route
+from starlette.responses import PlainTextResponse, RedirectResponse, Response, StreamingResponse
+from starlette.routing import Route
 from starlette.types import ASGIApp
 
 from lichen.node.app import App
 from lichen.node.errors import ApiError, store_fault
-from lichen.node.page import Answer, Moved, OwnVisit, Page, Sent, Shown, Upload
+from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload
 from lichen.store.errors import StoreError
 from lichen.web import limits
 from lichen.web.access import Access
-from lichen.web.data.tokens import opens_feed
+from lichen.web.data.tokens import find_token, opens_feed
+from lichen.web.data.twins import (
+    NOWHERE,
+    answer_twin,
+    ask_for_token,
+    has_twin,
+    json_response,
+    twin_path,
+)
 from lichen.web.forms import Sending, read_form
 from lichen.web.framing import Framing
 from lichen.web.guard import Guard
 from lichen.web.live import Live
 from lichen.web.rendering import Renderer
+from lichen.words import N_
 
 COOKIE_AGE_S = limits.SESSION_DAYS * 86_400
 FOREVER = "max-age=31536000, immutable"
@@ -56,17 +67,25 @@ class Application:
         self._renderer = renderer
         self._live = live
         self._sending = Sending()
-        routes: list[BaseRoute] = [
+        routes = [
             Route("/enter/{token}", self._enter),
             Route("/static/{digest}/{file:path}", self._static),
             Route("/live", self._listen),
             Route("/leave", self._leave, methods=["POST"]),
         ]
-        routes += [
+        pages = [(page, app) for app in apps for page in app.pages]
+        found = [
             Route(page.path, self._endpoint(page, app), methods=[page.method])
-            for app in apps
-            for page in app.pages
+            for page, app in pages
         ]
+        found += [
+            Route(twin_path(page.path), self._twin(page, app))
+            for page, app in pages
+            if has_twin(page)
+        ]
+        # Twins first, or the last part of a page's path would take their ending.
+        routes += sorted(found, key=lambda route: not route.path.endswith(".json"))
+        routes.append(Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))))
         self.starlette = Starlette(
             routes=routes,
             exception_handlers={
@@ -175,16 +194,34 @@ class Application:
         """Answer a feed reader. It never gets a page: the frame tells of private things."""
         visit = self._framing.visit(request)
         if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
-            return await self._closed(request)
+            refusal = visit.words.gettext("The token is missing, wrong or revoked.")
+            return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED)
         try:
             answer = await page.function(visit.for_app(app.name))
+            if isinstance(answer, Sent):
+                return _sent(answer, request)
+            fault = ApiError("not-found", N_("This page does not exist."))
         except (ApiError, StoreError) as error:
-            answer = _fault_page(error, visit)
-        if isinstance(answer, Sent):
-            return _sent(answer, request)
-        is_fault = isinstance(answer, Shown) and answer.status != HTTPStatus.OK
-        status = HTTPStatus(answer.status if isinstance(answer, Shown) and is_fault else 404)
-        return Response(f"{status.phrase}\n", status, media_type="text/plain")
+            fault = _noted(error, visit)
+        told = visit.words.tell(fault.message)
+        return PlainTextResponse(f"{told}\n", STATUSES.get(fault.slug, 500))
+
+    def _twin(self, page: Page, app: App) -> Handler:
+        async def endpoint(request: Request) -> Response:
+            visit = self._framing.visit(request)
+            scheme, _, bearer = request.headers.get("authorization", "").partition(" ")
+            given = bearer.strip() if scheme.lower() == "bearer" else visit.query.get("token")
+            token = find_token(visit.service.store.local, given or "")
+            if token is None and (given is not None or not self._is_let_in(request)):
+                return ask_for_token(visit)
+            try:
+                reads_private = token is None or token.reads_private
+                return await answer_twin(page, app, visit, reads_private=reads_private)
+            except (ApiError, StoreError) as error:
+                fault = _noted(error, visit)
+                return json_response(fault, visit, STATUSES.get(fault.slug, 500))
+
+        return endpoint
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
@@ -193,6 +230,8 @@ class Application:
             return RedirectResponse(answer.to, HTTPStatus.SEE_OTHER)
         if isinstance(answer, Sent):
             return _sent(answer, request)
+        if isinstance(answer, Download):
+            return _download(answer, request)
         path = _path_of(request) if request is not None else ""
         frame = await self._framing.frame(visit, path)
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
@@ -306,6 +345,23 @@ def find_part(asked: str, size: int) -> range | None:
     else:
         part = range(int(found[1]), min(int(found[2]) + 1 if found[2] else size, size))
     return part or None
+
+
+def _download(answer: Download, request: Request | None) -> Response:
+    headers = {
+        "content-disposition": f"attachment; filename*=UTF-8''{quote(answer.name, safe='')}",
+        "cache-control": "no-store",
+    }
+    pieces = () if request is not None and request.method == "HEAD" else answer.pieces
+    return StreamingResponse(pieces, headers=headers, media_type=answer.media_type)
+
+
+def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
+    """Return the fault of a page; the store remembers one of its own."""
+    if isinstance(error, ApiError):
+        return error
+    visit.service.store.faults.note_fault(error)
+    return store_fault(error)
 
 
 def _fault_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:

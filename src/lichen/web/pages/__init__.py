@@ -2,8 +2,9 @@
 
 from lichen.node.page import Page, Watch
 from lichen.web.copies import watch_copies
+from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
-from lichen.web.pages import invites, rooms
+from lichen.web.pages import data, invites, rooms
 from lichen.web.pages.files import add_files, show_blob, show_face
 from lichen.web.pages.network import (
     allow_lan,
@@ -16,6 +17,8 @@ from lichen.web.pages.network import (
 from lichen.web.pages.publishing import allow_publishing, show_publishing
 from lichen.web.pages.settings import save_settings, show_settings
 from lichen.web.pages.status import show_status, trust_peer, watch_views
+
+_WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 
 PAGES: tuple[Page, ...] = (
     Page("/network", show_network),
@@ -36,6 +39,13 @@ PAGES: tuple[Page, ...] = (
     Page("/publishing", allow_publishing, "POST"),
     Page("/settings", show_settings),
     Page("/settings", save_settings, "POST"),
+    Page("/settings/data", data.show_data),
+    Page("/settings/data", data.act_on_data, "POST"),
+    Page("/settings/data/feed.zip", data.send_own_feed),
+    Page("/settings/data/messages.jsonl.gz", data.send_log),
+    *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),
+    *(Page(f"/atom{path}", send_atom, is_feed=True) for path in _WITH_ATOM),
+    Page("/atom/blob/{blob}", data.send_feed_blob, is_feed=True),
     Page("/status", show_status),
     Page("/status/trust", trust_peer, "POST"),
     Page("/face/{feed}.svg", show_face),

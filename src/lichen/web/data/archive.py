@@ -1,0 +1,222 @@
+"""Files to take away, made while they are sent: the own feed as a ZIP file, the log as JSON lines.
+
+Memory holds one run of messages or one blob, and the list of names in the ZIP file. Nothing private
+is decrypted.
+"""
+
+import io
+import json
+import mimetypes
+import re
+import time
+import zipfile
+import zlib
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from html import escape
+
+from lichen.apps.social.reading.entries import Entry, read_entry
+from lichen.apps.social.reading.profiles import open_profile
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import blob_key_bytes, is_blob_id
+from lichen.feed.uris import to_uri
+from lichen.node.attachments.attaching import open_file
+from lichen.node.attachments.kinds import FIRST_BYTES, media_type
+from lichen.node.net.runs import encode_key_value
+from lichen.node.page import OwnVisit
+from lichen.store.blobs import Blobs
+from lichen.store.errors import BlobMissing
+from lichen.store.log import Log, Stored
+from lichen.text.references import parse_target
+from lichen.web.text.markdown import render
+
+RUN_MESSAGES = 200
+"""Messages read at once: a few megabytes at most."""
+PIECE_BYTES_MIN = 1 << 16
+"""So much is collected before it is sent: every piece changes threads twice."""
+GZIP = 16 + zlib.MAX_WBITS
+STYLE = """:root { color-scheme: light dark; font: 1.1rem/1.5 system-ui, sans-serif; }
+body { max-width: 42rem; margin: auto; padding: 1rem; overflow-wrap: anywhere; }
+article { border-top: 1px solid gray; padding-block: 0.5rem; }
+h2 { font-size: 0.9rem; }
+img { max-width: 100%; }
+pre, table { display: block; overflow: auto; }
+"""
+
+_BLOB = re.compile(r"&[A-Za-z0-9+/]{43}=\.sha256(?!\?unbox)")
+_DESTINATION = re.compile(r"(\]\(\s*<?|\]:[ \t]*<?)((?:[&@%]|ssb:)[^\s)>]+)")
+"""Where a link of Markdown leads, in the text or in a definition below it."""
+_MEDIA = re.compile(r'<img src="([^"]+)" alt="([^"]*)"[^>]*>')
+
+
+def log_pieces(log: Log) -> Iterator[bytes]:
+    """Yield the log as ``lichen export FILE.gz`` writes it."""
+    packer = zlib.compressobj(wbits=GZIP)
+    after, end = 0, log.last_no
+    while after < end and (run := log.since(after, RUN_MESSAGES)):
+        yield packer.compress(b"".join(encode_key_value(stored) + b"\n" for stored in run))
+        after = run[-1].received_no
+    yield packer.flush()
+
+
+def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
+    """Yield the own feed as a ZIP file: HTML, Markdown, JSON and the files that it links."""
+    written = _Written()
+    with zipfile.ZipFile(written, "w") as archive:
+        for name, parts in _Archive(visit).members():
+            info = zipfile.ZipInfo(name, max(time.localtime(visit.now)[:6], (1980, 1, 1, 0, 0, 0)))
+            info.compress_type = zipfile.ZIP_DEFLATED
+            with archive.open(info, "w") as member:
+                for part in parts:
+                    member.write(part if isinstance(part, bytes) else part.encode())
+                    if len(written.data) >= PIECE_BYTES_MIN:
+                        yield bytes(written.data)
+                        written.data.clear()
+    yield bytes(written.data)
+
+
+class _Written(io.RawIOBase):
+    """Collects what was written and is not sent yet."""
+
+    def __init__(self) -> None:
+        self.data = bytearray()
+
+    def write(self, data: bytes) -> int:  # type: ignore[override]
+        self.data += data
+        return len(data)
+
+
+class _Links:
+    """Leads links to places in the archive, and notes the files that belong into it."""
+
+    def __init__(self, blobs: Blobs) -> None:
+        self._blobs = blobs
+        self.files: dict[tuple[BlobId, str], str] = {}
+        self.pictures: set[str] = set()
+
+    def feed(self, feed: FeedId, /) -> str:
+        return to_uri(feed)
+
+    def message(self, key: MsgId, /) -> str:
+        return to_uri(key)
+
+    def channel(self, name: str, /) -> str:
+        return "ssb:"  # like the two above it stays text in HTML: the cleaner knows no such link
+
+    def blob(self, blob: BlobId, unbox: str = "", /) -> str:
+        if (blob, unbox) not in self.files:
+            data = self.read(blob, unbox) if unbox else self._blobs.beginning(blob, FIRST_BYTES)
+            kind = media_type(data or b"")
+            ending = mimetypes.guess_extension(kind) or f".{kind.partition('/')[2]}"
+            name = f"files/{len(self.files) + 1}-{blob_key_bytes(blob)[:8].hex()}{ending}"
+            self.files[blob, unbox] = name
+            if kind.startswith("image/"):
+                self.pictures.add(name)
+        return self.files[blob, unbox]
+
+    def read(self, blob: BlobId, unbox: str) -> bytes | None:
+        with suppress(BlobMissing):
+            data = self._blobs.read(blob)
+            return open_file(data, blob, unbox) if unbox else data
+        return None
+
+
+class _Archive:
+    """The own feed up to the message that was the last when the download began."""
+
+    def __init__(self, visit: OwnVisit) -> None:
+        self._peer = visit.service.peer_for("social")
+        self._words = visit.words
+        self._last = self._peer.log.received(self._peer.id)
+        self._links = _Links(visit.service.store.blobs)
+
+    def members(self) -> Iterator[tuple[str, Iterable[str | bytes]]]:
+        yield "index.html", self._html()
+        yield "messages.json", self._json()
+        for post in self._posts():
+            day = self._words.iso(post.shown_ms / 1000)[:10]
+            yield f"posts/{day}-{post.sequence}.md", [self._markdown(post)]
+        missing = []
+        for (blob, unbox), name in self._links.files.items():
+            if (data := self._links.read(blob, unbox)) is None:
+                missing.append(f"{name} {blob}\n")
+            else:
+                yield name, [data]
+        if missing:
+            yield "missing-files.txt", missing
+
+    def _messages(self) -> Iterator[Stored]:
+        for sequence in range(1, self._last + 1):
+            if stored := self._peer.log.at(self._peer.id, sequence):
+                yield stored
+
+    def _posts(self) -> Iterator[Entry]:
+        return (entry for entry in map(read_entry, self._messages()) if entry.type == "post")
+
+    def _json(self) -> Iterator[bytes]:
+        yield b"["
+        for number, stored in enumerate(self._messages()):
+            # Also files of other messages than posts: earlier portraits, articles, gatherings.
+            for blob in filter(is_blob_id, _BLOB.findall(stored.data.decode())):
+                self._links.blob(blob)
+            yield (b",\n" if number else b"\n") + encode_key_value(stored)
+        yield b"\n]\n"
+
+    def _html(self) -> Iterator[str]:
+        own, words = self._peer.id, self._words
+        profile = open_profile(self._peer, own, own)
+        name = escape(profile.face.name or own)
+        yield (
+            f'<!doctype html>\n<html lang="{words.tag}" dir="{words.direction}">'
+            '<meta charset="utf-8"><meta name="viewport" content="width=device-width">'
+            f"<title>{name}</title><style>{STYLE}</style>\n<header>"
+        )
+        if profile.face.image:
+            yield f'<img src="{self._links.blob(profile.face.image)}" alt="" width="96">'
+        yield f'<h1 dir="auto">{name}</h1><p>{own}</p>'
+        yield f"{self._text(profile.description or '')}</header><main>\n"
+        yield from map(self._article, self._posts())
+        yield "</main></html>\n"
+
+    def _article(self, post: Entry) -> str:
+        head = [escape(self._words.moment(post.shown_ms / 1000))]
+        if post.channel:
+            head.append(f"<bdi>#{escape(post.channel)}</bdi>")
+        if post.place.root:
+            root = self._peer.log.get(post.place.root)
+            is_here = root and root.feed == post.feed and read_entry(root).type == "post"
+            to = f"#post-{root.sequence}" if root and is_here else to_uri(post.place.root)
+            head.append(f'<a href="{to}">{escape(self._words.gettext("Reply in a thread"))}</a>')
+        text, warning = self._text(post.text), post.content.get("contentWarning")
+        if isinstance(warning, str) and warning:
+            text = f"<details><summary>{escape(warning)}</summary>{text}</details>"
+        return f'<article id="post-{post.sequence}"><h2>{" · ".join(head)}</h2>{text}</article>\n'
+
+    def _text(self, text: str) -> str:
+        def show(found: re.Match[str]) -> str:
+            if found[1] in self._links.pictures:
+                return found[0]
+            return f'<a href="{found[1]}">{found[2].replace("<", "&lt;") or found[1]}</a>'
+
+        return f'<div dir="auto">{_MEDIA.sub(show, render(text, self._links))}</div>'
+
+    def _markdown(self, post: Entry) -> str:
+        def lead(found: re.Match[str]) -> str:
+            target = parse_target(found[2])
+            if target is None:
+                return found[0]
+            return found[1] + ("../" if target.kind == "blob" else "") + target.path(self._links)
+
+        facts = {
+            "id": post.key,
+            "date": self._words.iso(post.shown_ms / 1000),
+            "channel": post.channel,
+            "root": post.place.root,
+            "content_warning": post.content.get("contentWarning"),
+        }
+        head = "".join(
+            f"{name}: {json.dumps(value, ensure_ascii=False)}\n"
+            for name, value in facts.items()
+            if value
+        )
+        return f"---\n{head}---\n\n{_DESTINATION.sub(lead, post.text)}\n"

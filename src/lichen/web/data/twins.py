@@ -1,0 +1,138 @@
+"""The JSON twin of a page: the data that its template gets, at its path with ``.json``.
+
+Values of any app are written by their shape. What has no shape in JSON is null: functions, other
+objects, and bytes, which may be keys. Files have no twin.
+"""
+
+import asyncio
+import dataclasses
+import datetime as dt
+import json
+import math
+from collections.abc import Collection, Mapping
+from enum import Enum
+from http import HTTPStatus
+from pathlib import PurePath
+from typing import NoReturn
+from urllib.parse import urlencode, urlsplit
+
+import msgspec
+from starlette.responses import Response
+
+from lichen.node.app import App
+from lichen.node.errors import ApiError
+from lichen.node.meeting.friend_links import GivenLink
+from lichen.node.net.runs import encode_for_program
+from lichen.node.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
+from lichen.store.log import Stored
+from lichen.web.data.onlooker import Onlooker, PublicOnlooker, refuse_private
+from lichen.words import N_
+
+OWN_PUBLIC_PAGES = frozenset({"/status"})
+"""Lichen's own pages see the whole peer, so all others count as private."""
+
+
+async def _show_nothing(_visit: Visit) -> NoReturn:
+    raise ApiError("not-found", N_("This page does not exist."))
+
+
+NOWHERE = Page("/{path:path}", _show_nothing)
+"""Its twin answers all other paths, so that those without a token learn of no page."""
+
+
+def has_twin(page: Page) -> bool:
+    """Tell whether a page has a twin: forms, feeds and paths of files have none."""
+    return page.method == "GET" and not page.is_feed and "." not in page.path.rpartition("/")[2]
+
+
+def twin_path(path: str) -> str:
+    """Return the path of a page's twin."""
+    return "/index.json" if path == "/" else f"{path}.json"
+
+
+async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: bool) -> Response:
+    """Run a page for a script. Raises what the page raises, and ApiError."""
+    if not reads_private and _is_all_private(page, app):
+        refuse_private()
+    seen = msgspec.structs.replace(
+        visit.for_app(app.name),
+        peer=(Onlooker if reads_private else PublicOnlooker)(visit.service, app),
+        query={name: value for name, value in visit.query.items() if name != "token"},
+        # The token of a feed would outlive that of the script.
+        feed_url=lambda path: visit.origin + path,
+    )
+    answer = await page.function(seen)
+    if isinstance(answer, Shown):
+        return await asyncio.to_thread(json_response, answer.data, visit, answer.status)
+    if not isinstance(answer, Moved):
+        raise ApiError("not-found", N_("This page does not exist."))
+    to = urlsplit(answer.to)
+    token = urlencode({"token": visit.query["token"]}) if "token" in visit.query else ""
+    query = "&".join(filter(None, (to.query, token)))
+    place = twin_path(to.path) + (f"?{query}" if query else "")
+    response = json_response({"location": place}, visit, HTTPStatus.SEE_OTHER)
+    response.headers["location"] = place
+    return response
+
+
+def _is_all_private(page: Page, app: App) -> bool:
+    """Tell whether a page is refused before it runs; others are when they ask for private data."""
+    if app.name == OWN_PAGES:
+        return page.path not in OWN_PUBLIC_PAGES
+    return app.private_pages is None and app.is_private(page)
+
+
+def ask_for_token(visit: Visit) -> Response:
+    """Answer a script that has no valid token."""
+    fault = ApiError(
+        "refused",
+        N_("The token is missing, wrong or revoked."),
+        N_("Create a token under Settings, Your data."),
+    )
+    response = json_response(fault, visit, HTTPStatus.UNAUTHORIZED)
+    response.headers["www-authenticate"] = "Bearer"
+    return response
+
+
+def json_response(data: object, visit: Visit, status: int) -> Response:
+    """Return the data of a page, or a fault, as JSON."""
+    # In ASCII: a stranger's text may hold half a character, or controls for a terminal.
+    body = json.dumps(_plain(data, visit), separators=(",", ":")) + "\n"
+    headers = {} if isinstance(data, ApiError) else {"cache-control": "no-store"}
+    return Response(body, status, headers, "application/json")
+
+
+def _plain(value: object, visit: Visit) -> object:
+    if isinstance(value, Enum):
+        return _plain(value.value, visit)
+    if isinstance(value, Stored):
+        return json.loads(encode_for_program(visit.peer.log, value))
+    if (members := _members(value)) is not None:
+        return {str(_plain(name, visit)): _plain(each, visit) for name, each in members.items()}
+    if isinstance(value, Collection) and not isinstance(value, str | bytes | bytearray):
+        in_order = sorted(value, key=str) if isinstance(value, set | frozenset) else value
+        return [_plain(each, visit) for each in in_order]
+    return visit.words.tell(value) if isinstance(value, str) else _scalar(value)
+
+
+def _members(value: object) -> Mapping[str, object] | None:
+    """Return the members of what becomes an object, None for anything else."""
+    if isinstance(value, GivenLink):
+        # The owner follows whoever uses the link: that is more than reading.
+        return msgspec.structs.asdict(value) | {"link": None}
+    if isinstance(value, msgspec.Struct):
+        return msgspec.structs.asdict(value)
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, ApiError):
+        return {"error": value.slug, "message": value.message, "hint": value.hint}
+    return value if isinstance(value, Mapping) else None
+
+
+def _scalar(value: object) -> object:
+    if isinstance(value, dt.date | dt.time):
+        return value.isoformat()
+    if isinstance(value, PurePath | dt.tzinfo):
+        return str(value)
+    is_number = isinstance(value, int) or (isinstance(value, float) and math.isfinite(value))
+    return value if is_number else None

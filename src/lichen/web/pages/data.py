@@ -1,0 +1,122 @@
+"""Your data: a backup, files to take away, and the tokens of feed readers and scripts."""
+
+import asyncio
+import os
+import time
+from pathlib import Path
+from urllib.parse import unquote
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
+from lichen.web.data import tokens
+from lichen.web.pages.files import show_blob
+from lichen.words import N_
+
+PATH = "/settings/data"
+BACKUP = "web_backup"
+"""The name of the lock while a backup is made, and of the setting that describes the last one."""
+
+
+async def show_data(visit: OwnVisit) -> Answer:
+    """Show the forms, the downloads and the tokens."""
+    return _show(visit)
+
+
+def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Shown:
+    local, log = visit.service.store.local, visit.peer.log
+    last = local.setting(BACKUP)
+    folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
+    data = {
+        "last_backup": last,
+        "is_backing_up": visit.peer.alone(BACKUP).locked(),
+        "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
+        "own_count": log.received(visit.peer.id),
+        "count": log.count(),
+        "tokens": tokens.script_tokens(local),
+        "new_token": token,
+        "origin": visit.origin,
+        "done": visit.query.get("done", ""),
+        "fault": fault,
+    }
+    return Shown("web/data.html", data, 400 if fault else 200)
+
+
+async def act_on_data(visit: OwnVisit) -> Answer:
+    """Do what a button of the page says."""
+    local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
+    try:
+        if act == "create":
+            name, reads_private = form.get("name", ""), bool(form.get("private"))
+            token = await tokens.create_token(local, name, visit.now, reads_private=reads_private)
+            return _show(visit, token=token)
+        if act == "backup":
+            await _back_up(visit)
+        elif act == "feeds":
+            await tokens.revoke_feeds(local)
+        elif act == "scripts":
+            await tokens.revoke_token(local, form.get("digest", ""))
+        else:
+            return Moved(PATH)
+    except ApiError as fault:
+        return _show(visit, fault)
+    return Moved(f"{PATH}?done={act}#{act}")
+
+
+async def _back_up(visit: OwnVisit) -> None:
+    """Make a backup in a new folder inside the one that the form names. Raises ApiError."""
+    async with visit.peer.alone(BACKUP):
+        path = await asyncio.to_thread(_new_folder, visit.form.get("folder", ""), _day(visit))
+        options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
+        async for record in OfflineClient(visit.service).source("lichen.backup", options):
+            if isinstance(record, dict) and record.get("done"):
+                visit.service.store.local.set_setting(BACKUP, record)
+
+
+def _new_folder(typed: str, day: str) -> Path:
+    text = typed.strip().strip("\"'“”„")
+    if text.startswith("file://"):  # as file managers copy it
+        text = unquote(text.removeprefix("file://"))
+    # Unlike those of Path, these functions raise nothing for a name that is too long or forbidden.
+    parent = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
+    if not parent.is_absolute():
+        raise ApiError("usage", N_("A backup needs the full path of its folder."))
+    if not os.path.isdir(parent):  # noqa: PTH112
+        raise ApiError(
+            "not-found",
+            N_("There is no folder {path}.", path=parent),
+            N_("Check the spelling, and that the disk is connected."),
+        )
+    path, number = parent / f"lichen-{day}", 1
+    while os.path.lexists(path):
+        number += 1
+        path = parent / f"lichen-{day}-{number}"
+    return path
+
+
+async def send_own_feed(visit: OwnVisit) -> Answer:
+    """Send the own feed as HTML, Markdown and JSON with its files."""
+    from lichen.web.data.archive import feed_pieces  # noqa: PLC0415 (not at every start)
+
+    await visit.peer.folded()
+    return Download(feed_pieces(visit), "application/zip", f"lichen-feed-{_day(visit)}.zip")
+
+
+async def send_log(visit: OwnVisit) -> Answer:
+    """Send all messages as they were signed."""
+    from lichen.web.data.archive import log_pieces  # noqa: PLC0415 (not at every start)
+
+    name = f"lichen-messages-{_day(visit)}.jsonl.gz"
+    return Download(log_pieces(visit.peer.log), "application/gzip", name)
+
+
+async def send_feed_blob(visit: OwnVisit) -> Answer:
+    """Send a file to a feed reader as peers get it: no key in the address opens it."""
+    return await show_blob(msgspec.structs.replace(visit, query={}))
+
+
+def _day(visit: OwnVisit) -> str:
+    return time.strftime("%Y-%m-%d", time.localtime(visit.now))

@@ -1,0 +1,57 @@
+"""Without scripts: subscribe to a friend, make and revoke a token, back up, download."""
+
+import zipfile
+from pathlib import Path
+
+import httpx
+from looking import look_through
+from playwright.sync_api import expect
+from scenes import befriend
+from windows import MakeWebPeer, OpenWindow
+
+from lichen.node.paths import segment_of
+
+HOSTILE = "<img src=x onerror=alert(1)>" + "W" * 30
+
+
+def test_taking_data_out(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    own, friend = make_web_peer(), make_web_peer()
+    befriend(own, friend)
+    friend.publish({"type": "about", "about": friend.feed, "name": HOSTILE})
+    for peer in (own, friend):
+        peer.publish({"type": "post", "text": "The ferry is late."})
+    own.connect(friend.address)
+    own.wait_for({friend.feed: 3})
+    window = open_window(own, java_script_enabled=False)
+    page, person = window.page, f"/people/{segment_of(friend.feed)}"
+    window.go(person)
+    page.get_by_role("link", name="Atom feed").click()
+    addresses = [page.get_by_label("Address of the feed").input_value()]
+    window.go("/settings")
+    page.get_by_role("link", name="Backup, export and tokens").click()
+    page.get_by_label("Name of a new token").fill(HOSTILE)
+    page.keyboard.press("Enter")
+    token = page.get_by_label("Copy the token now").input_value()
+    addresses.append(f"{own.origin}{person}.json?token={token}")
+    for address in addresses:
+        assert "The ferry is late." in httpx.get(address, trust_env=False).text
+
+    page.get_by_label("Folder on this computer").fill(str(tmp_path))
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("The backup is complete and checked.")).to_be_visible()
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Download your feed").press("Enter")
+    assert download.value.suggested_filename.startswith("lichen-feed-")
+    with zipfile.ZipFile(download.value.path()) as archive:
+        assert b"The ferry is late." in archive.read("index.html")
+
+    scripted = open_window(own)
+    for path in (f"/subscribe{person}", "/settings/data?done=backup"):
+        scripted.go(path)
+        look_through(scripted.page)
+    for button, told in (("Revoke", "The token no"), ("Revoke all addresses", "The old addresses")):
+        page.get_by_role("button", name=button, exact=True).press("Enter")
+        expect(page.get_by_role("status").filter(has_text=told)).to_be_visible()
+    assert [httpx.get(each, trust_env=False).status_code for each in addresses] == [401, 401]

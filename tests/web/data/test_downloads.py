@@ -1,0 +1,107 @@
+"""Backup and export from the page."""
+
+import gzip
+import io
+import json
+import os
+import re
+import zipfile
+from pathlib import Path
+from typing import Any
+
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.api.keeping import restore
+from lichen.node.home import Home
+from lichen.node.page import OwnVisit
+from lichen.web.data.archive import RUN_MESSAGES, feed_pieces
+from lichen.words import words_for
+
+
+async def download(house: Any) -> dict[str, bytes]:
+    answer = await house.get("/settings/data/feed.zip")
+    with zipfile.ZipFile(io.BytesIO(answer.content)) as archive:
+        return {name: archive.read(name) for name in archive.namelist()}
+
+
+def test_own_feed_in_three_forms(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        assert json.loads((await download(house))["messages.json"]) == []
+        picture, page, secret = [
+            await house.service.blobs.add(data) for data in (b"GIF89a", b"<html>", b"unsaid")
+        ]
+        lost = blob_id_from_bytes(bytes(32))
+        text = f"**Moss** <script> ![a]({picture}) ![b][1] ![c]({lost})\n\n[1]: {page}"
+        await house.service.publish(
+            [
+                {"type": "about", "about": house.own, "name": "<script>"},
+                {"type": "post", "text": text, "contentWarning": "<script>"},
+                {"type": "post", "text": f"unsaid ![]({secret})", "recps": [house.own]},
+            ]
+        )
+        files = await download(house)
+        assert not any(b"unsaid" in data for data in files.values())
+        html = files["index.html"].decode()
+        assert "<strong>Moss</strong>" in html
+        assert "<script>" not in html
+        assert [files[name] for name in re.findall('src="(.*?)"', html)] == [b"GIF89a"]
+        (markdown,) = (data.decode() for name, data in files.items() if name.endswith(".md"))
+        linked = re.findall(r"\.\./([\w/.-]+)", markdown)
+        assert [files.get(name) for name in linked] == [b"GIF89a", None, b"<html>"]
+        assert lost in files["missing-files.txt"].decode()
+        assert [each["value"]["sequence"] for each in json.loads(files["messages.json"])] == [
+            1,
+            2,
+            3,
+        ]
+
+    visit(scene)
+
+
+def test_an_archive_is_made_in_pieces(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        service, size = house.service, 100_000
+        blobs = [await service.blobs.add(os.urandom(size)) for _ in range(8)]
+        await service.publish([{"type": "album", "pictures": blobs}])
+        asked = OwnVisit(service.peer_for(""), words_for("en"), 0.0, service=service)
+        sizes = [len(piece) for piece in feed_pieces(asked)]
+        assert sum(sizes) > 8 * size
+        assert max(sizes) < 2 * size
+
+    visit(scene)
+
+
+def test_all_messages(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        author = writer(1)
+        keys = [author.write(type="post", text="ä") for _ in range(RUN_MESSAGES + 1)]
+        await house.receive(author)
+        lines = gzip.decompress((await house.get("/settings/data/messages.jsonl.gz")).content)
+        assert [json.loads(line)["key"] for line in lines.splitlines()] == keys
+
+    visit(scene)
+
+
+def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> None:
+    async def scene(house: Any) -> None:
+        await house.call("social.post", {"text": "moss"})
+        stick = tmp_path / "my stick"
+        stick.mkdir()
+        for typed, cause in {
+            "stick": "full path",
+            f"{stick}/gone": "There is no folder",
+            f"/{'x' * 300}\0": "There is no folder",
+            str(house.service.home.directory): "would be lost",
+        }.items():
+            answer = await house.post("/settings/data", {"act": "backup", "folder": typed})
+            assert cause in answer.text
+            assert f'value="{typed}"' in answer.text
+        form = {"act": "backup", "folder": f' "{stick}" ', "once": "a"}
+        for fields in (form, form, form | {"folder": stick.as_uri(), "secret": "1"}):
+            assert (await house.post("/settings/data", fields)).status_code == 303
+        first, second = sorted(stick.iterdir())
+        assert [(each / "secret").exists() for each in (first, second)] == [False, True]
+        assert str(second) in (await house.get("/settings/data")).text
+        records: Any = [each async for each in restore(second, Home(tmp_path / "again"))]
+        assert records[-1]["manifest"]["own_sequence"] == 1
+
+    visit(scene)
