@@ -1,1 +1,1 @@
-"""The app gatherings."""
+"""Gatherings: what takes place when and where, and who attends."""

@@ -1,0 +1,223 @@
+"""Gatherings as the owner sees them: one, or a list. For any thread.
+
+Anybody may change a gathering, and of each field the latest change counts, as in Patchwork. People
+whom the owner blocks change nothing and attend nothing, and their gatherings are in no list.
+"""
+
+import asyncio
+import sys
+from collections.abc import Collection, Iterator
+from itertools import islice
+
+import msgspec
+
+from lichen.apps.gatherings.content import END, START
+from lichen.apps.gatherings.view import GatheringsView
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import as_list, circle_of
+from lichen.words import N_
+
+LISTS = ("upcoming", "attending", "past", "newest")
+OPEN_END_MS = 3 * 3_600_000
+"""So long a gathering without an end counts as running: people who are late still find it."""
+CHUNK_ROWS = 40
+"""Gatherings that are read in one go: a page, and some that turn out not to belong on it."""
+
+_HOSTS = """
+SELECT key, host, received_no,
+    (SELECT count(*) FROM gatherings_answers a WHERE a.key = g.key AND is_attending = 1
+        AND author NOT IN (SELECT value FROM json_each(:blocked))),
+    (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND author = :own)
+FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
+"""
+# Beside max(), SQLite takes the other columns from the row that has the maximum.
+_FIELDS = """
+SELECT key, field, max(said_ms), author, message, text, epoch_ms, link FROM gatherings_fields
+WHERE key IN (SELECT value FROM json_each(:keys))
+    AND author NOT IN (SELECT value FROM json_each(:blocked))
+GROUP BY key, field
+"""
+_ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND is_attending = 1"
+# These three give every start that an author gave, also those that were changed by another.
+_UPCOMING = """
+SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTime'
+    AND key IN (SELECT key FROM gatherings_fields CROSS JOIN gatherings USING (key)
+        WHERE epoch_ms > :recent)
+    AND (+epoch_ms, key) > (:place, :key)
+ORDER BY +epoch_ms, key
+"""
+_ATTENDING = """
+SELECT DISTINCT epoch_ms, key FROM gatherings_answers a CROSS JOIN gatherings_fields USING (key)
+WHERE a.author = :own AND is_attending = 1 AND field = 'startDateTime'
+    AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = a.key AND +f.epoch_ms > :recent)
+    AND (+epoch_ms, key) > (:place, :key)
+ORDER BY +epoch_ms, key
+"""
+_PAST = """
+SELECT DISTINCT epoch_ms, key FROM gatherings_fields CROSS JOIN gatherings USING (key)
+WHERE field = 'startDateTime' AND epoch_ms <= :place AND (epoch_ms, key) < (:place, :key)
+ORDER BY epoch_ms DESC, key DESC LIMIT :limit
+"""
+_NEWEST = """
+SELECT received_no, key FROM gatherings WHERE received_no < :place
+ORDER BY received_no DESC LIMIT :limit
+"""
+
+
+class Gathering(msgspec.Struct, frozen=True, rename="camel"):
+    """A gathering as it is now. ``zone`` is as its author wrote it, and may be no zone at all."""
+
+    id: MsgId
+    host: FeedId
+    received_no: int
+    title: str
+    location: str
+    description: str
+    start_ms: int | None
+    end_ms: int | None
+    zone: str
+    image: BlobId | None
+    image_name: str
+    attendee_count: int
+    is_attending: bool | None
+    """The owner's answer; None without one."""
+    changed_ms: float
+    editors: list[FeedId]
+    """Who, besides the host, wrote a part of what is shown."""
+    changed_in: MsgId
+    sources: dict[str, MsgId]
+    """The message that set each field."""
+
+    def is_over(self, now_ms: float) -> bool:
+        """Tell whether it has ended."""
+        return self.start_ms is not None and (self.end_ms or self.start_ms + OPEN_END_MS) <= now_ms
+
+
+class _Field(msgspec.Struct, frozen=True, array_like=True):
+    said_ms: float
+    author: FeedId
+    message: MsgId
+    text: str = ""
+    epoch_ms: int | None = None
+    link: BlobId | None = None
+
+
+class _Head(msgspec.Struct, frozen=True, array_like=True):
+    key: MsgId
+    host: FeedId
+    received_no: int
+    attendee_count: int
+    answer: int | None
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the view holds what the log got last."""
+    await peer.folded(GatheringsView.name)
+
+
+async def open_gathering(peer: Peer, key: object) -> Gathering:
+    """Return the gathering with an id. Raises ApiError."""
+    await folded(peer)
+    found = await asyncio.to_thread(read_gatherings, peer, [key] if is_msg_id(key) else [])
+    if not found:
+        raise ApiError(
+            "not-found",
+            N_("There is no such gathering here."),
+            N_("It appears when the messages of its host have arrived and are indexed."),
+        )
+    return found.popitem()[1]
+
+
+def read_gatherings(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Gathering]:
+    """Return those of some messages that are gatherings."""
+    blocked = circle_of(peer, peer.id).blocks_listed
+    asked = {"keys": as_list(keys), "blocked": blocked, "own": peer.id}
+    fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
+    for key, name, *row in peer.views.read(_FIELDS, asked):
+        fields[str(key)][str(name)] = msgspec.convert(row, _Field)
+    heads = msgspec.convert(peer.views.read(_HOSTS, asked), list[_Head])
+    return {head.key: _assemble(head, fields[head.key]) for head in heads}
+
+
+def attendees_of(peer: Peer, key: MsgId) -> list[FeedId]:
+    """Return who attends: the owner first, then those whom the owner follows."""
+    circle = circle_of(peer, peer.id)
+    feeds = (FeedId(str(feed)) for (feed,) in peer.views.read(_ATTENDEES, (key,)))
+    return sorted((feed for feed in feeds if feed not in circle.blocks), key=circle.steps)
+
+
+def list_gatherings(
+    peer: Peer, which: str, now_ms: float, limit: int, after: Gathering | None = None
+) -> list[Gathering]:
+    """Return a page of one of ``LISTS``. Only ``newest`` has gatherings without a date."""
+    blocks = circle_of(peer, peer.id).blocks
+    candidates = _candidates(peer, which, now_ms, after)
+    listed: list[Gathering] = []
+    known: dict[MsgId, Gathering] = {}
+    while len(listed) < limit and (chunk := list(islice(candidates, CHUNK_ROWS))):
+        known |= read_gatherings(peer, {key for _, key in chunk if key not in known})
+        for place, key in chunk:
+            each = known.get(key)
+            if each is None or each.host in blocks or _place(each, which) != place:
+                continue
+            if which == "newest" or each.is_over(now_ms) == (which == "past"):
+                listed.append(each)
+    return listed[:limit]
+
+
+def _place(gathering: Gathering, which: str) -> int:
+    """Return the number by which a gathering is ordered in a list."""
+    return gathering.received_no if which == "newest" else gathering.start_ms or 0
+
+
+def _candidates(
+    peer: Peer, which: str, now_ms: float, after: Gathering | None
+) -> Iterator[tuple[int, MsgId]]:
+    """Yield place and id of what may be in a list, in its order."""
+    sql, first = {
+        "upcoming": (_UPCOMING, 0),
+        "attending": (_ATTENDING, 0),
+        "past": (_PAST, int(now_ms)),
+        "newest": (_NEWEST, sys.maxsize),
+    }[which]
+    place, key = (_place(after, which), after.id) if after else (first, "")
+    recent = now_ms - OPEN_END_MS
+    while True:
+        found = peer.views.read(
+            sql, {"own": peer.id, "recent": recent, "limit": CHUNK_ROWS, "place": place, "key": key}
+        )
+        rows = msgspec.convert(found, list[tuple[int, MsgId]])
+        yield from rows
+        if len(rows) < CHUNK_ROWS:
+            return
+        place, key = rows[-1]
+
+
+def _assemble(head: _Head, fields: dict[str, _Field]) -> Gathering:
+    unset = _Field(0.0, head.host, head.key)
+    start, end, image = (fields.get(name, unset) for name in (START, END, "image"))
+    latest = max(fields.values(), key=lambda field: field.said_ms, default=unset)
+    # Patchwork knows no end: when it moves the start, the end that was set before is void.
+    has_end = end.said_ms >= start.said_ms and 0 < (start.epoch_ms or 0) < (end.epoch_ms or 0)
+    return Gathering(
+        id=head.key,
+        host=head.host,
+        received_no=head.received_no,
+        title=fields.get("title", unset).text,
+        location=fields.get("location", unset).text,
+        description=fields.get("description", unset).text,
+        start_ms=start.epoch_ms,
+        end_ms=end.epoch_ms if has_end else None,
+        zone=start.text,
+        image=image.link,
+        image_name=image.text,
+        attendee_count=head.attendee_count,
+        is_attending=None if head.answer is None else bool(head.answer),
+        changed_ms=latest.said_ms,
+        editors=sorted({field.author for field in fields.values()} - {head.host}),
+        changed_in=latest.message,
+        sources={name: field.message for name, field in fields.items()},
+    )

@@ -1,0 +1,59 @@
+"""Reminders of the gatherings that the owner attends. Their settings are notes of this machine.
+
+A reminder is due from some time before the start until the end, or until it is dismissed. It is due
+again when the start is moved.
+"""
+
+from collections.abc import Iterable
+
+from lichen.apps.gatherings.reading import Gathering, list_gatherings
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.words import N_
+
+LEAD_MINUTES = {"never": 0, "hour": 60, "day": 24 * 60, "week": 7 * 24 * 60}
+"""How long before the start a reminder is due, by the name of the choice."""
+DUE_MAX = 100
+"""Gatherings that are looked at, and dismissals that are kept; the menu says 99+."""
+
+
+def lead_of(peer: Peer) -> str:
+    """Return how long before the start the owner wants to be reminded."""
+    lead = peer.note("lead")
+    return lead if isinstance(lead, str) and lead in LEAD_MINUTES else "day"
+
+
+def set_lead(peer: Peer, lead: object) -> None:
+    """Keep that choice. Raises ApiError."""
+    if not isinstance(lead, str) or lead not in LEAD_MINUTES:
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(LEAD_MINUTES)))
+    peer.set_note("lead", lead)
+
+
+def due(peer: Peer, now_ms: float) -> list[Gathering]:
+    """Return the gatherings to remind of, the earliest first. For any thread."""
+    lead_ms, dismissed = LEAD_MINUTES[lead_of(peer)] * 60_000, _dismissed(peer)
+    if not lead_ms:
+        return []
+    return [
+        each
+        for each in list_gatherings(peer, "attending", now_ms, DUE_MAX)
+        if (each.start_ms or 0) <= now_ms + lead_ms and _mark(each) not in dismissed
+    ]
+
+
+def dismiss(peer: Peer, gatherings: Iterable[Gathering]) -> None:
+    """End the reminders of gatherings."""
+    kept = _dismissed(peer)
+    fresh = [mark for mark in map(_mark, gatherings) if mark not in kept]
+    peer.set_note("dismissed", [*kept, *fresh][-DUE_MAX:])
+
+
+def _dismissed(peer: Peer) -> list[JsonValue]:
+    kept = peer.note("dismissed")
+    return kept if isinstance(kept, list) else []
+
+
+def _mark(gathering: Gathering) -> str:
+    return f"{gathering.id} {gathering.start_ms}"

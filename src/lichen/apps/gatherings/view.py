@@ -1,0 +1,77 @@
+"""The view of gatherings: which there are, and the latest field and answer of each author.
+
+Whose value counts depends on whom the reader blocks, so ``reading.py`` decides that. A row is only
+replaced by a later message of the same feed, which makes the fold commutative and idempotent.
+"""
+
+from collections.abc import Sequence
+
+import apsw
+
+from lichen.apps.gatherings.content import Content, parse_answer, parse_fields
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.people.rules import believable_ms
+from lichen.store.views import FoldRow
+from lichen.words import N_
+
+_ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?)"
+_SET_FIELD = """
+INSERT INTO gatherings_fields VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+ON CONFLICT DO UPDATE
+SET sequence = excluded.sequence, message = excluded.message, said_ms = excluded.said_ms,
+    epoch_ms = excluded.epoch_ms, link = excluded.link, text = excluded.text
+WHERE excluded.sequence > sequence
+"""
+_SET_ANSWER = """
+INSERT INTO gatherings_answers VALUES (?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET sequence = excluded.sequence, is_attending = excluded.is_attending
+WHERE excluded.sequence > sequence
+"""
+
+
+class GatheringsView:
+    """Gatherings, their fields and who attends. Fields may arrive before their gathering."""
+
+    name = "gatherings"
+    title = N_("Gatherings")
+    version = 1
+    types = frozenset({"gathering", "about"})
+    schema = """
+    CREATE TABLE gatherings(
+        key TEXT PRIMARY KEY, host TEXT NOT NULL, received_no INTEGER NOT NULL)
+        STRICT, WITHOUT ROWID;
+    CREATE INDEX gatherings_newest ON gatherings(received_no);
+    CREATE TABLE gatherings_fields(
+        key TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
+        message TEXT NOT NULL, said_ms REAL NOT NULL,
+        epoch_ms INTEGER, link TEXT, text TEXT NOT NULL,
+        PRIMARY KEY (key, field, author)) STRICT, WITHOUT ROWID;
+    CREATE INDEX gatherings_by_time ON gatherings_fields(epoch_ms) WHERE epoch_ms IS NOT NULL;
+    CREATE TABLE gatherings_answers(
+        key TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL,
+        is_attending INTEGER NOT NULL,
+        PRIMARY KEY (key, author)) STRICT, WITHOUT ROWID;
+    CREATE INDEX gatherings_attended ON gatherings_answers(author, is_attending);
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add gatherings, and take over what authors say later than what is there."""
+        for row in rows:
+            if isinstance(row.content, str):
+                continue
+            if row.type == "gathering":
+                db.execute(_ADD, (row.key, row.feed, row.received_no))
+                _fold_details(db, row.key, row, row.content)
+            elif row.type == "about" and is_msg_id(key := row.content.get("about")):
+                _fold_details(db, key, row, row.content)
+
+
+def _fold_details(db: apsw.Connection, key: MsgId, row: FoldRow, content: Content) -> None:
+    # Never later than its receipt: a change dated in the future would defeat all later ones.
+    source = (row.feed, row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
+    for field, value in parse_fields(content):
+        db.execute(_SET_FIELD, (key, field, *source, value.epoch_ms, value.link, value.text))
+    is_attending = parse_answer(content, row.feed)
+    if is_attending is not None:
+        db.execute(_SET_ANSWER, (key, row.feed, row.sequence, is_attending))

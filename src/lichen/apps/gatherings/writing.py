@@ -1,0 +1,212 @@
+"""Announcing a gathering, changing it and answering. All is checked before anything is signed.
+
+The details are texts as people type them, by the names in ``DETAILS``. One that is absent stays as
+it is, an empty one is removed. Only what differs is published.
+"""
+
+import asyncio
+from collections.abc import Mapping
+
+import msgspec
+
+from lichen.apps.gatherings import times
+from lichen.apps.gatherings.content import (
+    END,
+    LINE_CHARACTERS_MAX,
+    START,
+    Content,
+    encode_answer,
+    encode_update,
+)
+from lichen.apps.gatherings.reading import Gathering, open_gathering
+from lichen.feed.canonical import encode_compact
+from lichen.feed.formats import ContentError
+from lichen.feed.formats.classic import draft_units
+from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
+from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_blob_id, msg_id_from_bytes
+from lichen.node.attachments.attaching import facts_of, share_files
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.store.views.rows import decode_value
+from lichen.text.lines import clean_line
+from lichen.words import N_, N_many, Phrase
+
+DETAILS = ("title", "start", "end", "zone", "location", "description", "image", "imageName")
+LOCK = "gatherings.write"
+_NO_ID = msg_id_from_bytes(bytes(32))
+"""Stands for the id of a gathering that is not published yet."""
+
+Details = Mapping[str, str]
+
+
+class Written(msgspec.Struct, frozen=True):
+    """What was published for a gathering, or would be in a dry run; nothing if it was so before."""
+
+    id: MsgId
+    contents: list[Content]
+
+
+async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> Written:
+    """Announce a gathering that the owner attends. Raises ApiError."""
+    fields = await asyncio.to_thread(_fields, peer, {"title": "", "start": "", **details}, None)
+    # With the title in the first message, search finds the gathering and its thread has a name.
+    root: Content = {"type": "gathering", "title": fields["title"]}
+    async with peer.alone(LOCK):
+        key = _NO_ID if is_dry_run else await _publish_root(peer, root)
+        contents = [encode_update(key, fields, key), encode_answer(key, peer.id, True)]
+        if not is_dry_run:
+            await _publish(peer, contents, details)
+    return Written(key, [root, *contents])
+
+
+async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool = False) -> Written:
+    """Change details of a gathering. Raises ApiError."""
+    async with peer.alone(LOCK):
+        old = await open_gathering(peer, key)
+        fields = await asyncio.to_thread(_fields, peer, details, old)
+        contents = [encode_update(old.id, fields, old.changed_in)] if fields else []
+        if contents and not is_dry_run:
+            await _publish(peer, contents, details)
+    return Written(old.id, contents)
+
+
+async def attend(
+    peer: Peer, key: object, is_attending: bool, *, is_dry_run: bool = False
+) -> Written:
+    """Say whether the owner attends. Raises ApiError."""
+    async with peer.alone(LOCK):
+        old = await open_gathering(peer, key)
+        is_new = old.is_attending != is_attending
+        contents = [encode_answer(old.id, peer.id, is_attending)] if is_new else []
+        if contents and not is_dry_run:
+            await peer.publish(contents)
+    return Written(old.id, contents)
+
+
+def details_of(gathering: Gathering | None) -> dict[str, str]:
+    """Return the details of a gathering as they are typed; of None those of an empty form."""
+    if gathering is None:
+        return {**dict.fromkeys(DETAILS, ""), "zone": times.local_zone()}
+    zone = times.known_zone(gathering.zone)
+    return {
+        "title": gathering.title,
+        "start": times.encode_time(gathering.start_ms, zone),
+        "end": times.encode_time(gathering.end_ms, zone),
+        "zone": zone,
+        "location": gathering.location,
+        "description": gathering.description.replace("\r\n", "\n"),
+        "image": gathering.image or "",
+        "imageName": gathering.image_name,
+    }
+
+
+async def _publish_root(peer: Peer, root: Content) -> MsgId:
+    """Publish the first message, unless an attempt that failed after it has left it behind."""
+    last = peer.log.at(peer.id, peer.log.received(peer.id))
+    if last is None or decode_value(last.data).get("content") != root:
+        (last,) = await peer.publish([root])
+    return last.key
+
+
+async def _publish(peer: Peer, contents: list[Content], details: Details) -> None:
+    await peer.publish(contents)
+    share_files(peer.blobs, details.get("description", ""))
+    if is_blob_id(image := details.get("image")):
+        peer.blobs.share(image)
+
+
+def _fields(peer: Peer, details: Details, old: Gathering | None) -> Content:
+    """Return the members of the message that sets some details. Raises ApiError."""
+    was = details_of(old)
+    new = was | {
+        name: text.replace("\r\n", "\n").strip() if name == "description" else _line(text)
+        for name, text in details.items()
+    }
+    if "title" in details and not new["title"]:
+        raise ApiError("usage", N_("A gathering needs a title."))
+    fields: Content = {
+        name: new[name] for name in ("title", "location", "description") if new[name] != was[name]
+    }
+    if details.keys() & {"start", "end", "zone"}:
+        fields |= _times(new, was, old, keeps_length="end" not in details)
+    if new["image"] != was["image"] or (new["image"] and new["imageName"] != was["imageName"]):
+        fields["image"] = _image(peer, new, was)
+    _check(peer, encode_update(_NO_ID, fields, _NO_ID))
+    return fields
+
+
+def _line(text: str) -> str:
+    line = clean_line(text, LINE_CHARACTERS_MAX + 1)
+    if len(line) > LINE_CHARACTERS_MAX:
+        raise ApiError(
+            "invalid",
+            N_(
+                "“{text}” has more than {most} characters.",
+                text=clean_line(line, 30),
+                most=LINE_CHARACTERS_MAX,
+            ),
+            N_("Shorten it; the description has room for more."),
+        )
+    return line
+
+
+def _times(new: Details, was: Details, old: Gathering | None, *, keeps_length: bool) -> Content:
+    """Return start and end, always together; nothing if both stay."""
+    if not new["start"]:
+        raise ApiError("usage", N_("A gathering needs a start."))
+    zone = times.parse_zone(new["zone"] or was["zone"])
+    old_start, old_end = (old.start_ms, old.end_ms) if old else (None, None)
+    # What was not typed anew is not read anew: a time of day may occur twice in a night.
+    stays = (new["start"], zone) == (was["start"], was["zone"])
+    start = old_start if old_start and stays else times.parse_time(new["start"], zone)
+    if keeps_length:
+        end = start + old_end - old_start if old_start and old_end else None
+    else:
+        end = times.parse_time(new["end"], zone, start) if new["end"] else None
+    if end is not None and end <= start:
+        raise ApiError("usage", N_("The end must be after the start."))
+    if (start, end, zone) == (old_start, old_end, was["zone"]):
+        return {}
+    fields: Content = {START: {"epoch": start, "tz": zone}}
+    if end is not None:
+        fields[END] = {"epoch": end, "tz": zone}
+    elif old_end is not None:
+        fields[END] = {"remove": True}
+    return fields
+
+
+def _image(peer: Peer, new: Details, was: Details) -> Content:
+    link = new["image"]
+    if not link:
+        return {"link": was["image"], "remove": True}  # the schema demands a link
+    facts = facts_of(peer.blobs, link) if is_blob_id(link) else None
+    if facts is None and link == was["image"]:  # it has not arrived, and is described anew
+        return {"link": link, "name": new["imageName"]}
+    if facts is None or not facts.type.startswith("image/"):
+        raise ApiError(
+            "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
+        )
+    return {"link": link, "name": new["imageName"], "size": facts.size, "type": facts.type}
+
+
+def _check(peer: Peer, content: Content) -> None:
+    try:
+        check_publishable(content)
+    except ContentError as error:
+        reason = Phrase(error.template, error.values)
+        raise ApiError(
+            "invalid", N_("This cannot be published: {reason}.", reason=reason)
+        ) from error
+    units = draft_units(encode_compact(content).encode(), peer.log.received(peer.id) + 2)
+    if units > TEXT_UNITS_MAX:
+        raise ApiError(
+            "invalid",
+            N_many(
+                "This is about {n} character too long.",
+                "This is about {n} characters too long.",
+                units - TEXT_UNITS_MAX,
+            ),
+            N_("Shorten the description."),
+        )

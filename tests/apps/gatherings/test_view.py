@@ -1,0 +1,41 @@
+"""The fold takes any content, in any order, any number of times."""
+
+import random
+from typing import Any
+
+import apsw
+
+from lichen.apps.gatherings.view import GatheringsView
+from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes, msg_id_from_bytes
+from lichen.store.views import FoldRow
+
+KEYS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(200)]
+FEEDS = [feed_id_from_bytes(bytes([n]) * 32) for n in range(3)]
+PLAIN: list[Any] = [None, True, "", "a\0", "b", -1, 2e12, 1e300, [], blob_id_from_bytes(bytes(32))]
+VALUES = [
+    *PLAIN,
+    *(dict.fromkeys(("epoch", "tz", "link", "name"), each) for each in PLAIN),
+    *({"link": feed, "remove": is_removed} for feed in FEEDS for is_removed in (True, False)),
+]
+MEMBERS = ("title", "location", "description", "startDateTime", "endDateTime", "image", "attendee")
+
+
+def tables(rows: list[FoldRow]) -> list[Any]:
+    db, view = apsw.Connection(":memory:"), GatheringsView()
+    db.execute(view.schema)
+    view.fold(db, rows)
+    names = ("gatherings", "gatherings_fields", "gatherings_answers")
+    return [db.execute(f"SELECT * FROM {name}").fetchall() for name in names]
+
+
+def test_order_and_repetition_change_nothing() -> None:
+    for dice in map(random.Random, range(20)):
+        rows = []
+        for n, key in enumerate(KEYS):
+            content = {member: dice.choice(VALUES) for member in MEMBERS}
+            content["about"] = dice.choice([*KEYS[:4], FEEDS[0], []])
+            kind, claimed_ms = "gathering" if n < 3 else "about", dice.uniform(0, 3e12)
+            rows.append(FoldRow(n, key, dice.choice(FEEDS), n, claimed_ms, 2e12, content, kind))
+        expected = tables(rows)
+        assert all(expected)
+        assert tables(dice.sample(rows * 2, 2 * len(rows))) == expected

@@ -1,0 +1,70 @@
+"""A gathering between two peers: the host without scripts, the guest with them."""
+
+import time
+from pathlib import Path
+
+from looking import look_through
+from PIL import Image
+from playwright.sync_api import expect
+from scenes import befriend
+from windows import MakeWebPeer, OpenWindow
+
+HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
+
+
+def test_announce_attend_change_and_remind(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    one, other = make_web_peer(), make_web_peer()
+    befriend(one, other)
+    one.connect(other.address)
+    host, guest = open_window(one, java_script_enabled=False).page, open_window(other).page
+    Image.new("RGB", (300, 100), "green").save(tmp_path / "hall.png")
+
+    host.goto(f"{one.origin}/gatherings/new")
+    for label in ("Title", "Place (", "Description", "What the picture shows", "Time zone"):
+        host.get_by_label(label).fill(HOSTILE)
+    start = time.strftime("%Y-%m-%dT%H:%M", time.gmtime(time.time() + 15 * 3600))
+    host.get_by_label("Starts").fill(start)
+    host.get_by_label("Picture (optional)").set_input_files(tmp_path / "hall.png")
+    host.get_by_role("button", name="Publish").click()
+    expect(host.get_by_role("alert")).to_contain_text("There is no time zone")
+    host.get_by_label("Time zone").fill("Asia/Tokyo")
+    host.get_by_role("button", name="Publish").click()
+    expect(host.get_by_role("heading", level=1)).to_have_text(HOSTILE)
+
+    other.wait_for({one.feed: one.received(one.feed)})
+    guest.goto(f"{other.origin}/gatherings")
+    look_through(guest)
+    guest.get_by_role("link", name=HOSTILE).click()
+    expect(guest.get_by_alt_text(HOSTILE)).to_have_js_property("naturalWidth", 300)
+    expect(guest.locator(".voice").last).to_have_text(HOSTILE)
+    guest.get_by_role("button", name="I will attend").click()
+    expect(guest.get_by_role("heading", name="2 attendees")).to_be_visible()
+    number = guest.locator("[data-watch='gatherings.due']").first
+    expect(number).to_have_text("1")
+    look_through(guest)
+    host.get_by_role("button", name="I cannot attend").click()
+    expect(guest.get_by_role("heading", name="1 attendee")).to_be_visible()
+    guest.get_by_role("button", name="Dismiss reminder").click()
+    expect(number).to_be_hidden()
+
+    guest.get_by_role("link", name="Edit gathering").click()
+    guest.wait_for_url("**/edit")
+    guest.get_by_label("Title").fill("Seed swap")
+    guest.reload()
+    expect(guest.get_by_text("You started this earlier")).to_be_visible()
+    look_through(guest)
+    guest.get_by_role("button", name="Publish").click()
+    guest.wait_for_url(lambda url: "saved=" in url)
+    assert "Seed swap" not in guest.evaluate("JSON.stringify(localStorage)")
+    guest.get_by_role("link", name="Discussion").click()
+    expect(guest.locator(".gathering-kind")).to_contain_text("Seed swap · ")
+    guest.goto(f"{other.origin}/gatherings/calendar")
+    look_through(guest)
+
+    one.wait_for({other.feed: other.received(other.feed)})
+    with host.expect_download() as download:
+        host.get_by_role("link", name="Add to calendar").click()
+    assert download.value.suggested_filename == "gathering.ics"
+    assert b"SUMMARY:Seed swap\r\n" in download.value.path().read_bytes()

@@ -1,0 +1,35 @@
+"""``lichen gathering`` on a real data folder."""
+
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+from lichen.cli.exits import Exit
+
+
+def test_a_gathering_from_announcement_to_calendar(
+    lichen: Callable[..., Any], tmp_path: Path
+) -> None:
+    def run(*words: str, stdin: bytes = b"") -> Any:
+        return lichen("--home", str(tmp_path / "home"), "gathering", *words, stdin=stdin)
+
+    start = time.strftime("%Y-%m-%d %H:%MZ", time.gmtime(time.time() + 36_000))
+    new = ("new", "Seed swap", "--start", start)
+    assert run("new", "Seed swap").code == Exit.USAGE
+    assert run(*new, "--picture", str(tmp_path / "none.jpg")).code == Exit.NOT_FOUND
+    assert len(run(*new, "--dry-run").lines) == 3
+    text = "Bring Kürbis\r\n\x1b[2J".encode("utf-16")
+    key = run(*new, "--description", "-", stdin=text).out.strip()
+    assert run("edit", key[:8], "--place", "Hall").code == Exit.DONE
+    assert "Nothing to change" in run("attend", key).out
+    shown = run("show", key).out
+    assert "Where: Hall\n" in shown
+    assert "Bring Kürbis\n" in shown
+    assert "\x1b" not in shown
+    assert [each["id"] for each in run("list", "newest", "--json").lines] == [key]
+    assert "Seed swap" in run("reminders", "--dismiss").out
+    assert run("reminders").out == ""
+    assert "SUMMARY:Seed swap\r\nLOCATION:Hall\r\n" in run("calendar", key).out
+    assert run("decline", key).code == Exit.DONE
+    assert run("list", "attending").out == ""

@@ -1,0 +1,36 @@
+"""Gatherings between Lichen and a JavaScript peer: each reads and answers that of the other."""
+
+import json
+
+from scenes import SYNC_S_MAX, MakePeer, befriend
+
+START = {"epoch": 1_936_765_800_000, "tz": "Pacific/Auckland"}
+
+
+def test_gatherings_go_both_ways(make_peer: MakePeer) -> None:
+    lichen, other = make_peer("lichen"), make_peer("modern")
+    befriend(lichen, other)
+    lichen.connect(other.address)
+    details = {"title": "Seed swap", "start": "2031-05-17 18:30", "zone": START["tz"]}
+    ours = lichen.call("gatherings.create", details)["id"]
+    other.publish({"type": "gathering"})
+    theirs = other.messages(other.feed)[-1][0]
+    start = {**START, "bias": -720, "silent": False}
+    other.publish({"type": "about", "about": theirs, "title": "Walk", "startDateTime": start})
+    other.publish({"type": "about", "about": ours, "title": "Plant swap"})
+    other.publish({"type": "about", "about": ours, "attendee": {"link": other.feed}})
+
+    lichen.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
+    walk, swap = (lichen.call("gatherings.get", {"id": key}) for key in (theirs, ours))
+    assert (walk["title"], walk["startMs"], walk["zone"]) == ("Walk", *START.values())
+    assert (swap["title"], swap["attendees"]) == ("Plant swap", [lichen.feed, other.feed])
+
+    lichen.call("gatherings.attend", {"id": theirs, "attending": False})
+    other.wait_for({lichen.feed: lichen.received(lichen.feed)}, SYNC_S_MAX)
+    about = {"type": "about", "about": ours}
+    assert [json.loads(text)["content"] for _key, text in other.messages(lichen.feed)][-4:] == [
+        {"type": "gathering", "title": "Seed swap"},
+        {**about, "title": "Seed swap", "startDateTime": START, "branch": [ours]},
+        {**about, "attendee": {"link": lichen.feed}},
+        {"type": "about", "about": theirs, "attendee": {"link": lichen.feed, "remove": True}},
+    ]
