@@ -13,6 +13,7 @@ from typing import Any
 
 import httpx
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 
 from lichen.apps import all_apps
@@ -58,6 +59,13 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
     Every process that runs tests has to call them alike, and a file made here may hold the time.
     """
     return argname if isinstance(val, bytes) and len(val) > DATA_SHOWN_BYTES_MAX else None
+
+
+@pytest.fixture(autouse=True)
+def _usual_logging() -> Iterator[None]:
+    """A command that ran in this process logs to a standard error that ends with its test."""
+    yield
+    structlog.reset_defaults()
 
 
 class Writer(SignedFeed):

@@ -9,7 +9,6 @@ from typing import Any
 
 import msgspec
 import pytest
-import structlog
 
 from lichen.cli import session
 from lichen.cli.main import run
@@ -99,4 +98,3 @@ def lichen(
 
     yield lichen
     os.umask(umask)
-    structlog.reset_defaults()  # commands that log were given a standard error that is gone now
