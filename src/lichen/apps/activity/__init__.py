@@ -1,1 +1,1 @@
-"""The app activity."""
+"""What concerns the owner: mentions, replies, reactions, follows, names; notifications."""

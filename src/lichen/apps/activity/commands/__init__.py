@@ -1,0 +1,13 @@
+"""Activity in a terminal."""
+
+from lichen.cli.app import Commands
+from lichen.cli.words import _
+
+COMMANDS = Commands(
+    {
+        _("Read"): {
+            "activity": ("listing", _("List mentions, replies, reactions and follows.")),
+            "notify": ("notifying", _("Run a program when there is new activity.")),
+        },
+    },
+)

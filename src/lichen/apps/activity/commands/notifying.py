@@ -1,0 +1,76 @@
+"""``notify``: the program that the peer runs when there is new activity."""
+
+import shlex
+import shutil
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session, member, text_member
+from lichen.cli.terminal import clean_block
+from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+
+
+@command(
+    "notify",
+    examples=(
+        "lichen notify -- notify-send Lichen '{summary}'",
+        "lichen notify --test",
+        "lichen notify            # show the command, and whether it failed",
+        "lichen notify --off",
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("arguments", metavar="[-- PROGRAM [ARGUMENT]...]", nargs=-1)
+@click.option("--test", "is_test", is_flag=True, help=_("Run the program once now."))
+@click.option("--off", "is_off", is_flag=True, help=_("Run no program any more."))
+async def notify_command(
+    session: Session, arguments: tuple[str, ...], is_test: bool, is_off: bool
+) -> int:
+    """Set a program that the running peer starts when there is new activity.
+
+    It runs at most every 30 seconds. {summary} in an argument becomes a count such as "2 replies".
+    Names and texts come as one line of JSON on standard input. Private messages are left out.
+    """
+    if is_off and (arguments or is_test):
+        raise usage_error(_("Use --off on its own."))
+    request: dict[str, JsonValue] = {"test": is_test}
+    if arguments or is_off:
+        request["command"] = [_program(arguments[0]), *arguments[1:]] if arguments else []
+    async with session.client() as client:
+        answer = await client.call("activity.hook", request)
+    kept, failure = member(answer, "command"), member(answer, "failure")
+    line = clean_block(shlex.join(map(str, kept))) if isinstance(kept, list) else ""
+    session.out.value(answer, line or _("No notification command is set."))
+    session.out.flush()
+    if failure is not None:
+        session.out.words(_failure_words(failure))
+    elif is_test:
+        session.out.words(_("The program ran without an error."))
+    elif arguments:
+        session.out.words(_("Next: lichen notify --test"))
+    return Exit.FAILED if is_test and failure is not None else Exit.DONE
+
+
+def _program(name: str) -> str:
+    """Return the whole path of a program: the peer may have another PATH and working folder."""
+    found = shutil.which(name)
+    if found is None:
+        raise ApiError(
+            Exit.NOT_FOUND.slug,
+            _("{name} was not found or is not executable.").format(name=name),
+            _("Give the program and each argument as separate words."),
+        )
+    return str(Path(found).absolute())
+
+
+def _failure_words(failure: JsonValue) -> str:
+    code = member(failure, "code")
+    if code is None:
+        return _("The last run was stopped: it took too long or printed too much.")
+    words = _("The last run failed with code {code}.").format(code=code)
+    return f"{words} {text_member(failure, 'errors')}".strip()

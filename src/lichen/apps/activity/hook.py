@@ -1,0 +1,119 @@
+"""The hook: a program of the owner's that is run when there is news.
+
+No page sets it. Texts of strangers reach it as JSON on standard input only, never in its arguments.
+"""
+
+import asyncio
+import os
+import time
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager, suppress
+
+import msgspec
+import structlog
+
+from lichen.apps.activity.news import PAUSE_S_MIN, News, news_after
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.processes import run_limited
+from lichen.store.errors import StoreError
+from lichen.text.lines import clean_line
+from lichen.words import N_, Words, language_of_environment, words_for
+
+log = structlog.get_logger()
+
+COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
+PLACEHOLDER = "{summary}"
+LOOK_S = 2.0
+"""How often it is checked whether the log has grown."""
+CPU_S_MAX = 10
+"""How long a hook may compute; it is ended after three times as long in any case."""
+ADDRESS_BYTES_MAX = 1 << 40
+"""Programs in Go and JavaScript reserve far more addresses than they use."""
+OUTPUT_BYTES_MAX = 1 << 20
+"""Bytes that a hook may print; nobody reads them."""
+ERROR_CHARACTERS_MAX = 300
+"""Characters that are kept of what a failed hook said."""
+
+
+def command_of(peer: Peer) -> list[str]:
+    """Return the program and its arguments; nothing if there is no hook."""
+    noted = peer.note(COMMAND_NOTE)
+    return [str(each) for each in noted] if isinstance(noted, list) else []
+
+
+def set_command(peer: Peer, command: JsonValue) -> None:
+    """Set the hook; an empty list removes it. Raises ApiError."""
+    if not isinstance(command, list) or not all(map(_is_argument, command)):
+        raise ApiError("usage", N_("The command is a list of texts: a program and its arguments."))
+    peer.set_note(COMMAND_NOTE, command or None)
+    peer.set_note(FAILURE_NOTE, None)
+
+
+async def try_hook(peer: Peer) -> None:
+    """Run the hook once, without items. Raises ApiError if there is none."""
+    command = command_of(peer)
+    if not command:
+        raise ApiError("not-found", N_("No notification command is set."))
+    text = _words().gettext("Notifications work.")
+    await _run(peer, command, News(0, text, text))
+
+
+@asynccontextmanager
+async def running_hook(peer: Peer) -> AsyncIterator[None]:
+    """Run the hook for what arrives while the peer serves."""
+    task = asyncio.create_task(_watch(peer, peer.log.last_no))
+    try:
+        yield
+    finally:
+        task.cancel()
+        with suppress(asyncio.CancelledError):
+            await task
+
+
+async def _watch(peer: Peer, after: int) -> None:
+    while True:
+        await asyncio.sleep(LOOK_S)
+        command = command_of(peer)
+        if not command:
+            after = peer.log.last_no
+            continue
+        try:
+            news, after = await news_after(peer, _words(), after, time.time())
+            if news is None:
+                continue
+            await _run(peer, command, news)
+        except (ApiError, StoreError) as error:
+            log.warning("activity-unreadable", reason=type(error).__name__)
+        await asyncio.sleep(PAUSE_S_MIN)
+
+
+async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
+    """Run the hook, and note how it failed if it did."""
+    try:
+        ended = await run_limited(
+            [each.replace(PLACEHOLDER, news.summary) for each in command],
+            data=msgspec.json.encode(news) + b"\n",
+            memory_bytes=ADDRESS_BYTES_MAX,
+            cpu_s=CPU_S_MAX,
+            output_bytes=OUTPUT_BYTES_MAX,
+        )
+        code, said = ended.code, ended.errors.decode(errors="replace")
+    except OSError as error:
+        code, said = os.EX_OSERR, str(error)
+    failure: JsonValue = None
+    if code != 0:
+        log.warning("activity-hook-failed", code=code)
+        failure = {"code": code, "errors": clean_line(said, ERROR_CHARACTERS_MAX)}
+    peer.set_note(FAILURE_NOTE, failure)
+
+
+def _is_argument(value: JsonValue) -> bool:
+    return isinstance(value, str) and not any(
+        sign == "\0" or "\ud800" <= sign <= "\udfff" for sign in value
+    )
+
+
+def _words() -> Words:
+    return words_for(language_of_environment(os.environ))

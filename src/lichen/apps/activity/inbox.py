@@ -1,0 +1,216 @@
+"""The messages that concern the owner, kept in memory.
+
+This is no view: a fold does not know the owner, and would keep a row for every reply and reaction
+of everybody. The base view of links finds the messages when they are first asked for. After that
+only the parts of the log that were folded since are looked at, in whatever order they are.
+"""
+
+import asyncio
+from bisect import bisect_left, bisect_right
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from operator import attrgetter
+from weakref import WeakKeyDictionary
+
+import msgspec
+
+from lichen.apps.activity import rules
+from lichen.apps.activity.rules import FOLLOWED, KINDS, MUTED, Concern, Interests
+from lichen.apps.activity.threads import Choice, choices_of
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.app import finish
+from lichen.node.facts import FactsView
+from lichen.node.peer import Peer
+from lichen.people.circle import as_numbers, circle_of
+from lichen.people.rules import believable_ms
+from lichen.store.log import Stored, link_mark
+from lichen.store.views.base import IndexView
+from lichen.store.views.intervals import Interval, count, without_interval
+from lichen.store.views.rows import decode_row
+
+EVENTS_MAX = 5_000
+"""Events of one kind that are kept, those received last: some 3 MB."""
+BATCH_MESSAGES = 1_000
+"""Messages that are read at once. So few new ones are read without asking for their links."""
+RUN_BYTES_MAX = 1 << 20
+"""Bytes of the own feed that are read at once."""
+MOVED_MS_MIN = 3_600_000
+"""A first own message that came so long after it was written was written on another machine."""
+
+NUMBER = attrgetter("received_no")
+
+
+class Event(msgspec.Struct, frozen=True, gc=False):
+    """A message that concerns the owner."""
+
+    received_no: int
+    feed: FeedId
+    shown_ms: float
+    concern: Concern
+
+
+class Inbox(msgspec.Struct, frozen=True):
+    """The events of each kind, newest first; none of blocked people or in muted threads.
+
+    ``newest_no``: up to where the log was looked at. ``is_whole``: without a gap. ``moved_ms``:
+    when the identity came to this machine, 0 if it began here.
+    """
+
+    events: Mapping[str, Sequence[Event]]
+    newest_no: int
+    is_whole: bool
+    moved_ms: float
+
+
+class _Basis(msgspec.Struct, frozen=True):
+    """All that an inbox depends on."""
+
+    folded: tuple[Interval, ...]
+    blocks: frozenset[FeedId]
+    facts_changes: int
+    cuts: int
+
+
+class _OwnFeed:
+    """What the owner wrote, and in which threads; see ``Interests``."""
+
+    def __init__(self) -> None:
+        self.written: dict[MsgId, MsgId] = {}
+        self.joined: dict[MsgId, float] = {}
+        self.moved_ms = 0.0
+        self._sequence = 0
+
+    def read_on(self, peer: Peer) -> list[MsgId]:
+        """Read the own messages that are new; return them and the threads that they joined."""
+        found, last = [], peer.log.received(peer.id)
+        while run := peer.log.run(peer.id, self._sequence + 1, last, RUN_BYTES_MAX):
+            for row in map(decode_row, run):
+                if row.sequence == 1 and row.received_ms - row.timestamp > MOVED_MS_MIN:
+                    self.moved_ms = row.received_ms
+                thread = self.written[row.key] = rules.thread_of(row.key, row.content)
+                found.append(row.key)
+                if row.type == "post" and thread != row.key and thread not in self.joined:
+                    self.joined[thread] = believable_ms(row.timestamp, row.received_ms)
+                    found.append(thread)
+            self._sequence = run[-1].sequence
+        return found
+
+
+class _Collector:
+    """Keeps the inbox of one peer up to date; for one thread at a time."""
+
+    def __init__(self, owner: FeedId) -> None:
+        self.basis = _Basis((), frozenset(), -1, -1)
+        self._own = _OwnFeed()
+        self._owner = owner
+        self._begin({})
+
+    def _begin(self, choices: Mapping[MsgId, Choice]) -> None:
+        followed = {key: each.since_ms for key, each in choices.items() if each.state == FOLLOWED}
+        self._choices = choices
+        self._muted = {key for key, each in choices.items() if each.state == MUTED}
+        self._interests = Interests(self._owner, self._own.written, self._own.joined, followed)
+        self._latest: dict[str, dict[tuple[FeedId, MsgId | None], Event]] = {
+            kind: {} for kind in KINDS
+        }
+        self._events: dict[str, Sequence[Event]] = dict.fromkeys(KINDS, ())
+
+    def inbox(self) -> Inbox:
+        """Return what is collected."""
+        folded = self.basis.folded
+        newest_no = folded[-1][1] if folded else 0
+        return Inbox(dict(self._events), newest_no, count(folded) == newest_no, self._own.moved_ms)
+
+    def collect(self, peer: Peer, basis: _Basis) -> None:
+        """Look at what has changed."""
+        before, self.basis = self.basis, basis
+        seen, fresh = before.folded, basis.folded
+        choices = self._choices if before.facts_changes == basis.facts_changes else choices_of(peer)
+        if (before.blocks, before.cuts, self._choices) != (basis.blocks, basis.cuts, choices):
+            self._begin(choices)
+            seen = ()
+        # After a move the own feed can arrive later than the replies to it.
+        self._take_linking(peer, self._own.read_on(peer), seen)
+        for interval in seen:
+            fresh = without_interval(fresh, interval)
+        if count(fresh) <= BATCH_MESSAGES:
+            self._take(each for interval in fresh for each in peer.log.between(*interval))
+        else:
+            known = self._interests
+            targets = {known.owner, *known.written, *known.joined, *known.followed}
+            self._take_linking(peer, targets, fresh)
+
+    def _take_linking(
+        self, peer: Peer, targets: Collection[str], parts: Sequence[Interval]
+    ) -> None:
+        """Take the messages in some parts of the log that link to one of these ids."""
+        if not targets or not parts:
+            return
+        rows = peer.views.read(
+            "SELECT DISTINCT received_no FROM json_each(?) t CROSS JOIN links ON target = t.value"
+            " WHERE received_no BETWEEN ? AND ? ORDER BY received_no",
+            (as_numbers([*map(link_mark, targets)]), parts[0][0], parts[-1][1]),
+        )
+        linking = [number for (number,) in rows if isinstance(number, int)]
+        numbers = [
+            number
+            for first, last in parts
+            for number in linking[bisect_left(linking, first) : bisect_right(linking, last)]
+        ]
+        for start in range(0, len(numbers), BATCH_MESSAGES):
+            self._take(peer.log.at_numbers(numbers[start : start + BATCH_MESSAGES]))
+
+    def _take(self, messages: Iterable[Stored]) -> None:
+        changed = set()
+        for event in filter(None, map(self._event_of, messages)):
+            latest, slot = self._latest[event.concern.kind], (event.feed, event.concern.subject)
+            if slot not in latest or latest[slot].received_no < event.received_no:
+                latest[slot] = event
+                changed.add(event.concern.kind)
+        for kind in changed:
+            events = sorted(self._latest[kind].values(), key=NUMBER, reverse=True)
+            for old in events[EVENTS_MAX:]:
+                del self._latest[kind][old.feed, old.concern.subject]
+            self._events[kind] = [
+                each for each in events[:EVENTS_MAX] if not each.concern.is_withdrawn
+            ]
+
+    def _event_of(self, stored: Stored) -> Event | None:
+        if stored.feed == self._owner or stored.feed in self.basis.blocks:
+            return None
+        row = decode_row(stored)
+        if isinstance(row.content, str):
+            return None
+        concern = rules.concern_of(row.key, row.content, row.received_ms, self._interests)
+        if concern is None or concern.thread in self._muted:
+            return None
+        shown_ms = believable_ms(row.timestamp, row.received_ms)
+        return Event(row.received_no, row.feed, shown_ms, concern)
+
+
+_collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
+"""By the lock that guards it, which every ``Peer`` of one running peer shares."""
+
+
+async def inbox_of(peer: Peer) -> Inbox:
+    """Return the inbox as it is now. Nothing is read if nothing has changed."""
+    await peer.folded(IndexView.name)
+    await peer.private.folded(FactsView.name)
+    # A page does not wait long for its number. The work goes on, so that the next one has it.
+    return await finish(_collected(peer))
+
+
+async def _collected(peer: Peer) -> Inbox:
+    lock = peer.alone("activity")
+    async with lock:
+        basis = _Basis(
+            peer.views.folded(IndexView.name),
+            circle_of(peer, peer.id).blocks,
+            peer.private.views.changes(FactsView.name),
+            peer.log.cuts,
+        )
+        # Taken out while it works: one that fails halfway is not used again.
+        collector = _collectors.pop(lock, None) or _Collector(peer.id)
+        if collector.basis != basis:
+            await asyncio.to_thread(collector.collect, peer, basis)
+        _collectors[lock] = collector
+        return collector.inbox()

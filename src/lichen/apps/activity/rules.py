@@ -1,0 +1,126 @@
+"""Which public messages concern the owner, and as what. Anything may be in a content."""
+
+from collections.abc import Mapping
+from functools import lru_cache
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.content import contact_of
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.people.abouts import link_of, parse_about
+from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.text.beginning import first_words
+from lichen.text.lines import clean_line
+
+MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow", "name"
+KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME)
+FOLLOWED, MUTED, DEFAULT = "followed", "muted", "default"
+STATES = (FOLLOWED, MUTED, DEFAULT)
+"""What the owner can choose for a thread."""
+
+EXPRESSION_CHARACTERS_MAX = 32
+"""Characters of a reaction: real ones are a word or an emoji."""
+EXCERPTS_KEPT = 300
+"""Excerpts that are kept: those of the first page of every kind."""
+_PLAIN_LIKES = frozenset({"like", "yup", "dig", "dug", "upvote"})
+_first_words = lru_cache(maxsize=EXCERPTS_KEPT)(first_words)
+
+Content = dict[str, JsonValue]
+
+
+class Interests(msgspec.Struct, frozen=True):
+    """What a message is compared with.
+
+    ``written``: each own message to its thread. ``joined`` and ``followed``: a thread to the time
+    in ms at which the owner first wrote in it, or chose to follow it.
+    """
+
+    owner: FeedId
+    written: Mapping[MsgId, MsgId]
+    joined: Mapping[MsgId, float]
+    followed: Mapping[MsgId, float]
+
+
+class Concern(msgspec.Struct, frozen=True, gc=False):
+    """How a message concerns the owner.
+
+    ``subject``: the message to look at. Of one author, kind and subject the latest counts; that may
+    be one that ``is_withdrawn``. ``detail``: the name given, or the reaction unless it is a like.
+    """
+
+    kind: str
+    subject: MsgId | None = None
+    thread: MsgId | None = None
+    detail: str = ""
+    is_withdrawn: bool = False
+
+
+def concern_of(
+    key: MsgId, content: Content, received_ms: float, interests: Interests
+) -> Concern | None:
+    """Return how a message of somebody else concerns the owner; None if it does not."""
+    match content.get("type"):
+        case "post" | "blog":
+            return _post(key, content, received_ms, interests)
+        case "vote":
+            return _reaction(content.get("vote"), interests)
+        case "contact" if content.get("contact") == interests.owner:
+            contact = contact_of(interests.owner, 0, content)
+            return Concern(FOLLOW, is_withdrawn=contact is None or contact.value != 1)
+        case "about":
+            return _name(content, interests.owner)
+    return None
+
+
+def thread_of(key: MsgId, content: JsonValue) -> MsgId:
+    """Return the thread that a message is in: its own if it replies to nothing."""
+    root = link_of(content.get("root")) if isinstance(content, dict) else None
+    return root if is_msg_id(root) else key
+
+
+def excerpt_of(content: JsonValue) -> str:
+    """Return the first words of a public message; if it has a content warning, that alone."""
+    if not isinstance(content, dict):
+        return ""
+    said = map(content.get, ("contentWarning", "text", "title"))
+    return next((_first_words(text) for text in said if isinstance(text, str) and text), "")
+
+
+def _post(key: MsgId, content: Content, received_ms: float, interests: Interests) -> Concern | None:
+    thread, mentions = thread_of(key, content), content.get("mentions")
+    if isinstance(mentions, list) and interests.owner in map(link_of, mentions):
+        return Concern(MENTION, key, thread)
+    since_ms = min(
+        interests.joined.get(thread, received_ms), interests.followed.get(thread, received_ms)
+    )
+    if thread != key and (thread in interests.written or since_ms < received_ms):
+        return Concern(REPLY, key, thread)
+    return None
+
+
+def _reaction(vote: JsonValue, interests: Interests) -> Concern | None:
+    if not isinstance(vote, dict):
+        return None
+    subject = MsgId(link_of(vote.get("link")) or "")
+    if subject not in interests.written:
+        return None
+    value, said = vote.get("value"), vote.get("expression")
+    expression = clean_line(said, EXPRESSION_CHARACTERS_MAX) if isinstance(said, str) else ""
+    return Concern(
+        REACTION,
+        subject,
+        interests.written[subject],
+        "" if expression.casefold() in _PLAIN_LIKES else expression,
+        is_withdrawn=not (isinstance(value, int | float) and value > 0),
+    )
+
+
+def _name(content: Content, owner: FeedId) -> Concern | None:
+    about = parse_about(content)
+    fields = dict(about.fields) if about is not None and about.subject == owner else {}
+    if "name" not in fields:
+        return None
+    name = clean_line(fields["name"] or "", NAME_CHARACTERS_MAX)
+    return Concern(NAME, detail=name, is_withdrawn=not name)

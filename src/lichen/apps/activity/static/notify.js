@@ -1,0 +1,60 @@
+// Desktop notifications, for whoever has turned them on in this browser.
+//
+// A tab that is out of sight has no live line, so the peer is asked from time to time. All tabs
+// share one record of how far the log was told, and take turns, so that nothing is told twice.
+
+const ASK_MS = 10_000;
+const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
+
+function record() {
+  try {
+    return JSON.parse(localStorage.getItem(KEY));
+  } catch {
+    return null; // the browser keeps nothing for this site
+  }
+}
+
+function state() {
+  if (!("Notification" in window && navigator.locks)) return "unable";
+  if (Notification.permission === "denied") return "denied";
+  return Notification.permission === "granted" && record() ? "on" : "off";
+}
+
+function showState() {
+  for (const element of document.querySelectorAll("[data-notify]")) {
+    element.hidden = !element.dataset.notify.split(" ").includes(state());
+  }
+}
+
+async function ask() {
+  const { after = "", at = 0, pauseMs = 0 } = record() ?? {};
+  if (Math.abs(Date.now() - at) < pauseMs) return;
+  const told = await fetch(`/activity/news?after=${after}`)
+    .then((response) => (response.ok ? response.json() : null))
+    .catch(() => null);
+  if (told === null || state() !== "on") return;
+  localStorage.setItem(KEY, JSON.stringify({ after: told.after, at: Date.now(), pauseMs: told.pauseMs }));
+  if (told.news) notify(told.news);
+}
+
+function notify({ title, body, path }) {
+  const shown = new Notification(title, { body, tag: KEY, renotify: true });
+  shown.addEventListener("click", () => {
+    open(path); // in a tab of its own: somebody may be writing in this one
+    shown.close();
+  });
+}
+
+async function askInTurn() {
+  if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask());
+}
+
+document.getElementById("notify")?.addEventListener("click", async () => {
+  if (state() === "on") localStorage.removeItem(KEY);
+  else if ((await Notification.requestPermission()) === "granted") localStorage.setItem(KEY, "{}");
+  await askInTurn();
+  showState();
+});
+
+showState();
+setInterval(askInTurn, ASK_MS);

@@ -1,0 +1,40 @@
+"""Events in words, the same on the page, in the terminal and in a notification."""
+
+from collections.abc import Mapping
+
+from lichen.apps.activity.rules import FOLLOW, FOLLOWED, MENTION, MUTED, NAME, REACTION, REPLY
+from lichen.words import Words
+
+
+def sentence(words: Words, kind: str, detail: str) -> str:
+    """Return what happened, with ``{name}`` and ``{detail}`` still to be filled in."""
+    if kind == REACTION and not detail:
+        return words.gettext("{name} liked your message")
+    return {
+        MENTION: words.gettext("{name} mentioned you"),
+        REPLY: words.gettext("{name} replied"),
+        REACTION: words.gettext("{name} reacted with {detail} to your message"),
+        FOLLOW: words.gettext("{name} follows you"),
+        NAME: words.gettext("{name} calls you “{detail}”"),
+    }[kind]
+
+
+def summary(words: Words, counts: Mapping[str, int]) -> str:
+    """Return how many events there are of each kind. No text of a stranger is in it."""
+    forms = {
+        MENTION: words.ngettext("{n} mention", "{n} mentions", counts[MENTION]),
+        REPLY: words.ngettext("{n} reply", "{n} replies", counts[REPLY]),
+        REACTION: words.ngettext("{n} reaction", "{n} reactions", counts[REACTION]),
+        FOLLOW: words.ngettext("{n} new follower", "{n} new followers", counts[FOLLOW]),
+        NAME: words.ngettext("{n} name for you", "{n} names for you", counts[NAME]),
+    }
+    return ", ".join(forms[kind].format(n=words.number(n)) for kind, n in counts.items() if n)
+
+
+def state_words(words: Words, state: str) -> str:
+    """Return what the owner chose for a thread."""
+    if state == FOLLOWED:
+        return words.gettext("You follow this thread.")
+    if state == MUTED:
+        return words.gettext("You muted this thread.")
+    return words.gettext("Replies are listed if you wrote in this thread.")

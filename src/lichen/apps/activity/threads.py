@@ -1,0 +1,59 @@
+"""Threads that the owner follows or mutes. Each choice is a fact of the person."""
+
+import time
+
+import msgspec
+
+from lichen.apps.activity.rules import DEFAULT, FOLLOWED, MUTED, STATES
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.facts import FactsView
+from lichen.node.hub import content_of
+from lichen.node.peer import Peer
+from lichen.words import N_
+
+FACT = "activity-thread"
+
+
+class Choice(msgspec.Struct, frozen=True):
+    """What the owner chose for a thread, and when."""
+
+    state: str
+    since_ms: float
+
+
+def choices_of(peer: Peer) -> dict[MsgId, Choice]:
+    """Return the followed and muted threads, the latest choice first."""
+    facts = peer.private.facts.all(FACT)
+    found = [(key, _parse_choice(value)) for key, value in facts.items() if is_msg_id(key)]
+    found.sort(key=lambda each: -each[1].since_ms)
+    return {thread: choice for thread, choice in found if choice.state != DEFAULT}
+
+
+async def state_of(peer: Peer, thread: MsgId) -> str:
+    """Return what the owner chose for a thread: one of ``STATES``."""
+    await peer.private.folded(FactsView.name)
+    return _parse_choice(peer.private.facts.get(FACT, thread)).state
+
+
+async def choose(peer: Peer, thread: MsgId, state: JsonValue) -> bool:
+    """Keep a choice; tell whether it is another one than before. Raises ApiError."""
+    if state not in STATES:
+        raise ApiError("usage", N_("The state is one of: {states}.", states=", ".join(STATES)))
+    stored = peer.log.get(thread)
+    if state != DEFAULT and stored is not None and isinstance(content_of(stored), str):
+        raise ApiError("usage", N_("This message is private. Activity lists public threads only."))
+    async with peer.alone(FACT):
+        if await state_of(peer, thread) == state:
+            return False
+        value: JsonValue = {"state": state, "since": time.time() * 1000}
+        return await peer.private.facts.set(FACT, thread, None if state == DEFAULT else value)
+
+
+def _parse_choice(value: JsonValue) -> Choice:
+    match value:
+        case {"state": str(state), "since": int() | float() as since} if state in {FOLLOWED, MUTED}:
+            return Choice(state, since)
+    return Choice(DEFAULT, 0)

@@ -1,0 +1,243 @@
+"""What is listed and counted, when it is read, and what following and muting change."""
+
+import asyncio
+import re
+import time
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from lichen.apps.activity import inbox
+from lichen.lab.corpus.feed import SignedFeed
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+from lichen.store.views.limited import LimitedViews
+from lichen.store.views.rows import decode_row
+
+
+@pytest.fixture(params=[1_000, 1], ids=["from-the-log", "by-links"])
+def either_way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(inbox, "BATCH_MESSAGES", request.param)
+
+
+async def say(house: Any, **content: Any) -> Any:
+    (message,) = await house.service.publish([{"type": "post", **content}])
+    return message.key
+
+
+async def listed(house: Any, **options: Any) -> list[tuple[str, str]]:
+    items = (await house.call("activity.list", options))["items"]
+    return [(each["kind"], each["detail"] or each["text"]) for each in reversed(items)]
+
+
+@pytest.fixture(autouse=True)
+def patient_pages(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("lichen.web.limits.NUMBER_S_MAX", 60)
+
+
+async def number(house: Any, path: str = "/activity/settings") -> str:
+    """Open a page, and return the number in its navigation."""
+    (found,) = re.findall(r'"activity.unread"[^>]*>([^<]*)<', (await house.get(path)).text)
+    return str(found)
+
+
+def mention(house: Any, author: Any, text: str = "Hello", **more: Any) -> Any:
+    return author.write(type="post", text=text, mentions=[{"link": house.own}], **more)
+
+
+@pytest.mark.usefixtures("either_way")
+def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, root = writer(1), await say(house, text="Bread")
+        await say(house, text="My own reply", root=root)
+        mention(house, anna, "Hidden", root=root, contentWarning="illness")
+        anna.write(type="post", text="**Yes**", root=root)
+        anna.write(type="vote", vote={"link": root, "value": 1, "expression": "🔥"})
+        anna.write(type="vote", vote={"link": root, "value": 1, "expression": "Like"})
+        anna.write(type="contact", contact=house.own, following=True)
+        anna.write(type="about", about=house.own, name="Baker")
+        anna.write(type="about", about=house.own, description="No name")
+        other = anna.write(type="post", text="For others", mentions=[anna.id])
+        anna.write(type="vote", vote={"link": other, "value": 1})
+        odd: Any
+        for odd in (None, 7, [[house.own]], {"link": [root]}):
+            for kind in ("post", "vote", "contact", "about"):
+                anna.write(type=kind, root=odd, mentions=odd, vote=odd, contact=odd, about=odd)
+        await house.receive(anna)
+        posts = [("mention", "illness"), ("reply", "Yes")]
+        others = [("reaction", "Bread"), ("follow", ""), ("name", "Baker")]
+        assert await listed(house) == posts + others
+        assert await listed(house, kind="name") == [("name", "Baker")]
+        anna.write(type="vote", vote={"link": root, "value": 0})
+        anna.write(type="contact", contact=house.own, following=True, blocking=True)
+        anna.write(type="about", about=house.own, name={"remove": True})
+        await house.receive(anna)
+        assert await listed(house) == posts
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("is_secret", [False, True])
+def test_a_block_hides_what_is_listed(visit: Any, writer: Any, is_secret: bool) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        mention(house, anna)
+        await house.receive(anna)
+        assert await number(house) == "1"
+        secret = {"recps": [house.own]} if is_secret else {}
+        await say(house, type="contact", contact=anna.id, blocking=True, **secret)
+        assert await listed(house) == []
+        await say(house, type="contact", contact=anna.id, blocking=False, **secret)
+        assert await listed(house) == [("mention", "Hello")]
+
+    visit(scene)
+
+
+def test_the_number_goes_away_with_what_was_seen(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        first = mention(house, anna)
+        mention(house, anna)
+        anna.write(type="contact", contact=house.own, following=True)
+        await house.receive(anna)
+        assert await number(house) == "3"
+        assert await number(house, f"/thread/{segment_of(first)}") == "2"
+        assert await number(house, "/activity?kind=follow") == "1"
+        assert (await house.get("/activity")).text.count("new-word") == 1
+        assert await number(house) == "0"
+        for count in range(35):
+            mention(house, anna, f"Text {count}")
+        await house.receive(anna)
+        page = (await house.get("/activity")).text
+        older = (await house.get(re.findall(r'href="([^"]+)" rel="next"', page)[0])).text
+        assert re.findall(r"Text (\d+)", page + older) == [str(34 - n) for n in range(35)]
+        mention(house, anna, "Since the page was made")
+        await house.receive(anna)
+        assert await number(house) == "36"
+        await house.post(
+            "/activity/read", {"newest": re.findall(r'"newest" value="(\d+)', page)[0]}
+        )
+        assert await listed(house, unread=True) == [("mention", "Since the page was made")]
+
+    visit(scene)
+
+
+@pytest.mark.usefixtures("either_way")
+def test_threads_count_from_joining_or_following_until_muted(
+    visit: Any, writer: Any, tmp_path: Path
+) -> None:
+    anna = writer(1)
+    joined, followed = anna.write(type="post", text="A"), anna.write(type="post", text="B")
+
+    async def scene(house: Any) -> None:
+        anna.write(type="post", text="Before", root=joined)
+        reply = anna.write(type="post", text="Before", root=followed)
+        await house.receive(anna)
+        assert await listed(house) == []
+        for is_changed in (True, False):
+            answer = await house.call("activity.setThread", {"id": reply, "state": "followed"})
+            assert (answer["thread"], answer["changed"]) == (followed, is_changed)
+        (fact,) = house.own_messages()
+        assert fact.endswith(".box")
+        await say(house, text="Me too", root=joined)
+        anna.write(type="post", text="In A", root=joined)
+        anna.write(type="post", text="In B", root=followed)
+        await house.receive(anna)
+        assert await listed(house) == [("reply", "In A"), ("reply", "In B")]
+        await house.post(f"/activity/thread/{segment_of(joined)}", {"state": "muted"})
+        assert await listed(house) == [("reply", "In B")]
+
+    async def from_the_log_alone(house: Any) -> None:
+        assert await listed(house) == [("reply", "In B")]
+
+    visit(scene)
+    for name in ("local.db", "private.db", "views.db"):
+        (file,) = tmp_path.rglob(name)
+        file.unlink()
+    visit(from_the_log_alone)
+
+
+def test_after_a_move_old_replies_are_found_and_count_as_read(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, owner = writer(1), writer(2)
+        SignedFeed.__init__(owner, house.service.keyring.identity)
+        root = owner.write(type="post", text="From the old machine")
+        anna.write(type="post", text="Old", root=root)
+        await house.receive(anna)
+        assert await listed(house) == []
+        await house.receive(owner)
+        anna.add({"type": "post", "text": "New", "root": root}, time.time() * 1000 + 1000)
+        await house.receive(anna)
+        assert await listed(house) == [("reply", "Old"), ("reply", "New")]
+        assert await listed(house, unread=True) == [("reply", "New")]
+
+    visit(scene)
+
+
+def test_the_log_may_be_folded_newest_first(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        mention(house, anna)
+        anna.write(type="contact", contact=house.own, following=True)
+        anna.write(type="contact", contact=house.own, following=False)
+        await house.receive(anna)
+        with monkeypatch.context() as patch:
+            patch.setattr(LimitedViews, "folded", lambda *_: ((3, 3),))
+            assert await number(house, "/activity") == "0"
+        assert await listed(house, unread=True) == [("mention", "Hello")]
+
+    visit(scene)
+
+
+def test_work_and_memory_are_bounded(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    decoding = Mock(wraps=decode_row)
+    monkeypatch.setattr(inbox, "decode_row", decoding)
+    monkeypatch.setattr(inbox, "BATCH_MESSAGES", 10)
+    monkeypatch.setattr(inbox, "EVENTS_MAX", 2)
+
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        for _ in range(100):
+            anna.write(type="post", text="For others")
+        for count in (1, 2, 3):
+            mention(house, anna, f"Text {count}")
+            await house.receive(anna)
+            await asyncio.gather(listed(house), listed(house))
+            assert decoding.call_count == count
+        assert await listed(house) == [("mention", "Text 2"), ("mention", "Text 3")]
+
+    visit(scene)
+
+
+def test_private_text_stays_out_and_bad_input_is_named(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        secret = await say(house, text="heron", recps=[house.own, anna.id])
+        anna.write(type="vote", vote={"link": secret, "value": 1})
+        await house.receive(anna)
+        assert await listed(house) == [("reaction", "")]
+        for method, options, words in (
+            ("setThread", {"id": secret, "state": "muted"}, "is private"),
+            ("setThread", {"id": secret, "state": []}, "followed, muted"),
+            ("setThread", {"id": 7}, "not a message id"),
+            ("list", {"kind": {}}, "mention, reply"),
+            ("list", {"limit": 0}, "limit"),
+            ("markRead", {"upTo": "x"}, "upTo"),
+            ("hook", {"command": "echo x"}, "list of texts"),
+            ("hook", {"command": ["a\0"]}, "list of texts"),
+        ):
+            with pytest.raises(ApiError, match=words):
+                await house.call(f"activity.{method}", options)
+        assert (await house.get("/activity/thread/x")).status_code == 404
+        await house.post("/activity/read", {"newest": "9" * 18})
+        mention(house, anna)
+        await house.receive(anna)
+        assert await listed(house, unread=True) == [("mention", "Hello")]
+
+    visit(scene)

@@ -1,0 +1,112 @@
+"""News, the hook that gets it, and the commands."""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from lichen.apps.activity import hook
+
+ODD = "--help $(echo a) ; {summary} {name}"
+
+
+def mention_now(house: Any, author: Any, text: str = "Hello") -> None:
+    author.add({"type": "post", "text": text, "mentions": [house.own]}, time.time() * 1000)
+
+
+def test_a_sync_is_one_piece_of_news_without_what_is_old(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        for _ in range(50):
+            anna.write(type="post", text="Years ago", mentions=[house.own])
+            mention_now(house, anna)
+        await house.receive(anna)
+        told = (await house.get("/activity/news?after=0")).json()
+        assert (told["news"]["title"], len(told["news"]["items"])) == ("50 mentions", 20)
+        anna.write(type="post", text="For others")
+        await house.receive(anna)
+        for after in (told["after"], "", 10**9):
+            again = (await house.get(f"/activity/news?after={after}")).json()
+            assert (again["news"], again["after"]) == (None, 101)
+
+    visit(scene)
+
+
+@pytest.mark.usefixtures("paused_audit")
+def test_news_waits_for_signatures(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        for _ in range(50):
+            mention_now(house, anna)
+        await house.receive_unfolded(anna, verifies_all=False)
+        await house.receive()
+        told = (await house.get("/activity/news?after=0")).json()
+        assert (told["news"], told["after"]) == (None, 0)
+        assert "not checked yet" in (await house.get("/activity")).text
+
+    visit(scene)
+
+
+def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
+    visit: Any, writer: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(hook, "LOOK_S", 0.01)
+    monkeypatch.setattr(hook, "PAUSE_S_MIN", 0.01)
+    file = tmp_path / "told"
+    file.touch()
+    command = ["sh", "-c", '(echo "$@"; cat) >> "$0"; exit 3', str(file), "{summary}"]
+
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        anna.write(type="about", about=anna.id, name=ODD)
+        mention_now(house, anna, "Before the start")
+        await house.receive(anna)
+        await house.call("activity.hook", {"command": command})
+        async with hook.running_hook(house.service.peer_for("activity")), asyncio.timeout(60):
+            for lines in (2, 4):
+                mention_now(house, anna, ODD)
+                await house.receive(anna)
+                while file.read_text().count("\n") < lines:  # noqa: ASYNC110 (another process writes)
+                    await asyncio.sleep(0.01)
+        assert (await house.call("activity.hook"))["failure"]["code"] == 3
+
+    visit(scene)
+    told = file.read_text().splitlines()
+    assert told[::2] == ["1 mention", "1 mention"]
+    news = json.loads(told[1])
+    assert (news["title"], news["body"]) == (f"{ODD} mentioned you", ODD)
+
+
+def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:
+    def lichen(*arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [sys.executable, "-m", "lichen", *arguments],
+            env={**os.environ, "LICHEN_HOME": str(tmp_path / "house")},
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=60,
+        )
+
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        mention_now(house, anna, "Red \x1b[31m")
+        await house.receive(anna)
+
+    visit(scene)
+    shown = lichen("activity", "--mark-read").stdout
+    assert "mentioned you" in shown
+    assert "new\n" in shown
+    assert "\x1b" not in shown
+    item = json.loads(lichen("activity", "--json").stdout)
+    assert not item["isUnread"]
+    assert "You muted" in lichen("activity", "--mute-thread", item["key"][:9]).stdout
+    failed = lichen("notify", "--test", "--", "sh", "-c", "echo no display >&2; exit 5")
+    assert failed.returncode == 1
+    assert "code 5. no display" in failed.stderr

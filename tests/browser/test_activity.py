@@ -1,0 +1,62 @@
+"""Activity between two peers: the number, a notification, the list, muting without scripts."""
+
+from looking import look_through
+from peers import wait_until
+from playwright.sync_api import expect
+from windows import NARROW, MakeWebPeer, OpenWindow
+
+HOSTILE = "<img src=x onerror=alert(1)>{detail}" + "W" * 20
+DESKTOP = """window.told = [];
+window.Notification = class extends EventTarget {
+  static permission = "granted";
+  static requestPermission = async () => "granted";
+  constructor(title) { super(); told.push(title); }
+};"""
+"""A browser without a screen has no notifications."""
+
+
+def test_from_a_reply_to_a_muted_thread(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    ada, bo = make_web_peer(), make_web_peer()
+    root = ada.call("publish", {"type": "post", "text": "The oven is dry"})["key"]
+    ada.follow(bo.feed)
+    bo.follow(ada.feed)
+    for feed in (bo.feed, ada.feed):
+        bo.publish({"type": "about", "about": feed, "name": HOSTILE})
+    ada.connect(bo.address)
+    ada.wait_for({bo.feed: 3})
+
+    window = open_window(ada)
+    page = window.page
+    page.add_init_script(DESKTOP)
+    page.clock.install()
+    window.go("/activity/settings")
+    page.get_by_role("button", name="Turn on notifications").click()
+    expect(page.get_by_text("Notifications are on")).to_be_visible()
+    bo.publish({"type": "post", "text": f"Saturday? {HOSTILE}", "root": root})
+    number = page.locator('[data-watch="activity.unread"]')
+    expect(number).to_have_text("3")
+    page.clock.fast_forward(10_000)
+    wait_until(lambda: page.evaluate("told"))
+    assert page.evaluate("told") == [f"{HOSTILE} replied"]
+    look_through(page)
+
+    number.click()
+    expect(page.get_by_text(f"{HOSTILE} calls you “{HOSTILE}”")).to_be_visible()
+    expect(number).to_be_hidden()
+    look_through(page)
+    page.set_viewport_size(NARROW)
+    expect(page.locator(".nav > ul > li:visible")).to_have_count(5)
+
+    plain = open_window(ada, java_script_enabled=False)
+    plain.go("/activity?kind=reply")
+    plain.page.get_by_role("link", name="Saturday?").click()
+    plain.page.get_by_role("link", name="Follow or mute").click()
+    plain.page.get_by_role("radio", name="Mute").check()
+    plain.page.get_by_role("button", name="Save").click()
+    expect(plain.page.get_by_text("You muted this thread.")).to_be_visible()
+    page.goto(plain.page.url)
+    look_through(page)
+    plain.go("/activity?kind=reply")
+    expect(plain.page.get_by_text("Nothing here yet")).to_be_visible()
