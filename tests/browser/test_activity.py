@@ -34,6 +34,7 @@ def test_from_a_reply_to_a_muted_thread(
     window.go("/activity/settings")
     page.get_by_role("button", name="Turn on notifications").click()
     expect(page.get_by_text("Notifications are on")).to_be_visible()
+    page.mouse.move(0, 0)  # a button under the pointer changes its colour gradually
     bo.publish({"type": "post", "text": f"Saturday? {HOSTILE}", "root": root})
     number = page.locator('[data-watch="activity.unread"]')
     expect(number).to_have_text("3")
