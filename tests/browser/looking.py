@@ -21,6 +21,8 @@ RUN_AXE = """async (rules) => {
 }"""
 NARROWEST = {"width": 305, "height": 640}
 """A phone of 360 pixels whose reader has made everything a sixth larger."""
+ZOOMED = {"width": 320, "height": 225}
+"""A window of 1280 by 900 pixels at 400 %."""
 TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
   [...document.querySelectorAll("body *")]
     .filter((element) => element.getBoundingClientRect().right > innerWidth + 1)
@@ -40,6 +42,7 @@ def look_through(page: Page) -> None:
             found = page.evaluate(RUN_AXE, ["color-contrast"] if light == "dark" else None)
             assert found["violations"] == [], (page.url, size, light)
             assert found["contrasts"] > 0, "the contrasts were not looked at"
-    page.set_viewport_size(NARROWEST)
-    assert page.evaluate(TOO_WIDE) == []
+    for size in (NARROWEST, ZOOMED):
+        page.set_viewport_size(size)
+        assert page.evaluate(TOO_WIDE) == []
     page.set_viewport_size(WIDE)
