@@ -5,6 +5,7 @@ Messages of people whom the viewer blocks are left out; pages say how many that 
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from weakref import WeakKeyDictionary
 
 import msgspec
 import orjson
@@ -20,6 +21,7 @@ from lichen.apps.private.rules import (
     place_of_answer,
     shown_ms,
 )
+from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import Said, parse_said
 from lichen.node.peer import Peer
@@ -137,6 +139,27 @@ def summaries(peer: Peer) -> list[Summary]:
     unread = _unread(peer, circle, last)
     found = [Summary(others, last_no, unread[others]) for others, last_no in last.items()]
     return sorted(found, key=lambda each: not each.unread)
+
+
+_counted: WeakKeyDictionary[Peer, tuple[object, dict[MsgId, int]]] = WeakKeyDictionary()
+"""From what unread conversations were counted last, and the read mark that each had."""
+
+
+def count_unread(peer: Peer) -> int:
+    """Return how many conversations are unread. Every page asks, so the answer is kept."""
+    changes = peer.private.views.changes(ConversationsView.name)
+    basis = (changes, circle_of(peer, peer.id).blocks, old_until(peer)[0])
+    kept_basis, marks = _counted.get(peer, (None, {}))
+    if kept_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
+        marks = {}
+        for each in summaries(peer):
+            if each.unread:
+                mark = peer.private.mark_of(conversation_ids(each.others, peer.id)[0])
+                # It may have been read while it was counted.
+                if (read_no := peer.read_to(mark)) < each.last_no:
+                    marks[mark] = read_no
+        _counted[peer] = (basis, marks)
+    return len(marks)
 
 
 def mark_all_read(peer: Peer, newest_no: int) -> None:

@@ -48,5 +48,4 @@ async def mark_all_read(visit: Visit) -> Answer:
 async def watch_unread(visit: Visit) -> JsonValue:
     """Tell in how many conversations there is something new."""
     await visit.peer.private.folded(ConversationsView.name)
-    found = await asyncio.to_thread(reading.summaries, visit.peer)
-    return sum(each.unread > 0 for each in found)
+    return await asyncio.to_thread(reading.count_unread, visit.peer)
