@@ -44,7 +44,8 @@ def find(path: tuple[str, ...]) -> LichenCommand:
 def test_all_promised_commands_are_there() -> None:
     promised = """addresses allow-publishing backup block connect disconnect doctor export follow
         forget fsck help hops import lan log name nearby open peers people post private publish
-        rebuild restore search start status thread trust unfollow whoami join proxy sync"""
+        rebuild restore search start status thread trust unfollow whoami join proxy sync
+        activity notify"""
     serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
     assert {path for path in PATHS if len(path) == 2} == {
@@ -52,6 +53,8 @@ def test_all_promised_commands_are_there() -> None:
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
         *(("group", name) for name in ("show", "write")),
         *((kind, name) for kind in ("room", "pub") for name in serving.split()),
+        *(("gathering", name) for name in ("attend", "calendar", "decline", "edit", "list")),
+        *(("gathering", name) for name in ("new", "reminders", "show")),
         ("room", "aliases"),
         *(("rooms", name) for name in ("alias", "find", "leave", "list", "who")),
         *(("rooms", name) for name in ("sign-in", "sign-out")),

@@ -103,7 +103,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
         "/status", "/search", "/search?q=zz", "/search?q=" + quote(anna.id[:6]), "/nowhere",
         "/people/x", "/blob/x", "/thread/x", f"/channel/{quote('ʒ')}", "/channel/zz", "/channel/.",
         "/people?name=zz", "/people?before=1", "/?before=1", "/channel/zz?before=1",
-        "/search?q=%3F",
+        "/search?q=%3F", "/gatherings", "/gatherings/new", "/gatherings/calendar",
         *(f"/people?kind={kind}" for kind in ("follows", "followers", "nearby", "blocked")),
         *(f"/people/{segment_of(feed)}" for feed in people),
         *(f"/people/{segment_of(feed)}/edit" for feed in people),

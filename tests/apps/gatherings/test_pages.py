@@ -218,3 +218,15 @@ def test_a_calendar_app_reads_the_feeds_by_their_tokens(visit: Visit, writer: An
         assert r"DESCRIPTION:a\,b\;c\\\nEND:VEVENT\n" + "é🌱" * 50 in lines
 
     visit(scene)
+
+
+def test_search_leads_from_the_details_to_the_gathering(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        key = announce(anna, "Swap", hours(50), description="pumpkins")
+        await house.receive(anna)
+        page = (await house.get("/search?q=pumpkins")).text
+        (link,) = re.findall(r'href="([^"]+)">Open what it describes', page)
+        assert path_of(key) in (await house.browser.get(link, follow_redirects=True)).text
+
+    visit(scene)

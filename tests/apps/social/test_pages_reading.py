@@ -376,13 +376,13 @@ def test_sealed_and_strange_messages_are_said_to_be_so(visit: Visit, writer: Any
     async def scene(house: Any) -> None:
         anna = writer(1)
         sealed = anna.write("AAAA" * 30 + ".box")
-        strange = anna.write(type="gathering", title="Party")
+        strange = anna.write(type="bookclub", title="Party")
         silent = anna.write(type="post", text=" \n ")
         careful = anna.write(type="post", text="boo", contentWarning="ghosts")
         await house.receive(anna)
         said = {
             sealed: "An encrypted message",
-            strange: "A message of the type “gathering”",
+            strange: "A message of the type “bookclub”",
             silent: "A post without text",
             careful: "Content warning:",
         }

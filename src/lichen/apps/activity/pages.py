@@ -38,7 +38,9 @@ async def show_activity(visit: Visit) -> Answer:
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
         reading.mark_read(peer, kinds, inbox.newest_no)
-        counts, unread = counts | dict.fromkeys(kinds, 0), 0
+        # Counted again: for a script the marks have not moved.
+        counts |= {each: len(list(reading.unread(peer, inbox, each, 0))) for each in kinds}
+        unread = sum(counts[each] for each in kinds)
     return Shown(
         "activity/list.html",
         {
