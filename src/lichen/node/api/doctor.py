@@ -327,6 +327,7 @@ _LAN_WORDS = {
 
 TITLES = {
     "version": N_("Version"),
+    "apps": N_("Apps"),
     "secret": N_("Key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),

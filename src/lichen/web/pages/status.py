@@ -6,6 +6,17 @@ from lichen.node.api.doctor import TITLES, examine
 from lichen.node.client import OfflineClient
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.web.pages.network import fault_words
+from lichen.words import N_
+
+REMEDIES = {
+    "disk": ("/settings#files", N_("Limit the room for files")),
+    "views": ("#views", N_("Show the progress")),
+    "publishing": ("/publishing", N_("What this means and what you can do")),
+    "network": ("/network", N_("Connect to somebody")),
+    "lan": ("/settings#lan", N_("Change local discovery")),
+    "proxy": ("/settings#proxy", N_("Change the proxy")),
+}
+"""The page that helps when a check finds something, and what the link to it says."""
 
 
 async def show_status(visit: OwnVisit) -> Answer:
@@ -18,6 +29,7 @@ async def show_status(visit: OwnVisit) -> Answer:
         "web/status.html",
         {
             "findings": findings,
+            "remedies": REMEDIES,
             "titles": TITLES,
             "faces": await visit.peer.faces({one for each in findings for one in each.feeds}),
             "version": __version__,
