@@ -4,6 +4,7 @@ Templates of an app lie in its own folder and are named ``APP/FILE``; this room 
 others, ``web``. What every page has around its own matter is its ``Frame``.
 """
 
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from types import CodeType
@@ -26,14 +27,17 @@ from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
 from lichen.web.forms import draw_once
+from lichen.web.keys import letters_of
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.places import Tab
 from lichen.web.text.files import Files, file_path, show_files
+from lichen.web.text.length import folded_at
 from lichen.web.text.links import PATHS
 from lichen.web.text.markdown import render
 from lichen.web.text.rendered import RenderCache
 from lichen.words import LANGUAGES, Words
+from lichen.words.languages import PSEUDO
 
 SHORT_ID_CHARACTERS = 7
 
@@ -62,6 +66,7 @@ class Frame(msgspec.Struct, frozen=True):
     folding: Callable[..., JsonValue]
     waiting: JsonValue
     files: Files
+    has_shortcuts: bool = True
 
 
 class _Compiled(jinja2.BytecodeCache):
@@ -123,7 +128,9 @@ class Renderer:
         made.globals |= {
             "ngettext": partial(ngettext, words),
             "words": words,
-            "languages": LANGUAGES,
+            "languages": offered_languages(words),
+            "letters_of": letters_of,
+            "folded_at": folded_at,
             "icon": self.assets.icon,
             "face": face,
             "face_path": face_path,
@@ -169,6 +176,12 @@ def _with_files(context: Context, markup: str, key: MsgId | None) -> Markup:
 def render_post(text: str) -> str:
     """Return the HTML of a Markdown text whose references lead to this peer's pages."""
     return render(text, PATHS)
+
+
+def offered_languages(words: Words) -> dict[str, str]:
+    """Return the languages to choose from; the test language in development mode, or if in use."""
+    is_developer = sys.flags.dev_mode or words.language == PSEUDO
+    return {code: called for code, called in LANGUAGES.items() if code != PSEUDO or is_developer}
 
 
 def json_units(text: str) -> int:

@@ -29,12 +29,15 @@ TAGS = frozenset(
 )
 ATTRIBUTES = {"a": {"href"}, "img": {"src", "alt", "loading"}, "ol": {"start"}}
 MENTION_CLASS = "at"
+SIDED = frozenset({"blockquote", "ol", "table", "ul"})
+"""Blocks whose layout follows their script. The style sheet does that for paragraphs."""
 
 _cleaner = nh3.Cleaner(
     tags=set(TAGS),
     clean_content_tags=set(),
     attributes=ATTRIBUTES,
     allowed_classes={"a": {MENTION_CLASS}},
+    tag_attribute_values={tag: {"dir": {"auto"}} for tag in SIDED},
     # What may be wider than the page is scrolled, with the keyboard too.
     set_tag_attribute_values={"pre": {"tabindex": "0"}, "table": {"tabindex": "0"}},
     url_schemes={"http", "https", "mailto"},
@@ -43,6 +46,7 @@ _cleaner = nh3.Cleaner(
 
 # Marks that turn the direction of all that follows; the ones that isolate stay.
 _TURNING = re.compile("[\u202a-\u202e]")
+_RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-\U0001efff]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _SPACES = re.compile(r"\s+")
 
@@ -89,6 +93,14 @@ def _lower_headings(state: StateCore) -> None:
             level = min(int(token.tag[1:]) + 2, level + 1, 6)
         if token.type in {"heading_open", "heading_close"}:
             token.tag = f"h{level}"
+
+
+def _direct_blocks(state: StateCore) -> None:
+    """Give each list, quote and table its own direction, where a text may have both."""
+    if _RIGHT_TO_LEFT.search(state.src):
+        for token in state.tokens:
+            if token.level == 0 and token.nesting == 1 and token.tag in SIDED:
+                token.attrSet("dir", "auto")
 
 
 def _lead_links(state: StateCore) -> None:
@@ -146,6 +158,7 @@ class _PageParser(Parser):
     def __init__(self, *, has_tables: bool) -> None:
         super().__init__(has_tables=has_tables)
         self.core.ruler.push("lower_headings", _lower_headings)
+        self.core.ruler.push("direct_blocks", _direct_blocks)
         self.core.ruler.push("lead_links", _lead_links)
 
 

@@ -1,0 +1,124 @@
+// Keyboard shortcuts. Each one uses a link or a button of the page, which Tab reaches as well.
+//
+// j and k move the focus over articles and the items of lists. Within the one that has it, o, r and l
+// click the element with that letter as its data-key.
+
+const SECOND_KEY_MS = 2000;
+const ITEMS = "main article:not(.gap), main .list > li:not(:has(article))";
+const TYPED_IN = "textarea, select, input:not([type=checkbox], [type=radio], [type=file])";
+
+const dialog = document.importNode(document.querySelector("[data-keys]").content.firstElementChild, true);
+const field = dialog.querySelector("input");
+const places = [...dialog.querySelectorAll("[data-key]")];
+const search = dialog.querySelector("[data-search]");
+
+const isShown = (element) => element.checkVisibility?.() ?? element.offsetParent !== null;
+const composer = () => document.querySelector("main .composer textarea");
+const current = () => document.activeElement.closest(ITEMS);
+
+// From the focus if it is in sight, else from where the page is scrolled to.
+function move(step) {
+  const items = [...document.querySelectorAll(ITEMS)].filter(isShown);
+  const edge = parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop);
+  const inSight = items.filter((item) => {
+    const { top, bottom } = item.getBoundingClientRect();
+    return bottom > edge && top < innerHeight;
+  });
+  const next = inSight.includes(current()) ? items[items.indexOf(current()) + step] : (inSight[0] ?? items.at(step > 0 ? 0 : -1));
+  if (!next) return step > 0 && document.querySelector("main [rel=next]")?.focus();
+  next.tabIndex = -1;
+  next.focus({ preventScroll: true });
+  next.scrollIntoView({ block: "start" });
+}
+
+const linkOf = (item) =>
+  item?.querySelector("[data-key=o], a.time") ??
+  item?.closest(".thread")?.querySelector(".thread-foot a") ??
+  item?.querySelector("li > .grow a:not(.name, .voice a)") ??
+  item?.querySelector("li > .grow a.name");
+
+function reply() {
+  const link = current()?.querySelector("[data-key=r]");
+  if (link) link.click();
+  else if (composer()) composer().focus();
+  else if (current()?.matches(".msg")) linkOf(current())?.click();
+}
+
+function find() {
+  const box = [...document.querySelectorAll("input[type=search]")].findLast(isShown);
+  if (!box) return location.assign("/search");
+  box.focus();
+  box.select();
+}
+
+function show(focused) {
+  field.value = "";
+  narrow();
+  document.body.append(dialog);
+  dialog.showModal();
+  focused?.focus();
+}
+
+function narrow() {
+  const typed = field.value.trim();
+  for (const place of places) place.hidden = !place.firstChild.text.toLowerCase().startsWith(typed.toLowerCase());
+  search.hidden = !typed;
+  search.firstChild.search = new URLSearchParams({ q: typed });
+  dialog.querySelector("[data-others]").hidden = Boolean(typed);
+}
+
+const offered = () => [...dialog.querySelectorAll("[data-places] > :not([hidden]) > a")];
+field.addEventListener("input", narrow);
+field.form.addEventListener("submit", (event) => {
+  event.preventDefault();
+  offered()[0].click();
+});
+dialog.addEventListener("click", ({ target }) => target.closest("a") && dialog.close());
+dialog.addEventListener("keydown", (event) => {
+  const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+  const stops = [field, ...offered()];
+  if (!step || event.isComposing || !stops.includes(event.target)) return;
+  event.preventDefault();
+  stops.at((stops.indexOf(event.target) + step) % stops.length).focus();
+});
+
+let goesUntil = 0;
+const ACTS = {
+  j: () => move(1),
+  k: () => move(-1),
+  o: () => (document.activeElement.closest("[rel=next]") ?? linkOf(current()))?.click(),
+  r: reply,
+  l: () => current()?.querySelector("[data-key=l]")?.click(),
+  g: () => (goesUntil = performance.now() + SECOND_KEY_MS),
+  "/": find,
+  "?": show,
+};
+
+function actOf(event) {
+  // On a keyboard for another script, the position of the key counts.
+  const key = /^[^\0-\u024f]$/.test(event.key) ? event.code.replace("Key", "").toLowerCase() : event.key;
+  if (event.repeat && key !== "j" && key !== "k") return null;
+  const goes = performance.now() < goesUntil;
+  goesUntil = 0;
+  if (event.altKey) return null;
+  if (event.ctrlKey || event.metaKey) return key === "k" && !event.shiftKey ? () => show(field) : null;
+  if (!goes) return ACTS[key];
+  const place = places.find(({ dataset }) => dataset.key === key);
+  return place && (() => location.assign(place.firstChild.href));
+}
+
+document.addEventListener("keydown", (event) => {
+  const isTyping = event.isComposing || event.target.isContentEditable || event.target.matches(TYPED_IN);
+  if (isTyping || event.defaultPrevented || document.querySelector("dialog[open]")) return;
+  const act = actOf(event);
+  if (!act) return;
+  event.preventDefault();
+  act();
+});
+
+// Whoever chose Reply types next, and those letters must not count as shortcuts.
+function enterComposer() {
+  if (new URLSearchParams(location.search).has("answer") && /^#(reply|write)$/.test(location.hash)) composer()?.focus();
+}
+addEventListener("load", enterComposer);
+document.addEventListener("click", ({ target }) => target.closest("[data-key=r]") && setTimeout(enterComposer));
