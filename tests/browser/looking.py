@@ -11,6 +11,8 @@ from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")
 RUN_AXE = """async (rules) => {
+  // A button under the mouse is still changing its colour after the light was changed.
+  for (const each of document.getAnimations()) if (each instanceof CSSTransition) each.finish();
   const only = rules ? { runOnly: { type: "rule", values: rules } } : {};
   const result = await axe.run(document, { resultTypes: ["violations"], ...only });
   return {
@@ -21,6 +23,8 @@ RUN_AXE = """async (rules) => {
 }"""
 NARROWEST = {"width": 305, "height": 640}
 """A phone of 360 pixels whose reader has made everything a sixth larger."""
+ZOOMED = {"width": 320, "height": 225}
+"""A window of 1280 by 900 pixels at 400 %."""
 TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
   [...document.querySelectorAll("body *")]
     .filter((element) => element.getBoundingClientRect().right > innerWidth + 1)
@@ -40,6 +44,7 @@ def look_through(page: Page) -> None:
             found = page.evaluate(RUN_AXE, ["color-contrast"] if light == "dark" else None)
             assert found["violations"] == [], (page.url, size, light)
             assert found["contrasts"] > 0, "the contrasts were not looked at"
-    page.set_viewport_size(NARROWEST)
-    assert page.evaluate(TOO_WIDE) == []
+    for size in (NARROWEST, ZOOMED):
+        page.set_viewport_size(size)
+        assert page.evaluate(TOO_WIDE) == []
     page.set_viewport_size(WIDE)

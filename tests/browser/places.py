@@ -17,6 +17,7 @@ PLACES = {
     "channel": "/channel/bread",
     "channel-empty": "/channel/nobody-ever",
     "message": "/message/{oven}",
+    "reactions": "/message/{oven}?reactions",
     "write": "/write",
     "private": "/private",
     "private-choice": "/private/new",

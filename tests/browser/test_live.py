@@ -185,7 +185,7 @@ def test_somebody_at_the_door_is_let_in_only_when_asked(
     expect(window.page.get_by_text("People on this Wi-Fi can see you.")).to_be_visible()
     look_through(window.page)
     window.page.get_by_role("link", name="Change").click()
-    window.page.get_by_role("radio", name="Off").check()
+    window.page.locator("#lan").get_by_role("radio", name="Off").check()
     window.page.get_by_role("button", name="Save", exact=True).click()
     expect(window.page.get_by_text("Saved.")).to_be_visible()
     window.go(page)

@@ -182,6 +182,7 @@ def test_names_of_people(scene: Scene) -> None:
 
 
 def test_raw_messages(scene: Scene) -> None:
+    scene.open(f"/message/{segment_of(scene.root)}?reactions")
     for key in scene.raw:
         scene.open(f"/message/{segment_of(key)}")
         assert '"members"' in scene.page.locator("pre").inner_text()

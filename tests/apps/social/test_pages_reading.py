@@ -171,7 +171,9 @@ def test_three_thousand_replies_are_shown_in_windows(visit: Visit, writer: Any) 
             branch = anna.write(type="post", text=f"{number}", root=root, branch=branch)
         await house.receive(anna)
         path = f"/thread/{segment_of(root)}"
-        last = (await house.get(path)).text
+        first = (await house.get(path)).text
+        assert texts_of(first) == ["root", *(str(number) for number in range(100))]
+        last = (await house.get(f"{path}?after=2900")).text
         assert len(last) < 500_000
         assert texts_of(last) == ["root", *(str(number) for number in range(2900, 3000))]
         assert "2,900 earlier messages" in last or "2900 earlier messages" in last
@@ -194,7 +196,7 @@ def test_a_read_mark_only_moves_forward(visit: Visit, writer: Any) -> None:
         path, local = f"/thread/{segment_of(root)}", house.service.store.local
         await house.get(f"{path}?after=0")
         assert local.read_to(root) == 0, "the end was not shown"
-        await house.get(path)
+        await house.get(f"{path}?after=200")
         read_to = local.read_to(root)
         assert read_to == house.service.store.log.last_no
         for other in (f"{path}?after=0", f"/thread/{segment_of(replies[3])}"):
@@ -406,14 +408,14 @@ def test_what_blocked_people_wrote_is_hidden_with_words(visit: Visit, writer: An
         assert "spite" not in home
         assert "150 are hidden" in home
         path = f"/thread/{segment_of(root)}"
-        page = (await house.get(path)).text
+        page = (await house.get(f"{path}?after=100")).text
         assert "spite" not in page
         assert "hidden because you block the author" in page
         shown = (await house.get(f"{path}?hidden")).text
         assert "spite" in texts_of(shown)
-        earlier = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', shown)
-        assert earlier
-        assert "spite" in texts_of((await house.get(earlier[0].replace("&amp;", "&"))).text)
+        later = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', shown)
+        assert later
+        assert "spite" in texts_of((await house.get(later[-1].replace("&amp;", "&"))).text)
         own = (await house.get(f"/thread/{segment_of(theirs)}")).text
         assert "spiteful" not in own
         assert "hidden" in own
@@ -431,7 +433,7 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
         await house.receive(*people)
         path = f"/thread/{segment_of(root)}"
         page = (await house.get(path)).text
-        assert re.search(r"<span>❤</span><span>2</span>", page)
+        assert "<bdi>❤ 2</bdi>" in page
         assert re.search(r"Like</span><span>2</span>", page)
         assert "<b><b>" not in page
         react = f"/message/{segment_of(root)}/react"
@@ -440,9 +442,9 @@ def test_reactions_are_counted_by_what_they_say(visit: Visit, writer: Any) -> No
             assert answer.headers["location"] == f"{path}#m-{segment_of(root)}"
         assert len(house.own_messages()) == 1
         mine = (await house.get(path)).text
-        assert re.search(r'class="react mine" aria-pressed="true"><span>❤</span><span>3', mine)
+        assert 'aria-pressed="true"><span>Reacted</span><bdi>❤</bdi><span>3' in mine
         await house.post(react, {"value": "0", "expression": "❤"})
-        assert re.search(r"<span>❤</span><span>2</span>", (await house.get(path)).text)
+        assert "<bdi>❤ 2</bdi>" in (await house.get(path)).text
         for fields in ({"value": "1", "expression": "x" * 5000}, {"value": "1", "expression": RTL}):
             assert (await house.post(react, fields)).status_code == 400
         assert len(house.own_messages()) == 2

@@ -31,6 +31,10 @@ EXPRESSION_CHARACTERS_MAX = 32
 _find_id_values = re.compile(
     rb'"(%[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=\.sha256)"(?!:)(?<=[:,\[].{54})', re.DOTALL
 ).findall
+_PICTOGRAPH = "[\u2190-\u2bff\U0001f000-\U0001faff]\ufe0f?"
+_is_emoji = re.compile(
+    f"{_PICTOGRAPH}(?:\u200d?{_PICTOGRAPH}){{0,9}}|\U0001f3f4[\U000e0030-\U000e007a]{{3,7}}\U000e007f"
+).fullmatch
 _PLAIN_LIKES = frozenset({"like", "yup", "dig", "dug", "upvote"})
 
 
@@ -126,7 +130,15 @@ def _lines_of(text: str) -> Iterator[str]:
         yield from block.splitlines()
 
 
+def clean_expression(text: str) -> str:
+    """Return a vote's expression as one short line.
+
+    Emoji stay whole: Python counts flags of regions, and emoji newer than itself, as unprintable.
+    """
+    return text if _is_emoji(text) else clean_line(text, EXPRESSION_CHARACTERS_MAX)
+
+
 def plain_expression(expression: str) -> str:
     """Return a vote's expression, empty for the words by which clients mean a plain like."""
-    cleaned = clean_line(expression, EXPRESSION_CHARACTERS_MAX)
+    cleaned = clean_expression(expression)
     return "" if cleaned.casefold() in _PLAIN_LIKES else cleaned

@@ -15,7 +15,7 @@ from lichen.apps.social.publishing import Options, Published, acting, folded, pu
 from lichen.apps.social.reading import threads
 from lichen.apps.social.reading.entries import Gap
 from lichen.apps.social.reading.reactions import own_vote
-from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
+from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
@@ -26,7 +26,6 @@ from lichen.node.peer import Peer
 from lichen.people import abouts
 from lichen.people import names as known_names
 from lichen.people.circle import BLOCKS, FOLLOWS
-from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 
 NAMES_ASKED_MAX = 1000
@@ -128,7 +127,7 @@ async def vote(peer: Peer, options: Options) -> Published:
     value, given = options.get("value", 1), options.get("expression", "")
     if not isinstance(value, int) or isinstance(value, bool) or value not in {0, 1}:
         raise ApiError("usage", N_("The value of a vote must be 1, or 0 to withdraw it."))
-    expression = clean_line(given, EXPRESSION_CHARACTERS_MAX) if isinstance(given, str) else None
+    expression = clean_expression(given) if isinstance(given, str) else None
     if expression is None or expression != given:
         raise ApiError(
             "usage",

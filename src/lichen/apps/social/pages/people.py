@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 
 from lichen.apps.social.pages import drafts
+from lichen.apps.social.pages.reacting import reactions_on
 from lichen.apps.social.pages.shared import feed_at, folded, number_in, viewer_of
 from lichen.apps.social.reading import cards, people, profiles, timeline
 from lichen.apps.social.service import block, follow, set_profile, unfollow
@@ -68,6 +69,7 @@ async def show_profile(visit: Visit) -> Answer:
     page = await asyncio.to_thread(
         timeline.profile_page, store, own, feed, before=before, circle=circle
     )
+    page = cards.fitted(page)
     named = {feed, *cards.people_of(page), *(twin.feed for twin in twins)}
     named.update(profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
@@ -77,6 +79,7 @@ async def show_profile(visit: Visit) -> Answer:
             "profile": profile,
             "twins": twins,
             "page": page,
+            "likes": await reactions_on(visit, page),
             "is_first": before is None,
             "faces": await visit.peer.faces(named),
         },

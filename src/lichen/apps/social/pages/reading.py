@@ -2,6 +2,7 @@
 
 import asyncio
 
+from lichen.apps.social.pages.reacting import reactions_on, show_reactions
 from lichen.apps.social.pages.shared import folded, message_at, number_in, viewer_of
 from lichen.apps.social.pages.writing import composer_of
 from lichen.apps.social.reading import cards, threads, timeline
@@ -27,7 +28,7 @@ async def show_home(visit: Visit) -> Answer:
         return Moved("/welcome")
     await folded(visit)
     before = number_in(visit, "before")
-    page = await asyncio.to_thread(timeline.home_page, store, own, before=before)
+    page = cards.fitted(await asyncio.to_thread(timeline.home_page, store, own, before=before))
     circle = await asyncio.to_thread(circle_of, store, own)
     near = visit.peer.neighbours()
     return Shown(
@@ -35,6 +36,7 @@ async def show_home(visit: Visit) -> Answer:
         {
             "page": page,
             "is_first": before is None,
+            "likes": await reactions_on(visit, page),
             "has_people": bool(circle.follows),
             "faces": await visit.peer.faces({*cards.people_of(page), *near}),
             "near": near,
@@ -117,6 +119,7 @@ async def show_thread(visit: Visit) -> Answer:
         own,
         key,
         after=number_in(visit, "after"),
+        since_no=number_in(visit, "since") or 0,
         shows_hidden="hidden" in visit.query,
         is_side="side" in visit.query,
     )
@@ -139,7 +142,7 @@ async def show_thread(visit: Visit) -> Answer:
             "shows_hidden": "hidden" in visit.query,
         },
     )
-    if page.later_after is None:
+    if not page.has_unread_later:
         peer.desk.mark_read(page.thread, page.newest_no)
     return answer
 
@@ -166,10 +169,12 @@ async def show_channel(visit: Visit) -> Answer:
     page = await asyncio.to_thread(
         timeline.channel_page, visit.peer, viewer_of(visit), name, before=before
     )
+    page = cards.fitted(page)
     return Shown(
         "social/channel.html",
         {
             "channel": name,
+            "likes": await reactions_on(visit, page),
             "page": page,
             "is_first": before is None,
             "faces": await visit.peer.faces(cards.people_of(page)),
@@ -178,11 +183,13 @@ async def show_channel(visit: Visit) -> Answer:
 
 
 async def show_message(visit: Visit) -> Answer:
-    """Show a message as it was signed."""
+    """Show a message as it was signed, or with ``?reactions`` those."""
     key = message_at(visit)
     stored = await asyncio.to_thread(visit.peer.log.get, key)
     if stored is None:
         return await show_missing(visit, key)
+    if "reactions" in visit.query:
+        return await show_reactions(visit, key)
     text = encode_indented(parse_json(stored.data))
     return Shown(
         "social/message.html",

@@ -12,6 +12,7 @@ import msgspec
 from lichen.apps.social import content as social
 from lichen.apps.social.mentioning import resolve_post
 from lichen.apps.social.pages import drafts
+from lichen.apps.social.pages.reacting import back_of, show_reactions
 from lichen.apps.social.pages.shared import folded, message_at, viewer_of
 from lichen.apps.social.posting import encode_said, post
 from lichen.apps.social.reading import threads
@@ -309,7 +310,10 @@ async def react(visit: Visit) -> Answer:
     key = message_at(visit)
     options: dict[str, JsonValue] = {"id": key, "value": int(visit.form.get("value") == "1")}
     if options["value"]:
-        options["expression"] = visit.form.get("expression", "")
-    async with visit.peer.alone("social.vote"):
-        await vote(visit.peer, options)
-    return Moved(f"/thread/{segment_of(key)}#m-{segment_of(key)}")
+        options["expression"] = visit.form.get("expression", "").strip()
+    try:
+        async with visit.peer.alone("social.vote"):
+            await vote(visit.peer, options)
+    except ApiError as fault:
+        return await show_reactions(visit, key, fault)
+    return Moved(f"{back_of(visit, key)}#m-{segment_of(key)}")

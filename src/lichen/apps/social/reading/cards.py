@@ -19,6 +19,10 @@ from lichen.store.records import Records
 
 CARDS_MAX = 100
 """Cards of one page."""
+PAGE_BYTES_MAX = 80_000
+"""Estimated bytes of HTML for the cards of a web page; with its frame it stays under 100 kB."""
+MESSAGE_MARKUP_BYTES = 1_700
+"""Bytes of HTML that a message takes beyond its signed size: author, time and buttons."""
 REPLIES_SHOWN = 2
 """Replies at the end of a thread that its card shows."""
 REPLIES_SORTED_MAX = 60
@@ -219,6 +223,18 @@ def _count_replies(store: Records, sketch: Sketch) -> int:
     )
     assert isinstance(count, int), "a count is a number"
     return count
+
+
+def fitted(timeline: Timeline) -> Timeline:
+    """Return the first cards that fit a web page, at least one; the next page has the others."""
+    size = 0
+    for place, card in enumerate(timeline.cards):
+        entries = (each for each in (card.root, *card.replies) if isinstance(each, Entry))
+        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in entries)
+        if place and size > PAGE_BYTES_MAX:
+            kept = timeline.cards[:place]
+            return Timeline(kept, kept[-1].newest_no, timeline.newest_no)
+    return timeline
 
 
 def people_of(timeline: Timeline) -> frozenset[FeedId]:

@@ -28,6 +28,8 @@ WINDOW_DEFAULT = 100
 """Items of a thread shown at once: more than most threads have."""
 WINDOW_MAX = 500
 """Items of a thread shown at once, at most: a page of some megabytes."""
+READ_SHOWN = 2
+"""Items shown before the first unread one: what it is likely to answer."""
 FRESH_MAX = 100
 """Fresh replies that are counted; a page says 99+."""
 ROOTS_AT_ONCE = 30
@@ -49,7 +51,7 @@ class ThreadPage(msgspec.Struct, frozen=True):
     ``total`` counts the messages here that are not hidden, the root included; ``is_cut``: there are
     more than can be put in order, and the oldest replies are left out. ``outer``: the thread that
     this one is a side thread of. ``side_threads``: replies with threads of their own, and how many
-    messages these have.
+    messages these have. ``has_unread_later``: something after this window is unread.
     """
 
     thread: MsgId
@@ -69,6 +71,7 @@ class ThreadPage(msgspec.Struct, frozen=True):
     side_threads: dict[MsgId, int]
     newest_no: int
     read_to_no: int
+    has_unread_later: bool = False
 
 
 def open_thread(
@@ -78,6 +81,7 @@ def open_thread(
     *,
     limit: int = WINDOW_DEFAULT,
     after: int | None = None,
+    since_no: int | None = None,
     shows_hidden: bool = False,
     is_side: bool = False,
     circle: Circle | None = None,
@@ -85,7 +89,8 @@ def open_thread(
     """Return a window of the thread of a message: ``limit`` items from place ``after`` on.
 
     ``is_side``: of the side thread that begins at the message, also if it is a reply itself.
-    Without ``after`` it is the end of the thread, or the part around ``key`` if that is a reply.
+    Without ``after`` it is the part around ``key`` if that is a reply, else the end; or, given
+    ``since_no``, the part with the first unread reply that came after it.
     """
     circle = circle or circle_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
@@ -94,7 +99,9 @@ def open_thread(
     replies, hidden_count, reply_count = _read_replies(store, thread, blocks)
     ordered = _in_order([*replies, root] if root else replies)
     items = list(_fold_hidden(with_gaps(store, thread, ordered, blocks), thread, blocks))
-    start = _window_start(items, key, limit, after)
+    read_to_no = store.read_to(thread)
+    unread = None if since_no is None else _first_new(items, viewer, max(since_no, read_to_no))
+    start = _window_start(items, key, limit, after, unread)
     shown = [entry for entry in ordered if entry.feed not in blocks]
     return ThreadPage(
         thread=thread,
@@ -116,7 +123,8 @@ def open_thread(
         outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
         newest_no=max((entry.received_no for entry in shown), default=0),
-        read_to_no=store.read_to(thread),
+        read_to_no=read_to_no,
+        has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
     )
 
 
@@ -335,15 +343,25 @@ def _fold_hidden(
         yield Hidden(len(hidden), tuple(dict.fromkeys(hidden)))
 
 
-def _window_start(items: Sequence[Item], key: MsgId, limit: int, after: int | None) -> int:
-    """Return the place of a window's first item: as asked, around ``key``, or the last window."""
+def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
+    """Return the place of the first message of others that came after ``after_no``, if any did."""
+    for place, item in enumerate(items):
+        if isinstance(item, Entry) and item.received_no > after_no and item.feed != viewer:
+            return place
+    return None
+
+
+def _window_start(
+    items: Sequence[Item], key: MsgId, limit: int, after: int | None, unread: int | None
+) -> int:
+    """Return where a window begins: as asked, around ``key``, at ``unread``, or as the last one."""
     last = max(0, len(items) - limit)
     if after is not None:
         return max(0, min(after, len(items)))
     for place, item in enumerate(items):
         if not isinstance(item, Hidden) and item.key == key:
             return max(0, min(place - limit // 2, last))
-    return last
+    return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
 
 
 def _root_item(thread: MsgId, root: Entry | None, blocks: frozenset[FeedId]) -> Item:

@@ -1,0 +1,69 @@
+// Reacting without leaving the page. Without this module a reaction loads the page again, and the
+// choice of emoji is a page of its own. That page is where the dialog and the new counts come from.
+
+const dialog = document.createElement("dialog");
+dialog.setAttribute("aria-labelledby", "reactions-title");
+let chosenFor = null;
+const busy = new WeakSet();
+
+// Returns the page that the peer answers; null if it does not, which is then said after `near`.
+async function load(near, ...request) {
+  near.parentElement.querySelector(".unsent")?.remove();
+  try {
+    const response = await fetch(...request);
+    return new DOMParser().parseFromString(await response.text(), "text/html");
+  } catch {
+    const textContent = document.querySelector(".bar-state").dataset.gone;
+    near.after(Object.assign(document.createElement("span"), { className: "unsent", role: "alert", textContent }));
+    return null;
+  }
+}
+
+function choose(control, page) {
+  chosenFor = control;
+  dialog.replaceChildren(...page.querySelector("[data-choice]").children);
+  if (!dialog.open) document.body.appendChild(dialog).showModal();
+  (dialog.querySelector("[aria-invalid]") ?? dialog.querySelector(".react")).focus();
+}
+
+async function send(form, button) {
+  const control = dialog.contains(form) ? chosenFor : form;
+  const body = new URLSearchParams(new FormData(form, button));
+  body.set("back", control.querySelector("a").pathname + "?reactions");
+  const page = await load(form, form.action, { method: "POST", body });
+  if (!page) return;
+  // The session has ended, for example: the page of the reactions says so.
+  if (!page.querySelector("[data-choice]")) return location.assign(control.querySelector("a").href);
+  if (page.querySelector("[data-choice] [role=alert]")) return choose(control, page);
+  dialog.close();
+  const hadFocus = control.contains(document.activeElement);
+  control.replaceChildren(...page.querySelector(".reacts").children);
+  if (hadFocus) control.querySelector("button").focus({ preventScroll: true });
+}
+
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (!form.matches(".acts > .reacts") && !dialog.contains(form)) return;
+  event.preventDefault();
+  if (busy.has(form)) return;
+  busy.add(form);
+  send(form, event.submitter).finally(() => busy.delete(form));
+});
+
+document.addEventListener("click", async (event) => {
+  const control = event.target.closest(".acts > .reacts");
+  // The second half of a double click would take the reaction back, or choose one unseen.
+  if ((control || event.target.closest("dialog .react")) && event.detail > 1) return event.preventDefault();
+  const link = event.target.closest("a");
+  if (!control || !link || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  const page = await load(control, link.href);
+  if (page?.querySelector("[data-choice]")) choose(control, page);
+  else if (page) location.assign(link.href);
+});
+
+dialog.addEventListener("click", (event) => {
+  if (!event.target.closest("[data-close]")) return;
+  event.preventDefault();
+  dialog.close();
+});
