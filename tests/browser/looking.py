@@ -11,6 +11,8 @@ from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")
 RUN_AXE = """async (rules) => {
+  // A button under the mouse is still changing its colour after the light was changed.
+  for (const each of document.getAnimations()) if (each instanceof CSSTransition) each.finish();
   const only = rules ? { runOnly: { type: "rule", values: rules } } : {};
   const result = await axe.run(document, { resultTypes: ["violations"], ...only });
   return {

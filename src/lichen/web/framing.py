@@ -27,10 +27,12 @@ LANGUAGE_SETTING = "language"
 THEME_SETTING = "theme"
 CONTRAST_SETTING = "contrast"
 TEXT_SIZE_SETTING = "text_size"
+SHORTCUTS_SETTING = "shortcuts"
 CHOICES: Mapping[str, tuple[str, ...]] = {
     THEME_SETTING: ("auto", "light", "dark"),
     CONTRAST_SETTING: ("auto", "more", "normal"),
     TEXT_SIZE_SETTING: ("normal", "large", "larger"),
+    SHORTCUTS_SETTING: ("on", "off"),
 }
 """What can be chosen of each look; the first is the default."""
 PEERS_ASKED_MIN = 2
@@ -86,6 +88,7 @@ class Framing:
             folding=partial(folding_state, self._service, visit.words),
             waiting=waiting_state(self._service, visit.words),
             files=self._shelf,
+            has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
         )
 
     def _own_face(self) -> Face:

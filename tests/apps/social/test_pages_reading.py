@@ -413,9 +413,9 @@ def test_what_blocked_people_wrote_is_hidden_with_words(visit: Visit, writer: An
         assert "hidden because you block the author" in page
         shown = (await house.get(f"{path}?hidden")).text
         assert "spite" in texts_of(shown)
-        earlier = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', shown)
-        assert earlier
-        assert "spite" in texts_of((await house.get(earlier[0].replace("&amp;", "&"))).text)
+        later = re.findall(rf'href="({path}\?[^"]*after=[^"]*)"', shown)
+        assert later
+        assert "spite" in texts_of((await house.get(later[-1].replace("&amp;", "&"))).text)
         own = (await house.get(f"/thread/{segment_of(theirs)}")).text
         assert "spiteful" not in own
         assert "hidden" in own

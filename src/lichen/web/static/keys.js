@@ -34,7 +34,8 @@ function move(step) {
 const linkOf = (item) =>
   item?.querySelector("[data-key=o], a.time") ??
   item?.closest(".thread")?.querySelector(".thread-foot a") ??
-  item?.querySelector("li > .grow a:not(.voice a)");
+  item?.querySelector("li > .grow a:not(.name, .voice a)") ??
+  item?.querySelector("li > .grow a.name");
 
 function reply() {
   const link = current()?.querySelector("[data-key=r]");
