@@ -4,9 +4,7 @@ import asyncio
 import os
 import sys
 import time
-from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -53,14 +51,20 @@ def test_its_memory_is_limited() -> None:
     assert b"MemoryError" in ended.errors
 
 
-def test_what_it_started_ends_with_a_caller_who_gives_up(
-    tmp_path: Path, until: Callable[..., Any]
-) -> None:
+def _wait_for_text(file: Path) -> None:
+    while not (file.exists() and file.read_text()):
+        time.sleep(0.01)
+
+
+@pytest.mark.parametrize("turns", [2, 50])
+def test_what_it_started_ends_with_a_caller_who_gives_up(tmp_path: Path, turns: int) -> None:
     told = tmp_path / "pid"
 
     async def run() -> None:
-        work = asyncio.create_task(run_limited(["sh", "-c", f"sleep 60 & echo $! > {told}; wait"]))
-        await until(lambda: told.exists() and told.read_text())
+        work = asyncio.create_task(run_limited(["sh", "-c", f"sleep 600 & echo $! > {told}; wait"]))
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        _wait_for_text(told)  # holds the loop: after two turns it is still connecting the pipes
         work.cancel()
         with pytest.raises(asyncio.CancelledError):
             await work

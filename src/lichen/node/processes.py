@@ -49,7 +49,7 @@ async def run_limited(
 
     Its session is its own: what it started ends with it, also when the caller is cancelled.
     """
-    process = await asyncio.create_subprocess_exec(
+    start = asyncio.create_subprocess_exec(
         "/bin/sh",
         *("-c", _LIMITED, "sh", str(memory_bytes // 1024), str(cpu_s)),
         *arguments,
@@ -59,7 +59,14 @@ async def run_limited(
         cwd=folder,
         start_new_session=True,
     )
-    running = _Running(process)
+    starting = asyncio.ensure_future(start)
+    try:
+        running = _Running(await asyncio.shield(starting))
+    except asyncio.CancelledError:  # asyncio would end the process, but not what it has started
+        running = _Running(await starting)
+        running.end()
+        await running.talk(b"", 0)
+        raise
     timer = asyncio.get_running_loop().call_later(WAITS_PER_CPU_S * cpu_s, running.end)
     work = asyncio.ensure_future(running.talk(data, output_bytes))
     try:
