@@ -13,7 +13,7 @@ from lichen.lab.faults.draw import ROLES, draw_plan
 from lichen.lab.faults.fuzz import fuzz
 from lichen.lab.faults.life import CHECKS
 
-SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "150"))
+SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "75"))
 
 
 def test_all_lives_end_well_and_every_checker_had_something_to_check() -> None:

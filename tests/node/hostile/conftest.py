@@ -305,6 +305,11 @@ def victim(
             async for told in calls.source("lichen.importFile", {"path": str(file)}):
                 if told["done"]:
                     assert told["accepted"] == len(archive.messages)
+            while True:  # peers get the archive only once it is wanted and audited
+                status = await calls.call("status")
+                if not status["unaudited"] and status["network"]["feeds_wanted"] > 1:
+                    return
+                await asyncio.sleep(0.05)
 
     asyncio.run(fill())
     yield running
