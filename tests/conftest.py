@@ -23,6 +23,7 @@ from lichen.lab.corpus.feed import SignedFeed
 from lichen.node.client import OfflineClient
 from lichen.node.home import Home, Settings
 from lichen.node.hub import content_of
+from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.store.audit import auditor
 from lichen.web import server as web
@@ -66,6 +67,7 @@ def _usual_logging() -> Iterator[None]:
     """A command that ran in this process logs to a standard error that ends with its test."""
     yield
     structlog.reset_defaults()
+    log.reset()
 
 
 class Writer(SignedFeed):

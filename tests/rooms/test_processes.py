@@ -15,6 +15,7 @@ from peers import PeerError, wait_until
 
 from lichen.cli.group import build_group
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.rooms.site import parse_url
 
 
@@ -29,6 +30,7 @@ def run(capsys: pytest.CaptureFixture[str]) -> Iterator[Any]:
     yield run
     os.umask(umask)
     structlog.configure(**logging)
+    log.reset()
 
 
 def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) -> None:

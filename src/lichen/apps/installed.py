@@ -9,6 +9,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from lichen.node.logs import log
 from lichen.words import N_, add_locale
 
 if TYPE_CHECKING:
@@ -44,8 +45,6 @@ def folder_of(package: str) -> Path:
 
 def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
-    import structlog  # noqa: PLC0415 (slow, and only for a peer)
-
     from lichen.node.apps import Apps, LeftOut, check_names  # noqa: PLC0415
 
     apps, left_out = [_import_app(package) for package in packages], []
@@ -54,12 +53,14 @@ def load(packages: Sequence[str]) -> "Apps":
             app = _import_app(package)
             add_locale(folder_of(package) / "locale")
         except Exception as error:  # noqa: BLE001 (code of others can fail in any way)
-            structlog.get_logger().info("app-left-out", package=package, exc_info=True)
+            log.info("app-left-out", package=package, exc_info=True)
             reason = f"{type(error).__name__}: {error}"
             left_out.append(LeftOut(package, *_told(package, distribution, reason)))
         else:
             apps.append(app)
-    check_names(apps)
+    # The check imports every page and method. A test checks Lichen's own apps among themselves.
+    if not all(app.package.startswith("lichen.apps.") for app in apps):
+        check_names(apps)
     return Apps(apps, left_out)
 
 

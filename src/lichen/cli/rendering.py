@@ -14,6 +14,7 @@ from lichen.cli.tree import find_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
+from lichen.node.logs import log
 from lichen.people.rules import believable_ms
 from lichen.text.reading import blocks_of
 
@@ -135,6 +136,4 @@ def _tell(item: JsonValue, names: Naming) -> str:
 @cache
 def _note_fault(app: str, error: str) -> None:
     """Say once that an app fails on messages of its own type."""
-    import structlog  # noqa: PLC0415 (slow, and not for --help)
-
-    structlog.get_logger().warning("line-failed", app=app, error=error)
+    log.warning("line-failed", app=app, error=error)

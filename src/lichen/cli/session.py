@@ -5,7 +5,6 @@ without a network. Either way the same methods answer.
 """
 
 import os
-import sys
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import TYPE_CHECKING
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING
 from lichen.cli.output import Output
 from lichen.cli.words import WORDS
 from lichen.feed.canonical import JsonValue
+from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.node.api.keeper import Keeper
@@ -75,31 +75,21 @@ class Session:
 @asynccontextmanager
 async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]:
     """Yield a client of the peer that lives in ``home``. Raises ApiError."""
-    from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.node.client import open_client  # noqa: PLC0415
+    from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")
+    async with running_peer(home) as running:
+        if running is not None:
+            yield running
+            return
+    from lichen.apps import all_apps  # noqa: PLC0415 (slower, and only if no peer runs)
+    from lichen.node.client import open_client  # noqa: PLC0415
+
     async with open_client(home, settings, all_apps()) as client:
         yield client
 
 
-def log_to_stderr(level: str, *, is_json: bool = False) -> None:
-    """Send the peer's own log to standard error: standard output is for data."""
-    import structlog  # noqa: PLC0415 (slow, and not for --help)
-
-    structlog.configure(
-        processors=[
-            structlog.processors.add_log_level,
-            structlog.processors.TimeStamper(fmt="iso"),
-            structlog.processors.format_exc_info,
-            structlog.processors.JSONRenderer()
-            if is_json
-            else structlog.processors.LogfmtRenderer(key_order=["timestamp", "level", "event"]),
-        ],
-        wrapper_class=structlog.make_filtering_bound_logger(level),
-        logger_factory=structlog.PrintLoggerFactory(sys.stderr),
-        cache_logger_on_first_use=False,
-    )
+log_to_stderr = log.to_stderr
 
 
 def member(value: JsonValue, *path: str) -> JsonValue:

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Self
 
 import msgspec
 
-from lichen.node.api.methods import methods_of
 from lichen.node.app import App, private_views_of, views_of
 from lichen.node.errors import ApiError
 from lichen.words import N_
@@ -57,6 +56,8 @@ def check_names(apps: Iterable[App], taken: Iterable[Name] = ()) -> None:
 
     ``taken``: further names that are Lichen's own.
     """
+    from lichen.node.api.methods import methods_of  # noqa: PLC0415 (slow to import)
+
     peer = App(
         LICHEN,
         "lichen.node",

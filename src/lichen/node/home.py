@@ -28,7 +28,6 @@ from lichen.node.errors import ApiError, store_fault
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, StoreError, reason_of
 from lichen.store.lock import DirectoryLock
-from lichen.store.release import release_feed
 from lichen.words import N_, phrase_of
 
 if TYPE_CHECKING:
@@ -248,6 +247,8 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
 
     Only for an identity that has published nothing. Raises ApiError.
     """
+    from lichen.store.release import release_feed  # noqa: PLC0415 (imports most of the store)
+
     try:
         lock = DirectoryLock(home.directory)
         try:

@@ -12,8 +12,6 @@ from functools import partial
 from threading import Lock
 from typing import TYPE_CHECKING, Final
 
-import structlog
-
 from lichen.feed.boxes.answers import Decline, Join, parse_answer
 from lichen.feed.boxes.groups import (
     AddMember,
@@ -27,6 +25,7 @@ from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId
 from lichen.gossip import events
 from lichen.node import limits
+from lichen.node.logs import log
 from lichen.node.private import PrivateMessages, unseal
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
@@ -38,7 +37,6 @@ from lichen.store.views.queries import Page
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-log = structlog.get_logger()
 
 MEMBERS_MAX: Final = 1_000
 """Members of a group that are listed; their feeds are fetched."""

@@ -12,7 +12,6 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 
 import msgspec
-import structlog
 
 from lichen import __version__
 from lichen.node.app import App
@@ -20,13 +19,12 @@ from lichen.node.client import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.hub import Notice
+from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.node.sharing import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
 from lichen.node.work import at_work
 from lichen.store.errors import DataDirLocked
 from lichen.store.lock import HEALER_FILE, LOCK_FILE, is_locked
-
-log = structlog.get_logger()
 
 LOCK_POLL_S = 0.1
 """How often a peer that stepped aside looks whether it may come back."""

@@ -8,11 +8,9 @@ import asyncio
 import os
 import random
 import time
-from collections.abc import Sequence
-from functools import partial
+from collections.abc import MutableMapping, Sequence
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
-
-import structlog
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
@@ -21,7 +19,6 @@ from lichen.feed.formats.sealing import Letter
 from lichen.feed.message import Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
-from lichen.node.api.methods import methods_of
 from lichen.node.app import App, Method, finish, private_views_of, views_of
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.groups import Groups
@@ -35,6 +32,7 @@ from lichen.node.home import (
 )
 from lichen.node.hub import Hub
 from lichen.node.keyring import Keyring
+from lichen.node.logs import log
 from lichen.node.meeting.friend_links import FriendLinks
 from lichen.node.meeting.guests import Guests
 from lichen.node.meeting.outward import Outward
@@ -60,8 +58,6 @@ from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.sources import ViewsFile
 from lichen.words import N_
 
-log = structlog.get_logger()
-
 WRITE_RETRY_S = 5.0
 """How often is tried whether a disk that refused to write has room again."""
 
@@ -73,7 +69,6 @@ class Service:
         self.home = home
         self.settings = settings
         self.apps = apps
-        self.methods: dict[str, Method] = methods_of(apps)
         self.hub = Hub()
         self.route = Route()
         self.outward = Outward(self.route, allows_loopback=settings.allows_loopback)
@@ -98,6 +93,13 @@ class Service:
         self._private_rows = PrivateRows()
         self.groups = Groups(self)
         self._news = StoreNews(self, WRITE_RETRY_S)
+
+    @cached_property
+    def methods(self) -> MutableMapping[str, Method]:
+        """Return what local programs may call."""
+        from lichen.node.api.methods import methods_of  # noqa: PLC0415 (not before the first call)
+
+        return methods_of(self.apps)
 
     def peer_for(self, app: str) -> Peer:
         """Return this peer as an app gets it, always the same."""

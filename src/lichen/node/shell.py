@@ -13,7 +13,6 @@ from contextlib import suppress
 from functools import partial
 
 import msgspec
-import structlog
 
 from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
@@ -25,6 +24,7 @@ from lichen.node import limits
 from lichen.node.carrying.copies import Copies
 from lichen.node.hub import Hub, tell_ingested
 from lichen.node.keyring import Keyring
+from lichen.node.logs import log
 from lichen.node.meeting.guests import Guests
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.dialling import Dialling
@@ -44,7 +44,6 @@ from lichen.wire.events import Command, MuxrpcEvent, SendItems
 
 __all__ = ["OWN_AT_ONCE", "Outgoing", "Remote", "Shell"]
 
-log = structlog.get_logger()
 
 OWN_AT_ONCE = 10
 """New own messages that are opened at once, as few as a person writes: a thread adds a delay."""

@@ -5,14 +5,12 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
-import structlog
-
 from lichen.node.app import Work
+from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-log = structlog.get_logger()
 
 END_S_MAX = 5.0
 """An app gets so long to end its work, and again as long once it is cancelled."""

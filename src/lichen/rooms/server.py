@@ -5,14 +5,11 @@ from abc import ABC, abstractmethod
 from collections.abc import Coroutine, Mapping
 from time import monotonic
 
-import structlog
-
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.rooms import limits
 from lichen.rooms.book import Book
-
-log = structlog.get_logger()
 
 
 class Server(ABC):

@@ -8,13 +8,13 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
 import jinja2
-import structlog
 from jinja2.runtime import Context
 from markupsafe import Markup
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.app import App, Kind
+from lichen.node.logs import log
 from lichen.text.lines import clean_line
 
 if TYPE_CHECKING:
@@ -26,7 +26,6 @@ SHARED = ("frame", "faces", "now")
 """What a template about a message gets from the page around it."""
 
 Got = TypeVar("Got")
-log = structlog.get_logger()
 
 
 class Kinds:

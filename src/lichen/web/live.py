@@ -14,17 +14,15 @@ from contextlib import suppress
 from urllib.parse import parse_qsl
 
 import msgspec
-import structlog
 
 from lichen.node.app import App
 from lichen.node.errors import ApiError
 from lichen.node.hub import Notice
+from lichen.node.logs import log
 from lichen.node.page import OwnVisit, Visit, Watch
 from lichen.node.service import Service
 from lichen.store.errors import StoreError
 from lichen.web import limits
-
-log = structlog.get_logger()
 
 PING = b": so far\n\n"
 FLOOD = "messages"

@@ -10,13 +10,13 @@ import socket
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
 
-import structlog
 import uvicorn
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from lichen.node.app import Item, OwnCall, answer
 from lichen.node.apps import check_names
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.node.service import Service
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
@@ -35,8 +35,6 @@ PORT_DEFAULT = 8990
 """8989 belongs to the WebSocket transport of Secure Scuttlebutt."""
 TICK_S = 1.0
 """The date of answers counts seconds."""
-
-log = structlog.get_logger()
 
 
 class WebServer:

@@ -27,6 +27,7 @@ _PREPARED = (
     "lichen.cli.commands.peer.serving",
     "lichen.node.service",
     "lichen.node.client",
+    "lichen.node.api.methods",
     "lichen.node.api.doctor",
 )
 

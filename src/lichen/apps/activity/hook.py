@@ -10,18 +10,16 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager, suppress
 
 import msgspec
-import structlog
 
 from lichen.apps.activity.news import PAUSE_S_MIN, News, news_after
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.node.peer import Peer
 from lichen.node.processes import run_limited
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
 from lichen.words import N_, Words, language_of_environment, words_for
-
-log = structlog.get_logger()
 
 COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
 PLACEHOLDER = "{summary}"

@@ -1,16 +1,14 @@
 """The social app as the peer takes it: its views, its methods, its pages, its types of messages."""
 
+from collections import ChainMap
 from collections.abc import Mapping
 
-from lichen.apps.social.listing import PEOPLE_METHODS
-from lichen.apps.social.pages import PAGES, WATCHES
 from lichen.apps.social.rules import first_words
-from lichen.apps.social.search.service import SEARCH_METHODS
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
-from lichen.apps.social.service import METHODS
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Kind, Place
+from lichen.node.later import later
 from lichen.words import N_
 
 
@@ -26,9 +24,13 @@ APP = App(
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
     private_views=(PrivateSearchView(),),
     private_pages=("/search",),
-    methods={**METHODS, **PEOPLE_METHODS, **SEARCH_METHODS},
-    pages=PAGES,
-    watches=WATCHES,
+    methods=ChainMap(
+        later("lichen.apps.social.service:METHODS"),
+        later("lichen.apps.social.listing:PEOPLE_METHODS"),
+        later("lichen.apps.social.search.service:SEARCH_METHODS"),
+    ),
+    pages=later("lichen.apps.social.pages:PAGES"),
+    watches=later("lichen.apps.social.pages:WATCHES"),
     places=(
         Place("/", N_("Home"), "home", 10),
         Place("/people", N_("People"), "people", 20),

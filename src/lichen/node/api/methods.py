@@ -1,9 +1,10 @@
 """What local programs may call: the names of ``ssb-server``, and our own under ``lichen.``.
 
-Each method is ``async def method(call, inbound, send)``; the table at the end is the manifest.
+Each method takes a call and returns a value or yields items; the table at the end is the manifest.
 """
 
-from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from collections import ChainMap
+from collections.abc import AsyncGenerator, AsyncIterator, MutableMapping, Sequence
 from functools import partial
 
 import msgspec
@@ -19,9 +20,8 @@ from lichen.node.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.node.api.files import import_file
 from lichen.node.api.keeping import phrase_json
 from lichen.node.app import App, Encoded, Item, Method, OwnCall, answer, source, to_json
-from lichen.node.carrying import methods as carrying
 from lichen.node.errors import ApiError
-from lichen.node.meeting import methods as meeting
+from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored
 from lichen.store.log import Stored
@@ -251,8 +251,6 @@ METHODS: dict[str, Method] = {
     **blobs.METHODS,
     **keeping.METHODS,
     **private.METHODS,
-    **meeting.METHODS,
-    **carrying.METHODS,
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
     "lichen.folding": answer(folding, reads="always"),
@@ -264,11 +262,22 @@ METHODS: dict[str, Method] = {
 }
 
 
-def methods_of(apps: Sequence[App]) -> dict[str, Method]:
-    """Return every method of a peer with these apps; each app's get a peer of its own."""
-    return METHODS | {
+def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
+    """Return every method of a peer with these apps; each app's get a peer of its own.
+
+    A table is imported when a name is looked up that no table before it has.
+    """
+    return ChainMap(
+        dict(METHODS),
+        *(later(partial(_methods_for, app)) for app in apps),
+        later("lichen.node.meeting.methods:METHODS"),
+        later("lichen.node.carrying.methods:METHODS"),
+    )
+
+
+def _methods_for(app: App) -> dict[str, Method]:
+    return {
         name: msgspec.structs.replace(method, run=partial(_run_for, app.name, method))
-        for app in apps
         for name, method in app.methods.items()
     }
 

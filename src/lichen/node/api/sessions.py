@@ -16,12 +16,12 @@ from contextlib import aclosing, suppress
 from typing import TYPE_CHECKING
 
 import orjson
-import structlog
 
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId
 from lichen.node.app import Binary, Encoded, Item, Method, OwnCall
 from lichen.node.errors import ApiError, store_fault
+from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.store.errors import StoreError
 from lichen.wire.events import (
@@ -41,7 +41,6 @@ from lichen.words import N_
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-log = structlog.get_logger()
 
 INBOUND_BYTES_HIGH = 1 << 20
 """So much of one call may wait for its method before the program is read from no more."""

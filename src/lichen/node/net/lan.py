@@ -15,11 +15,11 @@ from ipaddress import IPv4Interface
 from typing import TYPE_CHECKING, Protocol
 
 import msgspec
-import structlog
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
 from lichen.node import limits
+from lichen.node.logs import log
 from lichen.wire.discovery import (
     PLAIN_PORT,
     SIGNED_PORT,
@@ -41,8 +41,6 @@ OFF = "off"
 MODES = (ANNOUNCE, LISTEN, OFF)
 
 SETTING = "lan"
-
-log = structlog.get_logger()
 
 
 class LanStatus(msgspec.Struct, frozen=True):

@@ -6,16 +6,13 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Executor
 from functools import partial
 
-import structlog
-
 from lichen.gossip import effects, events
 from lichen.gossip.events import ConnectionId, Event
+from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.node.net.runs import Run, is_short, report_run
 from lichen.store.errors import StoreError
 from lichen.wire.events import BodyType, Command, SendItems
-
-log = structlog.get_logger()
 
 Outgoing = Command | Run | effects.AwaitRoom
 """What is done for one peer in the order the brain gave."""

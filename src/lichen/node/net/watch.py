@@ -12,14 +12,12 @@ from collections.abc import Callable, Iterable
 from ipaddress import ip_address
 
 import msgspec
-import structlog
 
 from lichen.gossip import events
 from lichen.gossip.events import Event
 from lichen.node import limits
+from lichen.node.logs import log
 from lichen.node.net.lan import own_networks
-
-log = structlog.get_logger()
 
 WORLD = ("192.0.2.1", "2001:db8::1")
 """Addresses that belong to nobody (RFC 5737, RFC 3849) stand for all that are far away."""

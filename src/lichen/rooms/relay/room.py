@@ -6,12 +6,12 @@ from time import monotonic
 from typing import cast
 
 import orjson
-import structlog
 
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import Stroke
 from lichen.node.errors import ApiError
 from lichen.node.keyring import Keyring
+from lichen.node.logs import log
 from lichen.node.net.links import Handshakes, Link
 from lichen.rooms import limits
 from lichen.rooms.book import Book
@@ -33,8 +33,6 @@ from lichen.wire.events import (
     MuxrpcEvent,
 )
 from lichen.wire.packets import missing_method
-
-log = structlog.get_logger()
 
 
 class Room(Server):

@@ -12,17 +12,15 @@ from contextlib import suppress
 from pathlib import Path
 from time import monotonic
 
-import structlog
 import uvicorn
 from starlette.types import ASGIApp
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 from lichen.rooms import limits
 from lichen.words import N_
-
-log = structlog.get_logger()
 
 
 def listen(host: str, port: int, flag: str) -> socket.socket:

@@ -1,0 +1,183 @@
+"""Calling a running peer over its local socket. This imports neither store nor apps."""
+
+import asyncio
+import os
+from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+from contextlib import aclosing, asynccontextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import orjson
+
+from lichen.feed.canonical import JsonValue, encode_compact, parse_json
+from lichen.feed.message import FeedId
+from lichen.node import limits
+from lichen.node.errors import parse_error, stopped_fault
+from lichen.node.home import Home
+from lichen.node.net.links import Link
+from lichen.wire.connection import Connection
+from lichen.wire.events import (
+    AnswerReceived,
+    BodyType,
+    CallEnded,
+    CallKind,
+    EndCall,
+    ItemsReceived,
+    MuxrpcEvent,
+    OpenCall,
+)
+
+if TYPE_CHECKING:
+    pass
+
+
+class SocketClient:
+    """A client of a running peer (a ``LinkOwner``)."""
+
+    is_live = True
+
+    def __init__(self) -> None:
+        self.link = Link(self, Connection.plain(), is_client=True)
+        self._call_last = 0
+        self._asking = 0
+        self._waiting: dict[int, asyncio.Queue[MuxrpcEvent]] = {}
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Not asked: a plain link has no handshake."""
+        return True
+
+    def ready(self, link: Link) -> None:
+        """Nothing to prepare."""
+
+    def drained(self, link: Link) -> None:
+        """Nothing waits: calls are small."""
+
+    def lost(self, link: Link, reason: str) -> None:
+        """Fail every open call."""
+        fault = stopped_fault()
+        for call, queue in self._waiting.items():
+            queue.put_nowait(CallEnded(call, fault.words, fault.slug, fault.details))
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        """Hand an event to the call it belongs to; stop reading when that one lags.
+
+        While an answer is waited for, reading goes on: it may be the reader of the lagging stream
+        who waits.
+        """
+        queue = self._waiting.get(event.call)
+        if queue is None:
+            return
+        if isinstance(event, ItemsReceived):
+            for item in event.items:
+                queue.put_nowait(ItemsReceived(event.call, event.body_type, [item]))
+        else:
+            queue.put_nowait(event)
+        if queue.qsize() > limits.LOCAL_STREAM_ITEMS and not self._asking:
+            link.pause_reading()
+
+    async def call(self, name: str, *args: JsonValue) -> JsonValue:
+        """Call an async method. Raises ApiError."""
+        self._asking += 1
+        self.link.resume_reading()
+        try:
+            async with aclosing(self._open(name, CallKind.ASYNC, args)) as answers:
+                async for value in answers:
+                    return value
+        finally:
+            self._asking -= 1
+        return None
+
+    def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
+        """Call a source method and yield its items. Raises ApiError."""
+        return self._open(name, CallKind.SOURCE, args)
+
+    async def binary(self, name: str, *args: JsonValue) -> AsyncIterator[bytes]:
+        """Call a source method whose items are bytes. Raises ApiError."""
+        async with aclosing(self._events(name, CallKind.SOURCE, args)) as events:
+            async for event in events:
+                if isinstance(event, ItemsReceived):
+                    for item in event.items:
+                        yield item
+                else:
+                    _values(event)
+
+    async def _open(
+        self, name: str, kind: CallKind, args: Sequence[JsonValue]
+    ) -> AsyncGenerator[JsonValue, None]:
+        async with aclosing(self._events(name, kind, args)) as events:
+            async for event in events:
+                for value in _values(event):
+                    yield value
+
+    async def _events(
+        self, name: str, kind: CallKind, args: Sequence[JsonValue]
+    ) -> AsyncGenerator[MuxrpcEvent, None]:
+        if not self.link.is_open:
+            raise stopped_fault()
+        self._call_last += 1
+        call = self._call_last
+        queue: asyncio.Queue[MuxrpcEvent] = asyncio.Queue()
+        self._waiting[call] = queue
+        is_over = False
+        try:
+            text = encode_compact(list(args)).encode("utf-8", "replace")
+            self.link.perform(OpenCall(call, tuple(name.split(".")), text, kind))
+            self.link.flush()
+            while not is_over:
+                event = await queue.get()
+                is_over = not isinstance(event, ItemsReceived)
+                yield event
+                if queue.empty():
+                    self.link.resume_reading()
+        finally:
+            del self._waiting[call]
+            if not is_over:
+                self.link.perform(EndCall(call))
+                self.link.flush()
+
+
+def _values(event: MuxrpcEvent) -> list[JsonValue]:
+    if isinstance(event, ItemsReceived):
+        return [decode_item(item, event.body_type) for item in event.items]
+    if isinstance(event, AnswerReceived):
+        return [decode_item(event.body, event.body_type)]
+    if isinstance(event, CallEnded) and event.error is not None:
+        raise parse_error(event.error_name, event.error, event.error_details)
+    return []
+
+
+def decode_item(body: bytes, kind: BodyType) -> JsonValue:
+    """Return the value of an answer or item."""
+    if kind is not BodyType.JSON:
+        return body.decode("utf-8", "replace")
+    try:
+        value: JsonValue = orjson.loads(body)
+    except orjson.JSONDecodeError:
+        value = parse_json(body)
+    return value
+
+
+@asynccontextmanager
+async def running_peer(home: Home) -> AsyncIterator[SocketClient | None]:
+    """Connect to the peer that runs on a data directory; None if none does."""
+    client = await connect_socket(home.socket)
+    try:
+        yield client
+    finally:
+        if client is not None:
+            client.link.close("done")
+
+
+async def connect_socket(path: Path) -> SocketClient | None:
+    """Connect to the socket of a peer of this user; None if nobody listens."""
+    try:
+        if path.parent.stat().st_uid != os.getuid():
+            return None
+    except OSError:
+        return None
+    client = SocketClient()
+    try:
+        await asyncio.get_running_loop().create_unix_connection(lambda: client.link, str(path))
+    except OSError:
+        return None
+    return client

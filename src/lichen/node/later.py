@@ -1,0 +1,38 @@
+"""Tables and functions that are imported when they are first used.
+
+A peer needs the views of every app at its start, but no page before the web app runs and no method
+before it is called.
+"""
+
+from collections.abc import Callable, Iterator
+from functools import cache, partial
+from pkgutil import resolve_name
+from typing import Any
+
+
+class _Later:
+    def __init__(self, make: Callable[[], Any]) -> None:
+        self._value = cache(make)
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self._value(), name)
+
+    def __call__(self, *args: object) -> object:
+        return self._value()(*args)
+
+    def __getitem__(self, key: object) -> object:
+        return self._value()[key]
+
+    def __iter__(self) -> Iterator[object]:
+        return iter(self._value())
+
+    def __bool__(self) -> bool:
+        return bool(self._value())
+
+    def __len__(self) -> int:
+        return len(self._value())
+
+
+def later(source: str | Callable[[], object]) -> Any:
+    """Return a stand-in for ``"module:name"``, or for what a function returns."""
+    return _Later(partial(resolve_name, source) if isinstance(source, str) else source)

@@ -1,0 +1,58 @@
+"""The program's own log. structlog is imported for the first entry, and most runs have none."""
+
+import sys
+from collections.abc import Callable
+from functools import cache, partial
+from typing import TextIO
+
+
+class _Log:
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        """Leave every entry to structlog, as the embedding program has configured it."""
+        self._is_verbose = True
+        self._prepare: Callable[[], None] = lambda: None
+
+    def to_stderr(self, level: str, *, is_json: bool = False) -> None:
+        """Write entries to standard error, because standard output is for data."""
+        self._is_verbose = level != "warning"
+        self._prepare = cache(partial(_configure, level, sys.stderr, is_json=is_json))
+        if "structlog" in sys.modules:  # an installed app may use it directly
+            self._prepare()
+
+    def __getattr__(self, level: str) -> Callable[..., None]:
+        return partial(self._write, level)
+
+    def _write(self, level: str, event: str, /, **values: object) -> None:
+        if level in {"debug", "info"} and not self._is_verbose:
+            return
+        try:
+            import structlog  # noqa: PLC0415 (a tenth of the time that a peer takes to start)
+        except OSError:  # no file descriptor is left
+            sys.stderr.write(f"level={level} event={event}\n")
+        else:
+            self._prepare()
+            getattr(structlog.get_logger(), level)(event, **values)
+
+
+def _configure(level: str, file: TextIO, *, is_json: bool) -> None:
+    import structlog  # noqa: PLC0415
+
+    structlog.configure(
+        processors=[
+            structlog.processors.add_log_level,
+            structlog.processors.TimeStamper(fmt="iso"),
+            structlog.processors.format_exc_info,
+            structlog.processors.JSONRenderer()
+            if is_json
+            else structlog.processors.LogfmtRenderer(key_order=["timestamp", "level", "event"]),
+        ],
+        wrapper_class=structlog.make_filtering_bound_logger(level),
+        logger_factory=structlog.PrintLoggerFactory(file),
+        cache_logger_on_first_use=False,
+    )
+
+
+log = _Log()

@@ -1,0 +1,43 @@
+"""What a process does not need, it does not import."""
+
+import subprocess
+import sys
+
+import pytest
+
+from lichen.apps import all_apps
+from lichen.node.logs import log
+
+
+def imported_by(program: str) -> set[str]:
+    command = [sys.executable, "-c", f"import sys; {program}; print(*sys.modules)"]
+    return set(subprocess.run(command, check=True, capture_output=True, text=True).stdout.split())
+
+
+def test_a_peer_starts_without_pages_and_methods() -> None:
+    modules = imported_by("import lichen.node.running, lichen.apps; lichen.apps.all_apps()")
+    assert "lichen.apps.social.view" in modules
+    assert not modules & {"structlog", "markdown_it", "jinja2", "lichen.node.api.methods"}
+    of_apps = {name for name in modules if name.startswith("lichen.apps.")}
+    assert not {name for name in of_apps if name.endswith((".pages", ".service"))}
+
+
+def test_a_client_of_a_running_peer_imports_no_peer() -> None:
+    modules = imported_by("import lichen.node.api.calling, lichen.node.home")
+    assert not modules & {"lichen.store.log", "lichen.gossip", "lichen.node.app"}
+
+
+def test_every_function_that_an_app_names_exists() -> None:
+    for app in all_apps():
+        of_kinds = [each for kind in app.kinds for each in (kind.title, kind.path)]
+        for function in (app.private_path, app.work, *of_kinds):
+            assert function is None or function.__name__
+
+
+def test_log_writes_warnings_and_leaves_out_the_rest(capsys: pytest.CaptureFixture[str]) -> None:
+    log.to_stderr("warning")
+    log.info("usual")
+    log.warning("unusual", count=2)
+    said = capsys.readouterr()
+    assert not said.out
+    assert said.err.partition(" ")[2] == "level=warning event=unusual count=2\n"
