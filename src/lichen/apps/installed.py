@@ -52,7 +52,7 @@ def load(packages: Sequence[str]) -> "Apps":
         try:
             app = _import_app(package)
             add_locale(folder_of(package) / "locale")
-        except Exception as error:  # noqa: BLE001 (code of others can fail in any way)
+        except Exception as error:
             log.info("app-left-out", package=package, exc_info=True)
             reason = f"{type(error).__name__}: {error}"
             left_out.append(LeftOut(package, *_told(package, distribution, reason)))
