@@ -74,6 +74,8 @@ async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -
 
 def _render_message(item: JsonValue, names: Names, out: Output) -> str:
     words, line_break, text = _tell(item, names).partition("\n")
+    if member(item, "deleted"):
+        line_break = ""
     head = _render_head(item, words, names, out)
     if not line_break:
         return head
@@ -89,11 +91,15 @@ def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
     written_ms = believable_ms(
         number_member(item, "value", "timestamp"), number_member(item, "timestamp")
     )
-    unchecked = [out.style(_("not checked yet"), "dim")] if member(item, "audited") is False else []
+    notes = {
+        _("not checked yet"): member(item, "audited") is False,
+        _("edited"): member(item, "edited"),
+        _("deleted by its author"): member(item, "deleted"),
+    }
     return "  ".join(
         [
             out.style(local_time(written_ms), "dim"),
-            *unchecked,
+            *(out.style(note, "dim") for note, is_so in notes.items() if is_so),
             out.style(names.name(text_member(item, "value", "author")), "bold"),
             clean_line(words),
             out.style(short_id(text_member(item, "key")), "dim"),

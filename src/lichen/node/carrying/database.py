@@ -2,6 +2,7 @@
 
 It is made from signed messages alone, so it holds nothing that this machine has decrypted or noted.
 Encrypted messages are left out, and so are those that name recipients but were never encrypted.
+Messages have their current content; edits are listed without their texts.
 """
 
 from collections.abc import AsyncIterator
@@ -11,6 +12,7 @@ from pathlib import Path
 import apsw
 
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of, revise
 from lichen.store.errors import reason_of
 from lichen.store.views.rows import decode_value
 
@@ -18,7 +20,7 @@ _SCHEMA = """
 CREATE TABLE people(id TEXT PRIMARY KEY, name TEXT, description TEXT);
 CREATE TABLE messages(
     key TEXT PRIMARY KEY, author TEXT REFERENCES people(id), sequence INTEGER, time TEXT,
-    type TEXT, content TEXT, is_checked INTEGER);
+    type TEXT, content TEXT, is_checked INTEGER, change TEXT);
 CREATE TABLE posts(
     key TEXT PRIMARY KEY REFERENCES messages(key), author TEXT REFERENCES people(id), time TEXT,
     root TEXT REFERENCES messages(key), channel TEXT, content_warning TEXT, text TEXT);
@@ -32,7 +34,8 @@ CREATE TABLE votes(
 """
 _ADD = """
 REPLACE INTO messages VALUES (
-    ?1, ?2, ?3, strftime('%Y-%m-%dT%H:%M:%SZ', ?4 / 1000, 'unixepoch'), ?5 ->> 'type', ?5, ?6)
+    ?1, ?2, ?3, strftime('%Y-%m-%dT%H:%M:%SZ', ?4 / 1000, 'unixepoch'), ?5 ->> 'type', ?5, ?6,
+    NULL)
 """
 # The messages of a feed come in their order, so what its author said last stays.
 _DERIVE = """
@@ -71,12 +74,14 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
         with closing(apsw.Connection(str(path))) as db:
             db.pragma("journal_mode", "off")
             db.pragma("synchronous", "off")
+            db.pragma("secure_delete", "on")  # or free pages would keep deleted texts
             db.execute(f"BEGIN; {_SCHEMA}")
             count = 0
             async for message in messages:
                 if row := _public_row(message):
                     db.execute(_ADD, row)
                     count += 1
+            _apply_revisions(db)
             db.execute(_DERIVE)
             for field in ("name", "description"):
                 db.execute(_DESCRIBE.format(field=field))
@@ -84,6 +89,28 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
             return count
     except apsw.Error as error:
         raise OSError(None, reason_of(error)) from error
+
+
+def _apply_revisions(db: apsw.Connection) -> None:
+    revisions = "SELECT rowid FROM messages WHERE type IN (?, ?) ORDER BY rowid"
+    for place in db.execute(revisions, (EDIT, DELETION)).fetchall():
+        author, text = db.execute("SELECT author, content FROM messages WHERE rowid = ?", place).get
+        revision = decode_value(text.encode())
+        key, kind = original_of(revision), str(revision["type"])
+        found = db.execute(
+            "SELECT type, content FROM messages"
+            " WHERE key = ? AND author = ? AND change IS NOT 'deleted'",
+            (key, author),
+        ).fetchone()
+        if found and found[0] in REVISES[kind]:
+            content = encode_compact(revise(decode_value(found[1].encode()), revision))
+            db.execute(
+                "UPDATE messages SET content = ?, change = ? WHERE key = ?",
+                (content, "edited" if kind == EDIT else "deleted", key),
+            )
+        if key and kind == EDIT:
+            content = encode_compact({"type": EDIT, "original": key})
+            db.execute("UPDATE messages SET content = ? WHERE rowid = ?", (content, *place))
 
 
 def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:

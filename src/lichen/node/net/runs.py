@@ -12,6 +12,7 @@ from lichen.gossip.exchange.blob_requests import split_blob
 from lichen.node import limits
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Log, Stored
+from lichen.store.log.values import Revised
 from lichen.store.store import Store
 from lichen.wire.events import BodyType, SendItems
 
@@ -92,9 +93,11 @@ def encode_for_program(messages: Log, stored: Stored) -> bytes:
     """Return ``encode_key_value`` for a program of this machine.
 
     ``"audited": false`` is added while its signature is not checked yet; other peers are never
-    sent such a message.
+    sent such a message. ``edited`` or ``deleted`` names the message that changed the value.
     """
     encoded = encode_key_value(stored)
+    if isinstance(stored, Revised):
+        encoded = encoded[:-1] + f',"{stored.change}":"{stored.by.key}"}}'.encode()
     if messages.is_checked(stored):
         return encoded
     return encoded[:-1] + b',"audited":false}'

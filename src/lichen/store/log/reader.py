@@ -20,7 +20,7 @@ from lichen.store.ingest.values import Unaudited
 from lichen.store.log.marks import feed_mark, message_mark
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
-from lichen.store.log.values import Stored, StoredFork
+from lichen.store.log.values import Revised, Stored, StoredFork
 from lichen.store.schema import OnFault, Readers
 
 _COLUMNS = "received_no, feed_no, sequence, m.key, received_ms, data"
@@ -107,6 +107,8 @@ class Log:
 
     def is_checked(self, stored: Stored) -> bool:
         """Tell whether a signature was checked: by the audit, or, beyond ASCII, on receipt."""
+        if isinstance(stored, Revised):
+            return self.is_checked(stored.original) and self.is_checked(stored.by)
         return self.is_audited(stored.feed, stored.sequence) or not stored.data.isascii()
 
     @property

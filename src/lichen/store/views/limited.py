@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 import apsw
 
 from lichen.store.errors import ForeignTable
+from lichen.store.log import Log
 from lichen.store.views.queries import SqlValue, Views
 
 
@@ -16,9 +17,11 @@ class LimitedViews(Views):
 
     __slots__ = ("_allowed", "_looked_at")
 
-    def __init__(self, views: Views, allowed: Collection[str]) -> None:
+    def __init__(self, views: Views, allowed: Collection[str], log: Log | None = None) -> None:
+        """``log``: where the messages that are found are read, if not where ``views`` does."""
         for name in Views.__slots__:
             setattr(self, name, getattr(views, name))
+        self._log = log or self._log
         self._allowed = frozenset(allowed)
         self._looked_at: set[str] = set()
 

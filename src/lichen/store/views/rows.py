@@ -39,6 +39,8 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     content: dict[str, JsonValue] | str
     type: str | None
     group: str | None = None
+    original: "FoldRow | None" = None
+    """Of a valid edit or deletion: the message of the same author that it revises, as signed."""
 
     def __repr__(self) -> str:
         return f"FoldRow({self.key})"  # the content may be that of an opened private message

@@ -6,6 +6,7 @@ from typing import Protocol
 
 import msgspec
 
+from lichen.feed.revisions import REVISES, original_of
 from lichen.store.log import Log
 from lichen.store.views.intervals import Interval
 from lichen.store.views.rows import FoldRow, View, decode_row
@@ -42,5 +43,18 @@ class ViewsFile(msgspec.Struct, frozen=True):
 def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
     """Give messages as they are in the log, at once."""
     rows: Future[list[FoldRow]] = Future()
-    rows.set_result([decode_row(stored) for stored in log.between(*interval, types)])
+    read = [decode_row(stored) for stored in log.between(*interval, types)]
+    rows.set_result([_with_original(log, row) if row.type in REVISES else row for row in read])
     return rows
+
+
+def _with_original(log: Log, row: FoldRow) -> FoldRow:
+    """Add to a revision its original. That is earlier in the same feed, so it is in the log."""
+    key = original_of(row.content) if isinstance(row.content, dict) else None
+    stored = None if key is None else log.get(key)
+    if stored is None or stored.feed != row.feed:
+        return row
+    original = decode_row(stored)
+    if original.type not in REVISES[row.type]:
+        return row
+    return msgspec.structs.replace(row, original=original)

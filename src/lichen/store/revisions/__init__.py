@@ -1,0 +1,1 @@
+"""Edits and deletions, applied to every message that an app reads."""

@@ -1,0 +1,108 @@
+"""The log as apps read it: an edited message has its current text, a deleted one has none.
+
+Replication, folds and the raw methods of the local API read the log itself.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
+from typing import cast
+
+import orjson
+
+from lichen.feed.canonical import encode_compact
+from lichen.feed.message import FeedId
+from lichen.feed.revisions import DELETION, EDIT, Content, revise
+from lichen.store.log import Log, Stored
+from lichen.store.log.values import Revised
+from lichen.store.views.queries import Views
+from lichen.store.views.rows import decode_value
+
+BATCH_MESSAGES = 500
+"""Messages of a long stretch whose revisions are looked up at once."""
+
+# An edit is looked up by its original, because its text is deleted with that.
+_LAST = """
+SELECT n.key, r.received_no FROM json_each(?) n CROSS JOIN revisions r ON r.received_no = (
+    SELECT received_no FROM revisions
+    WHERE original = ifnull((SELECT original FROM revisions WHERE received_no = n.value), n.value)
+    ORDER BY is_deletion DESC, received_no DESC LIMIT 1)
+"""
+
+
+class CurrentLog(Log):
+    """Gives a ``Revised`` in the place of each message that its author edited or deleted."""
+
+    __slots__ = ("_signed", "_views")
+
+    def __init__(self, signed: Log, views: Views) -> None:
+        self._signed = signed
+        self._views = views
+
+    def __getattr__(self, name: str) -> object:
+        # The inherited slots stay empty: clock and connections are those of the log itself.
+        return getattr(self._signed, name)
+
+    def feed_of(self, mark: int) -> FeedId | None:
+        """Return the feed in the log that has a mark."""
+        return self._signed.feed_of(mark)
+
+    def run(self, feed: FeedId, first: int, last: int, bytes_max: int) -> list[Stored]:
+        """Return messages ``first`` to ``last`` of a feed, as many as fit."""
+        return self._current(self._signed.run(feed, first, last, bytes_max))
+
+    def before(self, received_no: int, limit: int) -> list[Stored]:
+        """Return up to ``limit`` messages received before ``received_no``, newest first."""
+        return self._current(self._signed.before(received_no, limit))
+
+    def at_numbers(self, numbers: Sequence[int]) -> list[Stored]:
+        """Return the messages with these ``received_no``, in the order asked for."""
+        return self._current(self._signed.at_numbers(numbers))
+
+    def with_marks(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
+        """Return those messages with these marks that are in the log."""
+        found = self._signed.with_marks(marks)
+        return dict(zip(found, self._current([*found.values()]), strict=True))
+
+    def between(
+        self, first: int, last: int, types: Sequence[str] | None = None
+    ) -> Iterator[Stored]:
+        """Yield messages by ``received_no``, both ends included, oldest first."""
+        messages = self._signed.between(first, last, types)
+        while batch := list(islice(messages, BATCH_MESSAGES)):
+            yield from self._current(batch)
+
+    def _select(self, where: str, bindings: tuple[object, ...]) -> list[Stored]:
+        return self._current(self._signed._select(where, bindings))
+
+    def _current(self, messages: list[Stored]) -> list[Stored]:
+        if not messages:
+            return messages
+        numbers = orjson.dumps([each.received_no for each in messages]).decode()
+        last = dict(cast("list[tuple[int, int]]", self._views.read(_LAST, (numbers,))))
+        revisions = {each.received_no: each for each in self._signed.at_numbers([*last.values()])}
+        for place, number in last.items():
+            if number in revisions:  # the audit may have removed it since
+                messages[place] = _revised(messages[place], revisions[number])
+        return messages
+
+
+def _revised(stored: Stored, by: Stored) -> Stored:
+    value = decode_value(stored.data)
+    content = cast("Content", value["content"])
+    revision = cast("Content", decode_value(by.data)["content"])
+    if content["type"] == DELETION or content["type"] == revision["type"] == EDIT:
+        return stored
+    value["content"] = revise(content, revision)
+    value.pop("signature", None)
+    return Revised(
+        stored.received_no,
+        stored.key,
+        stored.feed,
+        stored.sequence,
+        stored.received_ms,
+        encode_compact(value).encode(),
+        stored.format,
+        original=stored,
+        by=by,
+        change="deleted" if revision["type"] == DELETION else "edited",
+    )
