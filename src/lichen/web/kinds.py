@@ -5,7 +5,7 @@ breaks no page: the fault is logged, and the message is shown as one of an unkno
 """
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeVar
 
 import jinja2
 import structlog
@@ -15,10 +15,8 @@ from markupsafe import Markup
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.app import App, Kind
+from lichen.node.posts.entries import Entry
 from lichen.text.lines import clean_line
-
-if TYPE_CHECKING:
-    from lichen.apps.social.reading.entries import Entry
 
 TITLE_CHARACTERS_MAX = 200
 """Characters of a title: a line."""
@@ -57,7 +55,7 @@ class Kinds:
         return _tried(kind, lambda: show(key)) or ""
 
     @jinja2.pass_context
-    def body(self, context: Context, entry: "Entry") -> Markup:
+    def body(self, context: Context, entry: Entry) -> Markup:
         """Return what a message says, as its app shows it; its title alone has no template."""
         kind = self._kinds.get(entry.type)
         if kind is None:

@@ -16,15 +16,18 @@ from jinja2.runtime import Context
 from markupsafe import Markup
 
 from lichen.apps.installed import folder_of
-from lichen.apps.social.reading.entries import read_entry
 from lichen.feed.canonical import JsonValue, encode_string
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.revisions import original_of
 from lichen.node.app import App
 from lichen.node.attachments.attaching import undescribed
+from lichen.node.page import Shown
 from lichen.node.paths import segment_of
+from lichen.node.posts.entries import read_entry
 from lichen.people.faces import Face
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
+from lichen.text.pieces import readable_pieces
 from lichen.web.assets import Assets
 from lichen.web.forms import draw_once
 from lichen.web.keys import letters_of
@@ -34,7 +37,7 @@ from lichen.web.places import Tab
 from lichen.web.text.files import Files, file_path, show_files
 from lichen.web.text.length import folded_at
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import render
+from lichen.web.text.markdown import join_pieces, render
 from lichen.web.text.rendered import RenderCache
 from lichen.words import LANGUAGES, Words
 from lichen.words.languages import PSEUDO
@@ -67,6 +70,8 @@ class Frame(msgspec.Struct, frozen=True):
     waiting: JsonValue
     files: Files
     has_shortcuts: bool = True
+    message_parts: Callable[[Stored], Sequence[Shown]] = lambda _stored: ()
+    """Give what apps add to the page of a message."""
 
 
 class _Compiled(jinja2.BytecodeCache):
@@ -97,6 +102,7 @@ class Renderer:
         self._kinds = Kinds(apps)
         self._environments: dict[str, jinja2.Environment] = {}
         self._posts = RenderCache(render_post)
+        self._pieces = RenderCache(partial(render, links=PATHS, is_piece=True))
 
     def render(self, template: str, data: Mapping[str, object], frame: Frame) -> str:
         """Return the HTML of a page."""
@@ -139,6 +145,7 @@ class Renderer:
             "styles": self.assets.styles,
             "kinds": self._kinds,
             "read_entry": read_entry,
+            "original_of": original_of,
             "once": draw_once,
             "undescribed": undescribed,
             "file_path": file_path,
@@ -150,6 +157,7 @@ class Renderer:
             "short_id": short_id,
             "label": label_of,
             "voice": self._voice,
+            "long_voice": self._long_voice,
             "voice_preview": voice_preview,
             "json_units": json_units,
         }
@@ -159,6 +167,12 @@ class Renderer:
     def _voice(self, context: Context, text: str, key: MsgId) -> Markup:
         """Render a post: Markdown, sanitised, kept for the next time; its files as they are now."""
         return _with_files(context, self._posts.html(key, text), key)
+
+    @jinja2.pass_context
+    def _long_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:
+        """Render a public text of any length; without a key, one that is not published yet."""
+        pieces = (self._pieces.html(key or "", piece) for piece in readable_pieces(text))
+        return _with_files(context, join_pieces(pieces), key)
 
 
 @jinja2.pass_context

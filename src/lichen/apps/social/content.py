@@ -15,6 +15,11 @@ from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
+from lichen.feed.threads import NOWHERE as NOWHERE  # noqa: PLC0414 (released here)
+from lichen.feed.threads import Mention as Mention  # noqa: PLC0414 (released here)
+from lichen.feed.threads import Place as Place  # noqa: PLC0414 (released here)
+from lichen.feed.threads import parse_mentions as parse_mentions  # noqa: PLC0414 (released here)
+from lichen.feed.threads import parse_place as parse_place  # noqa: PLC0414 (released here)
 from lichen.people.abouts import (  # noqa: F401 (most were released in this module)
     ABOUT_FIELDS,
     About,
@@ -29,13 +34,6 @@ from lichen.people.abouts import (  # noqa: F401 (most were released in this mod
 )
 from lichen.text.reading import links_in
 from lichen.text.references import Target
-
-
-class Mention(msgspec.Struct, frozen=True):
-    """Something a text points at: a feed, a message, a blob or a ``#channel``."""
-
-    link: str
-    name: str = ""
 
 
 class Post(msgspec.Struct, frozen=True):
@@ -59,29 +57,6 @@ class Vote(msgspec.Struct, frozen=True):
     link: str
     value: int
     expression: str = ""
-
-
-class Place(msgspec.Struct, frozen=True):
-    """Where in which thread a message of any type says it belongs."""
-
-    root: MsgId | None = None
-    fork: MsgId | None = None
-    branch: tuple[MsgId, ...] = ()
-
-
-NOWHERE = Place()
-"""The place of what belongs to no thread but its own."""
-
-
-def parse_place(content: Mapping[str, JsonValue]) -> Place:
-    """Read root, fork and branch of a content of any type."""
-    if not ("root" in content or "fork" in content or "branch" in content):
-        return NOWHERE
-    return Place(
-        root=_message_link(content.get("root")),
-        fork=_message_link(content.get("fork")),
-        branch=_message_links(content.get("branch")),
-    )
 
 
 def parse_post(content: JsonValue) -> Post | None:
@@ -185,33 +160,7 @@ def post_size(content: Mapping[str, JsonValue], sequence: int = 9_999_999) -> tu
     return draft_units(text, sequence), TEXT_UNITS_MAX
 
 
-def _message_link(value: JsonValue) -> MsgId | None:
-    text = value.get("link") if isinstance(value, dict) else value
-    return text if is_msg_id(text) else None
-
-
-def _message_links(value: JsonValue) -> tuple[MsgId, ...]:
-    if not isinstance(value, list):
-        link = _message_link(value)
-        return () if link is None else (link,)
-    links = map(_message_link, value)
-    return tuple(dict.fromkeys(link for link in links if link is not None))
-
-
 def _parse_reply(value: JsonValue) -> tuple[tuple[MsgId, FeedId], ...]:
     if not isinstance(value, dict):
         return ()
     return tuple((key, feed) for key, feed in value.items() if is_msg_id(key) and is_feed_id(feed))
-
-
-def parse_mentions(value: JsonValue) -> tuple[Mention, ...]:
-    """Read what a post says that it mentions; what is no link is left out."""
-    if not isinstance(value, list):
-        return ()
-    mentions = []
-    for item in value:
-        link = item.get("link") if isinstance(item, dict) else item
-        name = item.get("name") if isinstance(item, dict) else ""
-        if isinstance(link, str) and (link.startswith("#") or is_link(link)):
-            mentions.append(Mention(link, name if isinstance(name, str) else ""))
-    return tuple(mentions)

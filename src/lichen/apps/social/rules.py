@@ -9,51 +9,23 @@ Everything here is a pure function of its arguments.
 
 import heapq
 import re
-from collections.abc import Collection, Container, Iterable, Iterator, Sequence
-from functools import lru_cache
-
-import msgspec
+from collections.abc import Collection, Container, Iterable, Sequence
 
 from lichen.feed.message import MsgId
+from lichen.feed.threads import ThreadMessage as ThreadMessage  # noqa: PLC0414 (released here)
+from lichen.feed.threads import message_links as message_links  # noqa: PLC0414 (released here)
 from lichen.text.lines import clean_line
-from lichen.text.reading import blocks_of
-
-TITLE_CHARACTERS_MAX = 80
-"""Characters of a text that stand for it as a title: one line of a page."""
-TITLES_KEPT = 500
-"""Titles that are kept: the same threads stand on page after page."""
-TITLE_SOURCE_CHARACTERS = 2_000
-"""Characters of a text that are looked through for its title."""
+from lichen.text.titles import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TITLES_KEPT  # noqa: F401 (released here)
+from lichen.text.titles import first_words as first_words  # noqa: PLC0414 (released here)
 
 EXPRESSION_CHARACTERS_MAX = 32
 """Characters of a vote's expression that are kept: real ones are a word or an emoji."""
 
-_find_id_values = re.compile(
-    rb'"(%[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=\.sha256)"(?!:)(?<=[:,\[].{54})', re.DOTALL
-).findall
 _PICTOGRAPH = "[\u2190-\u2bff\U0001f000-\U0001faff]\ufe0f?"
 _is_emoji = re.compile(
     f"{_PICTOGRAPH}(?:\u200d?{_PICTOGRAPH}){{0,9}}|\U0001f3f4[\U000e0030-\U000e007a]{{3,7}}\U000e007f"
 ).fullmatch
 _PLAIN_LIKES = frozenset({"like", "yup", "dig", "dug", "upvote"})
-
-
-class ThreadMessage(msgspec.Struct, frozen=True):
-    """What the order of a thread depends on. ``links``: every message the value points at."""
-
-    key: MsgId
-    links: frozenset[MsgId]
-    received_ms: float
-    timestamp: float
-
-
-def message_links(data: bytes) -> frozenset[MsgId]:
-    """Return every message id that is a value, anywhere in a message's canonical text.
-
-    Nothing is parsed: an id has one spelling there, a quotation mark within a text stands behind a
-    backslash, and one that opens a value behind a colon, a comma or a bracket.
-    """
-    return frozenset(MsgId(key.decode()) for key in _find_id_values(data))
 
 
 def sort_thread(messages: Iterable[ThreadMessage]) -> list[ThreadMessage]:
@@ -110,24 +82,6 @@ def roots(messages: Collection[ThreadMessage]) -> list[MsgId]:
         for message in sort_thread(messages)
         if not (message.links - {message.key}) & keys
     ]
-
-
-@lru_cache(maxsize=TITLES_KEPT)
-def first_words(text: str) -> str:
-    """Return the first line of a Markdown text that says anything, without its marks, shortened."""
-    for line in _lines_of(text[:TITLE_SOURCE_CHARACTERS]):
-        words = clean_line(line, 8 * TITLE_CHARACTERS_MAX)
-        if any(sign.isalnum() for sign in words):
-            if len(words) <= TITLE_CHARACTERS_MAX:
-                return words
-            cut = words[:TITLE_CHARACTERS_MAX]
-            return f"{cut.rpartition(' ')[0] or cut}…"
-    return ""
-
-
-def _lines_of(text: str) -> Iterator[str]:
-    for block in blocks_of(text):
-        yield from block.splitlines()
 
 
 def clean_expression(text: str) -> str:

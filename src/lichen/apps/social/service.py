@@ -15,6 +15,7 @@ from lichen.apps.social.publishing import Options, Published, acting, folded, pu
 from lichen.apps.social.reading import threads
 from lichen.apps.social.reading.entries import Gap
 from lichen.apps.social.reading.reactions import own_vote
+from lichen.apps.social.revising.service import REVISING_METHODS
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -224,6 +225,7 @@ def _other_feed(peer: Peer, options: Options, refusal: Phrase) -> FeedId:
 
 
 METHODS: dict[str, Method] = {
+    **REVISING_METHODS,
     "social.thread": source(thread, reads="always"),
     "social.name": answer(name, reads="always"),
     "social.names": answer(names, reads="always"),

@@ -1,7 +1,8 @@
 """Files to take away, made while they are sent: the own feed as a ZIP file, the log as JSON lines.
 
 Memory holds one run of messages or one blob, and the list of names in the ZIP file. Nothing private
-is decrypted.
+is decrypted. Posts have their current text; the JSON has the signed messages, so that it can be
+verified.
 """
 
 import io
@@ -15,8 +16,6 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from html import escape
 
-from lichen.apps.social.reading.entries import Entry, read_entry
-from lichen.apps.social.reading.profiles import open_profile
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_key_bytes, is_blob_id
 from lichen.feed.uris import to_uri
@@ -24,6 +23,8 @@ from lichen.node.attachments.attaching import open_file
 from lichen.node.attachments.kinds import FIRST_BYTES, media_type
 from lichen.node.net.runs import encode_key_value
 from lichen.node.page import OwnVisit
+from lichen.node.posts.entries import Entry, read_entry
+from lichen.people.names import own_fields_for
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 from lichen.store.log import Log, Stored
@@ -54,7 +55,7 @@ def log_pieces(log: Log) -> Iterator[bytes]:
     packer = zlib.compressobj(wbits=GZIP)
     after, end = 0, log.last_no
     while after < end and (run := log.since(after, RUN_MESSAGES)):
-        yield packer.compress(b"".join(encode_key_value(stored) + b"\n" for stored in run))
+        yield packer.compress(b"".join(encode_key_value(stored.signed) + b"\n" for stored in run))
         after = run[-1].received_no
     yield packer.flush()
 
@@ -73,6 +74,10 @@ def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
                         yield bytes(written.data)
                         written.data.clear()
     yield bytes(written.data)
+
+
+def _is_shown(entry: Entry) -> bool:
+    return entry.type == "post" and entry.change != "deleted"
 
 
 class _Written(io.RawIOBase):
@@ -125,7 +130,7 @@ class _Archive:
     """The own feed up to the message that was the last when the download began."""
 
     def __init__(self, visit: OwnVisit) -> None:
-        self._peer = visit.service.peer_for("social")
+        self._peer = visit.peer
         self._words = visit.words
         self._last = self._peer.log.received(self._peer.id)
         self._links = _Links(visit.service.store.blobs)
@@ -151,7 +156,7 @@ class _Archive:
                 yield stored
 
     def _posts(self) -> Iterator[Entry]:
-        return (entry for entry in map(read_entry, self._messages()) if entry.type == "post")
+        return filter(_is_shown, map(read_entry, self._messages()))
 
     def _json(self) -> Iterator[bytes]:
         yield b"["
@@ -159,32 +164,34 @@ class _Archive:
             # Also files of other messages than posts: earlier portraits, articles, gatherings.
             for blob in filter(is_blob_id, _BLOB.findall(stored.data.decode())):
                 self._links.blob(blob)
-            yield (b",\n" if number else b"\n") + encode_key_value(stored)
+            yield (b",\n" if number else b"\n") + encode_key_value(stored.signed)
         yield b"\n]\n"
 
     def _html(self) -> Iterator[str]:
         own, words = self._peer.id, self._words
-        profile = open_profile(self._peer, own, own)
-        name = escape(profile.face.name or own)
+        profile = own_fields_for(self._peer, own, own)
+        name = escape(profile.get("name") or own)
         yield (
             f'<!doctype html>\n<html lang="{words.tag}" dir="{words.direction}">'
             '<meta charset="utf-8"><meta name="viewport" content="width=device-width">'
             f"<title>{name}</title><style>{STYLE}</style>\n<header>"
         )
-        if profile.face.image:
-            yield f'<img src="{self._links.blob(profile.face.image)}" alt="" width="96">'
+        if is_blob_id(image := profile.get("image")):
+            yield f'<img src="{self._links.blob(image)}" alt="" width="96">'
         yield f'<h1 dir="auto">{name}</h1><p>{own}</p>'
-        yield f"{self._text(profile.description or '')}</header><main>\n"
+        yield f"{self._text(profile.get('description') or '')}</header><main>\n"
         yield from map(self._article, self._posts())
         yield "</main></html>\n"
 
     def _article(self, post: Entry) -> str:
         head = [escape(self._words.moment(post.shown_ms / 1000))]
+        if post.change:
+            head.append(escape(self._words.gettext("edited")))
         if post.channel:
             head.append(f"<bdi>#{escape(post.channel)}</bdi>")
         if post.place.root:
             root = self._peer.log.get(post.place.root)
-            is_here = root and root.feed == post.feed and read_entry(root).type == "post"
+            is_here = root and root.feed == post.feed and _is_shown(read_entry(root))
             to = f"#post-{root.sequence}" if root and is_here else to_uri(post.place.root)
             head.append(f'<a href="{to}">{escape(self._words.gettext("Reply in a thread"))}</a>')
         text, warning = self._text(post.text), post.content.get("contentWarning")

@@ -12,18 +12,17 @@ from uuid import NAMESPACE_URL, uuid5
 
 import msgspec
 
-from lichen.apps.social.pages.shared import feed_at, message_at
-from lichen.apps.social.reading import newest
-from lichen.apps.social.reading.entries import Entry, read_entry
-from lichen.apps.social.reading.threads import title_of
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import normalize_channel
 from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
+from lichen.node.posts.asking import feed_at, message_at
+from lichen.node.posts.entries import Entry, read_entry, title_of
 from lichen.people.circle import circle_of
 from lichen.people.faces import faces
 from lichen.store.log import Stored
+from lichen.store.log.values import Revised
 from lichen.text.lines import clean_line
 from lichen.web.rendering import short_id
 from lichen.web.text.links import PATHS
@@ -86,27 +85,40 @@ async def send_atom(visit: OwnVisit) -> Answer:
 
 async def _find_subject(visit: OwnVisit) -> _Subject:
     await visit.peer.folded()
-    return await asyncio.to_thread(_read_subject, visit.for_app("social"))
+    return await asyncio.to_thread(_read_subject, visit)
 
 
-def _read_subject(visit: Visit) -> _Subject:
+def _read_subject(visit: OwnVisit) -> _Subject:
     peer = visit.peer
     circle = circle_of(peer, peer.id)
     if "feed" in visit.path:
         feed = feed_at(visit)
-        posts = newest.posts_by(peer, circle, feed, ENTRIES_MAX)
+        posts = _newest(visit, feed)
         return _Subject(PATHS.feed(feed), _names(visit, [feed])[feed], posts)
     if "message" in visit.path:
         key = message_at(visit)
         root = peer.log.get(key)
-        title = title_of(read_entry(root)) if root and root.feed not in circle.blocks else ""
-        posts = newest.posts_in_thread(peer, circle, key, ENTRIES_MAX)
+        title = title_of(read_entry(root)) if root and root.feed not in circle.hidden else ""
+        posts = _newest(visit, key)
         return _Subject(PATHS.message(key), title or short_id(key), posts)
     name = normalize_channel(visit.path["channel"])
     if name is None:
         raise ApiError("not-found", N_("This address is incomplete or mistyped."))
-    posts = newest.posts_in_channel(peer, circle, name, ENTRIES_MAX)
+    posts = _newest(visit, f"#{name}")
     return _Subject(PATHS.channel(name), f"#{name}", posts)
+
+
+def _newest(visit: OwnVisit, subject: str) -> list[Stored]:
+    return [
+        stored
+        for app in visit.service.apps
+        if app.newest_posts is not None
+        for stored in app.newest_posts(visit.service.peer_for(app.name), subject, ENTRIES_MAX)
+    ]
+
+
+def _last_change(entry: Entry) -> Entry:
+    return read_entry(entry.stored.by) if isinstance(entry.stored, Revised) else entry
 
 
 def _names(visit: Visit, feeds: Iterable[FeedId]) -> dict[FeedId, str]:
@@ -118,7 +130,7 @@ def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
     entries = [read_entry(each) for each in subject.posts if visit.peer.log.is_checked(each)]
     entries.sort(key=lambda entry: entry.shown_ms, reverse=True)
     names = _names(visit, (entry.feed for entry in entries))
-    updated_ms = max((entry.received_ms for entry in entries), default=0)
+    updated_ms = max((_last_change(entry).received_ms for entry in entries), default=0)
     lines = [
         '<?xml version="1.0" encoding="utf-8"?>',
         '<feed xmlns="http://www.w3.org/2005/Atom">',
@@ -139,17 +151,20 @@ def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
 
 def _encode_entry(entry: Entry, author: str, links: _ReaderLinks) -> str:
     words, warning = links.visit.words, entry.content.get("contentWarning")
-    if isinstance(warning, str) and warning:
+    if entry.change == "deleted":  # left out, it would stay in readers as it was
+        content = plain(words.gettext("Deleted by its author."))
+    elif isinstance(warning, str) and warning:
         hint = words.gettext("This post has a content warning. Open it in Lichen to read it.")
         content = plain(warning) + plain(hint)
     else:
         content = render(entry.text, links)
     time = words.iso(entry.shown_ms / 1000)
+    updated = words.iso(max(entry.shown_ms, _last_change(entry).shown_ms) / 1000)
     category = f'<category term="{_line(entry.channel)}"/>' if entry.channel else ""
     return (
         f"<entry><id>{to_uri(entry.key)}</id><title>{_line(title_of(entry) or author)}</title>"
         f"<author><name>{_line(author)}</name><uri>{links.feed(entry.feed)}</uri></author>"
-        f"<published>{time}</published><updated>{time}</updated>"
+        f"<published>{time}</published><updated>{updated}</updated>"
         f'<link href="{links.message(entry.key)}"/>{category}'
         f'<content type="html">{escape(content, quote=False)}</content></entry>'
     )

@@ -7,7 +7,7 @@ links. At the end an exact list of tags and attributes decides what remains, wha
 
 import html
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import cast
 
 import nh3
@@ -48,18 +48,29 @@ _cleaner = nh3.Cleaner(
 _TURNING = re.compile("[\u202a-\u202e]")
 _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-\U0001efff]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
+_HEADING = re.compile(r"<(/?)h([3-6])>")
 _SPACES = re.compile(r"\s+")
 
 
-def render(text: str, links: Links) -> str:
-    """Return a text as HTML that can stand in a page."""
+def render(text: str, links: Links, *, is_piece: bool = False) -> str:
+    """Return a text as HTML that can stand in a page; a piece after ``join_pieces``."""
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
     parser = _PARSER if has_room_for_tables(text) else _PARSER_WITHOUT_TABLES
-    return _cleaner.clean(
-        parser.render(text, {"links": links, "pictures": iter(range(PICTURES_MAX))})
-    )
+    env = {"links": links, "pictures": iter(range(PICTURES_MAX)), "is_piece": is_piece}
+    return _cleaner.clean(parser.render(text, env))
+
+
+def join_pieces(pieces: Iterable[str]) -> str:
+    """Join the HTML of the pieces of a long text; its headings then skip no level."""
+    above: list[str] = []
+
+    def place(found: re.Match[str]) -> str:
+        above[:] = [level for level in above if level < found[2]] + [found[2]]
+        return f"<{found[1]}h{len(above) + 2}>"
+
+    return _HEADING.sub(place, "".join(pieces))
 
 
 def plain(text: str) -> str:
@@ -90,7 +101,7 @@ def _lower_headings(state: StateCore) -> None:
     level = 2
     for token in state.tokens:
         if token.type == "heading_open":
-            level = min(int(token.tag[1:]) + 2, level + 1, 6)
+            level = min(int(token.tag[1:]) + 2, 6 if state.env.get("is_piece") else level + 1, 6)
         if token.type in {"heading_open", "heading_close"}:
             token.tag = f"h{level}"
 

@@ -1,4 +1,4 @@
-"""Rendered texts, kept for a while: a message never changes, so neither does its HTML."""
+"""Rendered texts, kept for a while."""
 
 import threading
 from collections import OrderedDict
@@ -11,7 +11,7 @@ CHARACTERS_MAX = 8_000_000
 
 
 class RenderCache:
-    """The HTML of messages by their key; the least recently shown are forgotten first."""
+    """The HTML of messages by key and text; the least recently shown are forgotten first."""
 
     __slots__ = ("_characters", "_characters_max", "_entries_max", "_kept", "_lock", "_render")
 
@@ -25,23 +25,24 @@ class RenderCache:
         self._entries_max = entries_max
         self._characters_max = characters_max
         self._characters = 0
-        self._kept: OrderedDict[str, str] = OrderedDict()
+        self._kept: OrderedDict[tuple[str, int], str] = OrderedDict()
         self._lock = threading.Lock()
 
     def html(self, key: str, text: str) -> str:
         """Return the HTML of a message's text, rendered now or before."""
+        version = (key, hash(text))  # an edit changes the text and keeps the key
         with self._lock:
-            known = self._kept.get(key)
+            known = self._kept.get(version)
             if known is not None:
-                self._kept.move_to_end(key)
+                self._kept.move_to_end(version)
                 return known
         # Not under the lock: two threads may render the same text, and neither waits.
         made = self._render(text)
         with self._lock:
-            self._keep(key, made)
+            self._keep(version, made)
         return made
 
-    def _keep(self, key: str, made: str) -> None:
+    def _keep(self, key: tuple[str, int], made: str) -> None:
         self._characters += len(made) - len(self._kept.pop(key, ""))
         self._kept[key] = made
         while len(self._kept) > self._entries_max or self._characters > self._characters_max:

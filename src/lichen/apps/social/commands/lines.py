@@ -4,6 +4,7 @@ from lichen.apps.social import content as social
 from lichen.cli.app import Content, Naming
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import _
+from lichen.feed.revisions import original_of
 from lichen.people import abouts
 
 
@@ -54,3 +55,15 @@ def vote_line(content: Content, _author: str, _names: Naming) -> str:
         return ""
     words = _("likes {message}") if vote.value > 0 else _("no longer likes {message}")
     return words.format(message=short_id(vote.link))
+
+
+def edit_line(content: Content, _author: str, _names: Naming) -> str:
+    """Tell which post somebody edits. The text is shown at that post, if the edit is valid."""
+    key = original_of(content)
+    return _("edits {message}").format(message=short_id(key)) if key else ""
+
+
+def drop_content_request_line(content: Content, _author: str, _names: Naming) -> str:
+    """Tell which message somebody asks to delete."""
+    key = original_of(content)
+    return _("asks to delete {message}").format(message=short_id(key)) if key else ""

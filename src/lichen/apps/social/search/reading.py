@@ -23,14 +23,13 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
-from lichen.apps.social.reading.entries import Entry
-from lichen.apps.social.reading.threads import title_of
 from lichen.apps.social.search.excerpts import Excerpt, excerpt_of
 from lichen.apps.social.search.indexes import Index
 from lichen.apps.social.search.query import BEST, NEWEST, Query, can_fit, matching
 from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, author_number
 from lichen.apps.social.search.words import TEXT_MEMBERS
 from lichen.feed.message import FeedId
+from lichen.node.posts.entries import Entry, title_of
 from lichen.people.abouts import parse_about
 from lichen.people.circle import Circle, as_list, circle_of
 from lichen.store.records import Records
@@ -243,7 +242,7 @@ class _Asked:
     def best(self, start: Cursor) -> "_Window":
         """Return the best messages, for a further page in the order of the first one."""
         kept = _best_orders.setdefault(self._store, deque(maxlen=BEST_KEPT_MAX))
-        asked = (self._index.view, self._match, start.top, self._times(), self._circle.blocks)
+        asked = (self._index.view, self._match, start.top, self._times(), self._circle.hidden)
         if start.written_s == 0:
             for known, window in tuple(kept):
                 if known == asked:
@@ -274,7 +273,7 @@ class _Asked:
                 "bottom": bottom,
                 "after": after,
                 "before": before,
-                "blocked": _numbers_listed(self._circle.blocks),
+                "blocked": _numbers_listed(self._circle.hidden),
                 "most": most + 1,
             },
         )
@@ -307,7 +306,8 @@ class _Asked:
             entry.received_no: entry
             for entry in entries
             if int(entry.shown_ms // 1000) == seconds[entry.received_no]
-            and entry.feed not in self._circle.blocks
+            and entry.change != "deleted"
+            and entry.feed not in self._circle.hidden
         }
         for number in _outdated(self._store, shown.values()):
             del shown[number]
@@ -322,7 +322,7 @@ def _shown(
     titles = {
         thread: title_of(index.read(root))
         for thread, root in store.log.with_keys(threads).items()
-        if root.feed not in circle.blocks
+        if root.feed not in circle.hidden
     }
     words = query.said
     for entry in entries:

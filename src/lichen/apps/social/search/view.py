@@ -13,15 +13,20 @@ what people say.
 Private posts have the same tables in private.db, named ``private_search`` and so on.
 
 The fold is commutative and idempotent, for a row depends on its message alone and replaces itself.
+An edit or deletion replaces the row of its original; ``search_revised`` says which one did, so that
+neither the original nor an earlier edit comes back.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from typing import cast
 
 import apsw
+from msgspec.structs import replace
 
 from lichen.apps.social.search.words import TOKENIZER, facets_of, indexed_text, named_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
+from lichen.feed.revisions import DELETION, REVISES, Content, revise
 from lichen.people.rules import believable_ms
 from lichen.store.views import FoldRow
 from lichen.words import N_
@@ -36,6 +41,11 @@ SPAN_BITS = 12
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
 _ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
+_SET_REVISED = """
+INSERT INTO search_revised VALUES (?, ?, ?) ON CONFLICT DO UPDATE
+SET is_deletion = excluded.is_deletion, sequence = excluded.sequence
+WHERE (excluded.is_deletion, excluded.sequence) >= (is_deletion, sequence)
+"""
 _WIDEN_SPAN = """
 INSERT INTO {}_spans(span, first_s, last_s) VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET
 first_s = min(first_s, excluded.first_s), last_s = max(last_s, excluded.last_s)
@@ -61,14 +71,33 @@ class SearchView:
 
     name = "social_search"
     title = N_("Search index")
-    version = 2
+    version = 3
     table = "search"
     schema = f"""{_tables(table)}
     CREATE VIRTUAL TABLE search_names USING fts5(
         named, content='', contentless_delete=1, tokenize="{TOKENIZER}");
+    CREATE TABLE search_revised(
+        original INTEGER PRIMARY KEY, is_deletion INTEGER NOT NULL,
+        sequence INTEGER NOT NULL) STRICT;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add what messages say now."""
+        current = {row.received_no: row for row in rows if row.type not in REVISES}
+        for (number,) in db.execute(
+            "SELECT original FROM search_revised WHERE original BETWEEN ? AND ?",
+            (min(current, default=0), max(current, default=0)),
+        ):
+            current.pop(number, None)
+        for row in rows:
+            if row.original is not None and _replaces(db, row, row.original.received_no):
+                content = revise(
+                    cast("Content", row.original.content), cast("Content", row.content)
+                )
+                current[row.original.received_no] = replace(row.original, content=content)
+        self._add(db, current.values())
+
+    def _add(self, db: apsw.Connection, rows: Iterable[FoldRow]) -> None:
         """Add what messages say. In order of number: FTS5 writes a segment at each step back."""
         found, times, named = [], [], []
         for row in rows:
@@ -93,12 +122,23 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
+    version = 2
     table = "private_search"
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add what posts say. Other types hold keys and facts of apps, which no page shows."""
-        super().fold(db, [row for row in rows if row.type == "post"])
+        self._add(db, [row for row in rows if row.type == "post"])
+
+
+def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:
+    """Take a message out of the index, unless a revision that counts more was folded before."""
+    db.execute(_SET_REVISED, (original, revision.type == DELETION, revision.sequence))
+    if not db.changes():
+        return False
+    db.execute("DELETE FROM search WHERE rowid = ?", (original,))
+    db.execute("DELETE FROM search_times WHERE received_no = ?", (original,))
+    return True
 
 
 def _spans(times: Sequence[tuple[int, int, int]]) -> list[tuple[int, int, int]]:

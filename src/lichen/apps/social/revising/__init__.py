@@ -1,0 +1,1 @@
+"""Editing and deleting own messages, and the history of a post."""
