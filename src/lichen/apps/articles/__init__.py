@@ -1,0 +1,1 @@
+"""Articles: public texts that are longer than a message."""

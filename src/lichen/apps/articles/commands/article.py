@@ -1,0 +1,119 @@
+"""``article list``, ``show`` and ``publish``."""
+
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.naming import Way, mention_option, parse_mentions, say
+from lichen.cli.publishing import (
+    attach_option,
+    check_files,
+    describe_option,
+    dry_run_option,
+    encoding_option,
+    read_stdin,
+    report_published,
+    with_files,
+)
+from lichen.cli.rendering import local_time
+from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.terminal import clean_block, clean_line, short_id
+from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+
+_FAULTS = {
+    "asked": (Exit.UNREACHABLE, _("The text of this article is not here yet.")),
+    "large": (Exit.LIMIT, _("This article is too long to show.")),
+    "unreadable": (Exit.INVALID, _("This article has no readable text.")),
+    "deleted": (Exit.NOT_FOUND, _("Deleted by its author.")),
+}
+
+
+@command("list", examples=("lichen article list", "lichen article list --json"), exits=OPENS_DATA)
+async def list_command(session: Session) -> None:
+    """List articles, last received first."""
+    async with session.client() as client:
+        found, names = [each async for each in client.source("articles.list")], Names(client)
+        await names.learn(text_member(each, "author") for each in found)
+        await tell_missing(session.out, client)
+    for article in found:
+        session.out.value(article, _head(article, names))
+    if not found:
+        session.out.words(_("No articles yet. Publish one: lichen article publish"))
+
+
+@command(
+    "show",
+    examples=("lichen article show %Kwa6Ey", "lichen article show %Kwa6Ey | less"),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID, Exit.LIMIT),
+)
+@click.argument("message", metavar="ID")
+async def show_command(session: Session, message: str) -> None:
+    """Print the Markdown of an article. A running peer asks others for a missing text."""
+    async with session.client() as client:
+        found = await client.call("articles.get", {"id": await resolve(client, message, MESSAGE)})
+        article, names = member(found, "article"), Names(client)
+        await names.learn([text_member(article, "author")])
+    if fault := _FAULTS.get(text_member(found, "state")):
+        blob = text_member(article, "blob")
+        hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
+        raise ApiError(fault[0].slug, fault[1], hint)
+    session.out.words(_head(article, names))
+    session.out.value(found, clean_block(text_member(found, "text")).rstrip("\n"))
+
+
+@command(
+    "publish",
+    examples=('lichen article publish "A clay oven" < oven.md',),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.LIMIT),
+)
+@click.argument("title")
+@click.option("--summary", metavar="TEXT", help=_("Shown in lists; by default the first words."))
+@mention_option
+@attach_option
+@describe_option
+@encoding_option
+@dry_run_option
+async def publish_command(
+    session: Session,
+    title: str,
+    summary: str | None,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
+) -> None:
+    """Publish the Markdown on standard input as an article, for everybody."""
+    check_files(files, descriptions)
+    text = read_stdin(encoding)
+    async with session.client() as client:
+        request: dict[str, JsonValue] = {
+            "title": title,
+            "summary": summary,
+            "text": await with_files(client, text, files, descriptions, is_private=False),
+            "people": await parse_mentions(client, mentions),
+            "dryRun": is_dry_run,
+        }
+        answer = await say(session, client, request, is_piped=True, way=Way("articles.publish"))
+    report_published(session.out, answer, _("Manyverse may not show articles."))
+
+
+def _head(article: JsonValue, names: Names) -> str:
+    time, key = local_time(number_member(article, "timestamp")), text_member(article, "id")
+    title = clean_line(text_member(article, "contentWarning") or text_member(article, "title"))
+    return f"{time}  {names.name(text_member(article, 'author'))}  {title}  {short_id(key)}"
+
+
+article_command = section(
+    "article",
+    _("Articles: public texts that are longer than a post."),
+    list_command,
+    show_command,
+    publish_command,
+)

@@ -1,0 +1,35 @@
+"""``{type: "blog", title, summary, blog, thumbnail, mentions}``, as in Patchwork and Patchfox.
+
+``blog`` is a blob of Markdown. Strangers wrote the content: anything may be in it.
+"""
+
+from collections.abc import Mapping
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId
+from lichen.feed.refs import is_blob_id
+from lichen.people.abouts import link_of
+from lichen.text.lines import clean_line
+
+TYPE = "blog"
+LINES = {"title": 200, "summary": 500, "contentWarning": 200}
+"""The members that are one line each, and their characters at most: they stand in lists."""
+TEXT_BYTES_MAX = 256_000
+"""Bytes of a text that is published or shown: some 40,000 words, like a page of long posts."""
+
+
+def line_of(content: Mapping[str, JsonValue], name: str) -> str:
+    """Return one of ``LINES``; empty if there is none."""
+    value = content.get(name)
+    return clean_line(value, LINES[name]) if isinstance(value, str) else ""
+
+
+def title_of(content: Mapping[str, JsonValue]) -> str:
+    """Return the title; if there is a content warning, that alone."""
+    return line_of(content, "contentWarning") or line_of(content, "title")
+
+
+def blob_of(content: Mapping[str, JsonValue], name: str) -> BlobId | None:
+    """Return the blob that a member links."""
+    link = link_of(content.get(name))
+    return link if is_blob_id(link) else None

@@ -1,0 +1,84 @@
+"""The pages to list, read and write articles."""
+
+import asyncio
+
+from lichen.apps.articles.reading import find_article, list_articles, read_text
+from lichen.apps.articles.writing import publish_article
+from lichen.feed.canonical import JsonValue
+from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
+from lichen.node.paths import segment_of
+from lichen.node.posts.asking import Options, message_at, number_in
+from lichen.node.posts.forms import TextForm, Typed
+from lichen.people.circle import circle_of
+
+WRITE = "/articles/write"
+
+
+def path_of(key: str) -> str:
+    """Return the path of an article's page."""
+    return f"/articles/{segment_of(key)}"
+
+
+async def show_articles(visit: Visit) -> Answer:
+    """List articles."""
+    await visit.peer.folded()
+    articles, older = await asyncio.to_thread(list_articles, visit.peer, number_in(visit, "before"))
+    faces = await visit.peer.faces(each.author for each in articles)
+    return Shown("articles/all.html", {"articles": articles, "older": older, "faces": faces})
+
+
+async def show_article(visit: Visit) -> Answer:
+    """Show an article; with ``?anyway`` also that of a stranger or of somebody hidden."""
+    peer, asks = visit.peer, "anyway" in visit.query
+    article = await find_article(peer, message_at(visit))
+    if not asks and article.author in circle_of(peer, peer.id).hidden:
+        return Shown("articles/hidden.html", {"author": article.author})
+    state, text = await read_text(peer, article, asks=asks)
+    faces = await peer.faces([article.author])
+    data = {"article": article, "state": state, "text": text, "faces": faces}
+    return Shown("articles/one.html", data)
+
+
+async def watch_text(visit: Visit) -> JsonValue:
+    """Tell a page that waits for a text whether it still has to."""
+    blob = (await find_article(visit.peer, visit.query.get("id"))).blob
+    return {"version": "waiting" if blob and visit.peer.blobs.size(blob) is None else "done"}
+
+
+async def show_writing(visit: Visit) -> Answer:
+    """Show the form, with the last draft."""
+    return await _show_form(visit, _form(visit).open())
+
+
+async def send_article(visit: Visit) -> Answer:
+    """Preview, publish or discard an article."""
+
+    async def publish(options: Options) -> str:
+        return path_of(str((await publish_article(visit.peer, options))["id"]))
+
+    sent = await _form(visit).send(publish, "/articles")
+    return sent if isinstance(sent, Moved) else await _show_form(visit, sent)
+
+
+async def save_draft(visit: Visit) -> Answer:
+    """Keep what is typed so far."""
+    return _form(visit).save()
+
+
+def _form(visit: Visit) -> TextForm:
+    return TextForm(visit, "article", {"title": "", "summary": "", "text": ""})
+
+
+async def _show_form(visit: Visit, typed: Typed) -> Shown:
+    data = await _form(visit).shown(typed) | {"path": WRITE}
+    return Shown("articles/write.html", data, 400 if typed.fault else 200)
+
+
+PAGES = (
+    Page("/articles", show_articles),
+    Page(WRITE, show_writing),
+    Page(WRITE, send_article, "POST"),
+    Page(f"{WRITE}/draft", save_draft, "POST"),
+    Page("/articles/{message}", show_article),
+)
+WATCHES = (Watch("articles.text", watch_text),)

@@ -1,0 +1,93 @@
+"""Articles: long texts, drafts, and blobs that are missing or no text."""
+
+import re
+from typing import Any
+
+import pytest
+
+from lichen.apps.articles.content import TEXT_BYTES_MAX
+from lichen.apps.articles.pages import WRITE, path_of
+from lichen.feed.refs import blob_id_from_bytes
+
+LONG = (
+    "[far][end]\n\n"
+    + ("## A\n### B\n**Clay** " + "and straw " * 90 + "\n\n```\none\n\ntwo\n```\n\n") * 20
+    + "Thanks, @Anna\n\n[end]: https://example.org/\n"
+)
+
+
+def test_a_long_article_from_draft_to_deletion(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        annas = writer(1), writer(2)
+        for anna in annas:
+            await house.call("social.setName", {"id": anna.id, "name": "Anna"})
+        form = {"draft": "article " + "a" * 16, "title": "", "text": LONG, "act": "publish"}
+        await house.post(f"{WRITE}/draft", form)
+        assert LONG in (await house.get(WRITE)).text
+        assert "straw" not in (await house.get(f"{WRITE}.json")).text
+        await house.post(WRITE, {**form, "text": "other window", "was": "x", "act": "preview"})
+        assert LONG in (await house.get(f"{WRITE}?draft={'a' * 16}")).text
+        assert "Choose whom you mean" in (await house.post(WRITE, form)).text
+        form["who Anna"] = annas[1].id
+        assert "needs a title" in (await house.post(WRITE, form)).text
+        form["title"] = "Oven"
+        giant = "x" * (TEXT_BYTES_MAX + 1)
+        assert f"{giant}</textarea>" in (await house.post(WRITE, {**form, "text": giant})).text
+
+        (path,) = {(await house.post(WRITE, form)).headers["location"] for _ in range(2)}
+        (content,) = house.own_messages()[2:]
+        assert content["mentions"] == [{"link": annas[1].id, "name": "Anna"}]
+        page = (await house.get(path)).text
+        assert page.count("<strong>Clay</strong>") == page.count("<code>one\n\ntwo\n</code>") == 20
+        assert page.count("<h3>A</h3>\n<h4>B</h4>") == 20
+        assert 'href="https://example.org/"' in page
+        drafts = house.service.store.local.desk.drafts().values()
+        assert [each.text for each in drafts] == ["other window"]
+        assert "Oven" in (await house.get("/articles")).text
+        await house.post(path.replace("articles", "message") + "/delete", {})
+        for each in (path, f"{path}.json", "/articles"):
+            page = await house.get(each)
+            assert (page.status_code, re.findall("Oven|straw", page.text)) == (200, [])
+
+        many = {
+            "title": "Many",
+            "text": " ".join(f"[{'w' * 80}]({writer(n).id})\n" for n in range(99)),
+        }
+        made = await house.call("articles.publish", many)
+        assert 20 < len(made["message"]["value"]["content"]["mentions"]) < 99
+
+    visit(scene)
+
+
+def test_odd_articles_of_others(visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scene(house: Any) -> None:
+        anna, blobs, never = writer(1), house.service.blobs, blob_id_from_bytes(bytes(32))
+        wanted: list[str] = []
+        monkeypatch.setattr(blobs, "want", wanted.append)
+        for blob, words in (
+            (await blobs.add("Käse\r\n".encode("utf-16")), "<p>Käse</p>"),
+            (await blobs.add(b"\x89PNG\xff\xff"), "no readable text"),
+            (await blobs.add(b"x" * (TEXT_BYTES_MAX + 1)), "too long to show"),
+            ([], "no readable text"),
+            (never, "nobody was asked"),
+        ):
+            key = anna.write(type="blog", blog=blob, title=[], summary=1, thumbnail=never)
+            await house.receive(anna)
+            assert words in (await house.get(path_of(key))).text
+        assert wanted == []
+        await house.call("social.follow", {"id": anna.id})
+        assert "peers are asked" in (await house.get(path_of(key))).text
+        assert never in wanted
+
+        for _ in range(17):
+            anna.write(type="blog", title="the ending", contentWarning="spoiler")
+        await house.receive(anna)
+        first = (await house.get("/articles.json")).json()
+        second = (await house.get(f"/articles.json?before={first['older']}")).json()
+        assert (len(first["articles"]), len(second["articles"]), second["older"]) == (20, 2, None)
+        assert "the ending" not in (await house.get("/articles")).text
+        await house.call("social.block", {"id": anna.id})
+        assert "No articles yet" in (await house.get("/articles")).text
+        assert "is hidden" in (await house.get(path_of(key))).text
+
+    visit(scene)
