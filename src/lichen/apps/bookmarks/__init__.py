@@ -1,0 +1,1 @@
+"""Finding messages again: private bookmarks and public tags."""

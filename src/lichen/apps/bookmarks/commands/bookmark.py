@@ -1,0 +1,49 @@
+"""``bookmark list``, ``add`` and ``remove``."""
+
+import click
+
+from lichen.apps.bookmarks.commands.lines import show_lines
+from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.exits import Exit
+from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.session import Session, member
+from lichen.cli.words import _
+
+FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+
+
+@command("list", examples=("lichen bookmark list",), exits=OPENS_DATA)
+async def list_command(session: Session) -> None:
+    """List your bookmarks, the one added last first."""
+    await show_lines(session, "bookmarks.list", {})
+
+
+@command("add", examples=("lichen bookmark add %Kwa6Ey",), exits=FINDS)
+@click.argument("message", metavar="ID")
+async def add_command(session: Session, message: str) -> None:
+    """Bookmark a message."""
+    await _set(session, message, _("Bookmark added."), removes=False)
+
+
+@command("remove", examples=("lichen bookmark remove %Kwa6Ey",), exits=FINDS)
+@click.argument("message", metavar="ID")
+async def remove_command(session: Session, message: str) -> None:
+    """Remove the bookmark of a message."""
+    await _set(session, message, _("Bookmark removed."), removes=True)
+
+
+async def _set(session: Session, message: str, done: str, *, removes: bool) -> None:
+    async with session.client() as client:
+        key = await resolve(client, message, MESSAGE)
+        answer = await client.call("bookmarks.set", {"id": key, "remove": removes})
+    same = _("Nothing to change; nothing was published.")
+    session.out.value(answer, same if member(answer, "already") else done)
+
+
+bookmark_command = section(
+    "bookmark",
+    _("Bookmarks: encrypted notes in your feed that only you can read."),
+    list_command,
+    add_command,
+    remove_command,
+)

@@ -1,0 +1,70 @@
+"""``tag list``, ``show``, ``add`` and ``remove``."""
+
+import click
+
+from lichen.apps.bookmarks.commands.lines import show_lines
+from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.publishing import report_published
+from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.terminal import clean_line
+from lichen.cli.words import _
+
+FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+
+
+@command("list", examples=("lichen tag list", "lichen tag list %Kwa6Ey"), exits=FINDS)
+@click.argument("message", metavar="[ID]", required=False)
+async def list_command(session: Session, message: str | None) -> None:
+    """List your tags and those that others used lately, or the tags of a message."""
+    async with session.client() as client:
+        key = None if message is None else await resolve(client, message, MESSAGE)
+        found = [each async for each in client.source("tags.list", {"id": key})]
+        await tell_missing(session.out, client)
+    for tag in found:
+        name, count = clean_line(text_member(tag, "name")), int(number_member(tag, "count"))
+        session.out.value(tag, f"{text_member(tag, 'id')}  {name} ({count})")
+    if not found:
+        session.out.words(_("This list is empty"))
+
+
+@command("show", examples=("lichen tag show recipes",), exits=FINDS)
+@click.argument("tag")
+async def show_command(session: Session, tag: str) -> None:
+    """List the messages with a tag, given by its name or its whole id."""
+    await show_lines(session, "tags.messages", {"tag": tag})
+
+
+@command("add", examples=("lichen tag add %Kwa6Ey recipes",), exits=FINDS)
+@click.argument("message", metavar="ID")
+@click.argument("tag")
+async def add_command(session: Session, message: str, tag: str) -> None:
+    """Add a public tag to a message. A new name creates a tag."""
+    await _set(session, message, tag, removes=False)
+
+
+@command("remove", examples=("lichen tag remove %Kwa6Ey recipes",), exits=FINDS)
+@click.argument("message", metavar="ID")
+@click.argument("tag")
+async def remove_command(session: Session, message: str, tag: str) -> None:
+    """Remove a tag that you added to a message."""
+    await _set(session, message, tag, removes=True)
+
+
+async def _set(session: Session, message: str, tag: str, *, removes: bool) -> None:
+    async with session.client() as client:
+        key = await resolve(client, message, MESSAGE)
+        answer = await client.call("tags.set", {"id": key, "tag": tag, "remove": removes})
+    report_published(session.out, answer, "")
+
+
+tag_command = section(
+    "tag",
+    _("Tags: public labels that anybody can add to a message."),
+    list_command,
+    show_command,
+    add_command,
+    remove_command,
+)

@@ -1,0 +1,79 @@
+"""The lists of bookmarks and tags, and their forms on the page of a message."""
+
+import asyncio
+
+from lichen.apps.bookmarks import tags
+from lichen.apps.bookmarks.bookmarks import bookmarks_of, is_bookmarked, set_bookmark
+from lichen.apps.bookmarks.listing import PAGE_LINES, REASONS, Line, lines_of
+from lichen.node.page import Answer, Moved, Page, Shown, Visit
+from lichen.node.paths import segment_of
+from lichen.node.peer import Peer
+from lichen.node.posts.asking import message_at, number_in
+from lichen.store.log import Stored
+
+
+def message_part(peer: Peer, stored: Stored) -> Shown:
+    """Return the bookmark and the tags of a message."""
+    data = {
+        "is_bookmarked": is_bookmarked(peer, stored.key),
+        "tags": tags.tags_on(peer, stored.key),
+        "own_tags": tags.own_tags(peer),
+        "most": tags.NAME_CHARACTERS_MAX,
+    }
+    return Shown("bookmarks/message.html", data)
+
+
+async def show_bookmarks(visit: Visit) -> Answer:
+    """List the bookmarks."""
+    await visit.peer.folded()
+    keys, start = await bookmarks_of(visit.peer), number_in(visit, "start") or 0
+    end = start + PAGE_LINES
+    lines = await asyncio.to_thread(lines_of, visit.peer, keys[start:end])
+    return await _show_lines(visit, lines, None, f"start={end}" if keys[end:] else "")
+
+
+async def send_bookmark(visit: Visit) -> Answer:
+    """Add or remove a bookmark."""
+    key = message_at(visit)
+    await set_bookmark(visit.peer, key, is_set="remove" not in visit.form)
+    is_in_list = visit.form.get("remove") == "list"
+    return Moved("/bookmarks" if is_in_list else f"/message/{segment_of(key)}#bookmark")
+
+
+async def show_tags(visit: Visit) -> Answer:
+    """List own tags, and those that others used lately."""
+    await visit.peer.folded()
+    own = [each for each in await asyncio.to_thread(tags.own_tags, visit.peer) if each.count]
+    recent = await asyncio.to_thread(tags.recent_tags, visit.peer)
+    return Shown("bookmarks/tags.html", {"own": own, "recent": recent})
+
+
+async def show_tag(visit: Visit) -> Answer:
+    """List the messages with a tag."""
+    peer, tag = visit.peer, message_at(visit)
+    await peer.folded()
+    lines, older = await asyncio.to_thread(tags.tagged_with, peer, tag, number_in(visit, "before"))
+    name = await asyncio.to_thread(tags.name_of, peer, tag)
+    return await _show_lines(visit, lines, name, f"before={older}" if older else "")
+
+
+async def send_tag(visit: Visit) -> Answer:
+    """Add the tag of the field ``name`` to a message, or remove that of ``remove``."""
+    key, removed = message_at(visit), visit.form.get("remove")
+    await tags.set_tag(visit.peer, key, removed or visit.form.get("name"), is_set=not removed)
+    return Moved(f"/message/{segment_of(key)}#tags")
+
+
+async def _show_lines(visit: Visit, lines: list[Line], tag: str | None, older: str) -> Shown:
+    faces = await visit.peer.faces(line.author for line in lines if line.author)
+    data = {"lines": lines, "tag": tag, "older": older, "reasons": REASONS, "faces": faces}
+    return Shown("bookmarks/lines.html", data)
+
+
+PAGES = (
+    Page("/bookmarks", show_bookmarks),
+    Page("/message/{message}/bookmark", send_bookmark, "POST"),
+    Page("/tags", show_tags),
+    Page("/tags/{message}", show_tag),
+    Page("/message/{message}/tag", send_tag, "POST"),
+)

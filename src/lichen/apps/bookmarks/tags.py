@@ -1,0 +1,141 @@
+"""Reading and giving tags. What hidden people tagged does not count."""
+
+import asyncio
+from collections.abc import Sequence
+from typing import cast
+
+import msgspec
+
+from lichen.apps.bookmarks.listing import PAGE_LINES, Line, lines_of
+from lichen.apps.bookmarks.view import TYPE
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.posts.asking import find_entry
+from lichen.people.abouts import encode_name
+from lichen.people.circle import circle_of
+from lichen.people.names import names_of
+from lichen.store.log import Stored, feed_mark
+from lichen.store.views.queries import EVERYTHING, SqlValue
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+NAME_CHARACTERS_MAX = 40
+"""Characters of a name: it has to fit on a phone."""
+USES_MAX = 200
+"""Uses of tags by other people that one list is made of, the latest."""
+
+
+class Tag(msgspec.Struct, frozen=True, rename="camel"):
+    """A tag, how often it is used in what was asked, and whether by the owner."""
+
+    id: MsgId
+    name: str
+    count: int
+    is_mine: bool
+
+
+def own_tags(peer: Peer) -> list[Tag]:
+    """Return the tags that the owner ever used, each with the number of its messages."""
+    sql = "SELECT tag, sum(is_tagged), 1 FROM bookmarks_tags WHERE feed = ? GROUP BY tag"
+    return _named(peer, peer.views.read(sql, (feed_mark(peer.id),)))
+
+
+def recent_tags(peer: Peer) -> list[Tag]:
+    """Return the tags that other people used lately."""
+    rows = peer.views.read(
+        "SELECT tag, count(*), 0 FROM (SELECT tag FROM bookmarks_tags WHERE is_tagged = 1"
+        " AND feed != ? AND feed NOT IN (SELECT value FROM json_each(?))"
+        " ORDER BY received_no DESC LIMIT ?) GROUP BY tag",
+        (feed_mark(peer.id), circle_of(peer, peer.id).hidden_marked, USES_MAX),
+    )
+    return _named(peer, rows)
+
+
+def tags_on(peer: Peer, key: MsgId) -> list[Tag]:
+    """Return the tags of a message, each with the number of people who gave it."""
+    rows = peer.views.read(
+        "SELECT tag, count(*), max(feed = ?) FROM bookmarks_tags WHERE message = ? AND is_tagged"
+        " AND feed NOT IN (SELECT value FROM json_each(?)) GROUP BY +tag"
+        " ORDER BY 3 DESC, 2 DESC LIMIT ?",
+        (feed_mark(peer.id), key, circle_of(peer, peer.id).hidden_marked, USES_MAX),
+    )
+    return _named(peer, rows)
+
+
+def name_of(peer: Peer, tag: MsgId) -> str:
+    """Return the name of a tag."""
+    return _named(peer, [(tag, 0, 0)])[0].name
+
+
+def tagged_with(peer: Peer, tag: MsgId, before: int | None) -> tuple[list[Line], int | None]:
+    """Return a page of a tag's messages, last tagged first, and where the next one begins."""
+    found = peer.views.read(
+        "SELECT message, received_no FROM bookmarks_tags t WHERE tag = ?1 AND received_no < ?2"
+        " AND received_no = (SELECT max(+received_no) FROM bookmarks_tags"
+        "  WHERE message = t.message AND +tag = ?1 AND is_tagged"
+        "  AND feed NOT IN (SELECT value FROM json_each(?3)))"
+        " ORDER BY received_no DESC LIMIT ?4",
+        (tag, before or EVERYTHING, circle_of(peer, peer.id).hidden_marked, PAGE_LINES + 1),
+    )
+    rows = cast("list[tuple[MsgId, int]]", found[:PAGE_LINES])
+    older = rows[-1][1] if len(found) > PAGE_LINES else None
+    return lines_of(peer, [key for key, _number in rows]), older
+
+
+def find_tag(tags: Sequence[Tag], given: JsonValue) -> MsgId | None:
+    """Return the tag with this id, or the first with this name in any case. Raises ApiError."""
+    if is_msg_id(given):
+        return given
+    name = _parse_name(given).casefold()
+    return next((tag.id for tag in tags if tag.name.casefold() == name), None)
+
+
+async def set_tag(peer: Peer, key: MsgId, given: JsonValue, *, is_set: bool) -> Stored | None:
+    """Add or remove a tag, by id or name; a new name makes a new tag. None: it was so already."""
+    if is_set and (await find_entry(peer, key)).is_private:
+        raise ApiError(
+            "usage", N_("This message is private, and a tag would be public. Use a bookmark.")
+        )
+    async with peer.alone("bookmarks.tags"):
+        await peer.folded()
+        there = await asyncio.to_thread(tags_on, peer, key)
+        mine = [each for each in there if each.is_mine]
+        tag = find_tag([*mine, *await asyncio.to_thread(own_tags, peer), *there], given)
+        if any(each.id == tag for each in mine) == is_set:
+            return None
+        contents: list[JsonValue] = []
+        if tag is None:
+            tag = (await peer.publish([{"type": TYPE, "version": 1}]))[0].key
+            contents.append(encode_name(tag, _parse_name(given)))
+        elif is_set and is_msg_id(given) and (await find_entry(peer, tag)).type != TYPE:
+            raise ApiError("not-found", N_("There is no tag {name}.", name=tag))
+        use: dict[str, JsonValue] = {"type": TYPE, "version": 1, "tagged": is_set, "message": key}
+        contents.append({**use, "root": tag, "branch": [_last_use(peer, tag)]})
+        return (await peer.publish(contents))[-1]
+
+
+def _last_use(peer: Peer, tag: MsgId) -> MsgId:
+    rows = peer.views.read("SELECT max(received_no) FROM bookmarks_tags WHERE tag = ?", (tag,))
+    found = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
+    return found[0].key if found else tag
+
+
+def _parse_name(given: JsonValue) -> str:
+    typed = given.strip().removeprefix("#") if isinstance(given, str) else ""
+    name = clean_line(typed, 2 * NAME_CHARACTERS_MAX)
+    if not 0 < len(name) <= NAME_CHARACTERS_MAX:
+        raise ApiError("usage", N_("A tag has 1 to {most} characters.", most=NAME_CHARACTERS_MAX))
+    return name
+
+
+def _named(peer: Peer, found: Sequence[tuple[SqlValue, ...]]) -> list[Tag]:
+    rows = cast("Sequence[tuple[MsgId, int, int]]", found)
+    names = names_of(peer, peer.id, [row[0] for row in rows])
+    tags = [
+        Tag(key, clean_line(names.get(key, ""), NAME_CHARACTERS_MAX) or key[:8], count, bool(mine))
+        for key, count, mine in rows
+    ]
+    return sorted(tags, key=lambda tag: (tag.name.casefold(), tag.id))

@@ -1,0 +1,47 @@
+"""Who gave which message which tag, in the messages of ssb-tags.
+
+``{type: "tag", version: 1}`` creates a tag, and an ``about`` names it. ``{type: "tag", version: 1,
+root, message, tagged, branch}`` adds the tag ``root`` to a message or removes it, for its author.
+"""
+
+from collections.abc import Sequence
+
+import apsw
+
+from lichen.feed.refs import is_msg_id
+from lichen.store.log import feed_mark
+from lichen.store.views import FoldRow
+from lichen.words import N_
+
+TYPE = "tag"
+_SET = """
+INSERT INTO bookmarks_tags VALUES (?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
+SET received_no = excluded.received_no, is_tagged = excluded.is_tagged
+WHERE excluded.received_no > received_no
+"""
+
+
+class TagsView:
+    """What each author last said of a message and a tag. Numbers follow the order of a feed."""
+
+    name = "bookmarks_tags"
+    title = N_("Tags")
+    version = 1
+    types = frozenset({TYPE})
+    schema = """
+    CREATE TABLE bookmarks_tags(
+        message TEXT NOT NULL, feed INTEGER NOT NULL, tag TEXT NOT NULL,
+        received_no INTEGER NOT NULL, is_tagged INTEGER NOT NULL,
+        PRIMARY KEY (message, feed, tag)) STRICT, WITHOUT ROWID;
+    CREATE INDEX bookmarks_tags_by_tag ON bookmarks_tags(tag, received_no);
+    CREATE INDEX bookmarks_tags_by_feed ON bookmarks_tags(feed, tag, is_tagged);
+    CREATE INDEX bookmarks_tags_newest ON bookmarks_tags(is_tagged, received_no);
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Take over what authors say later than what is there."""
+        for row in rows:
+            content = row.content if isinstance(row.content, dict) else {}
+            message, tag, is_tagged = map(content.get, ("message", "root", "tagged"))
+            if is_msg_id(message) and is_msg_id(tag) and isinstance(is_tagged, bool):
+                db.execute(_SET, (message, feed_mark(row.feed), tag, row.received_no, is_tagged))
