@@ -1,0 +1,160 @@
+"""Edits and deletions: who can make them, where they show, and what stays as it was signed."""
+
+import gzip
+import io
+import random
+import re
+import zipfile
+from typing import Any
+
+import apsw
+import pytest
+
+from lichen.apps.social.search.view import SearchView
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+from lichen.store.views.sources import log_rows
+
+DROP = "drop-content-request"
+
+
+async def streamed(house: Any, method: str, *args: Any) -> list[Any]:
+    return [each async for each in OfflineClient(house.service).source(method, *args)]
+
+
+async def found(house: Any, query: str) -> list[str]:
+    answer = await house.call("social.search", {"query": query})
+    return [each["message"]["key"] for each in answer["found"]]
+
+
+def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        key = anna.write(type="post", text="firstword", channel="moss", mentions=[house.own])
+        bert.write(type="post", text="answer", root=key, branch=key)
+        await house.receive(anna, bert)
+        await house.call("social.follow", {"id": anna.id})
+        await house.call("bookmarks.set", {"id": key})
+        thread, message = f"/thread/{segment_of(key)}", f"/message/{segment_of(key)}"
+        paths = [
+            "/", "/index.json", thread, f"{thread}.json", f"{thread}?answer={segment_of(key)}",
+            "/channel/moss", f"/people/{segment_of(anna.id)}", "/search?q=answer", "/activity",
+            "/activity.json", "/bookmarks", f"/atom{thread}", f"/atom/people/{segment_of(anna.id)}",
+        ]  # fmt: skip
+
+        async def expect(*words: str) -> None:
+            await house.receive(anna, bert)
+            shown = {"method": str(await streamed(house, "social.thread", key))}
+            for path in paths:
+                page = await house.get(path)
+                assert page.status_code == 200, path
+                shown[path] = page.text
+            all_words = ("firstword", "secondword", "lateword", "forged")
+            for path, text in shown.items():
+                assert tuple(word for word in all_words if word in text) == words, path
+            for word in all_words:
+                assert await found(house, word) == ([key] if word in words else [])
+
+        bert.write(type="edit", original=key, text="forged")
+        bert.write(type=DROP, sequence=1, hash=key)
+        for odd in (None, 1, [], {}):
+            anna.write(type="edit", original=key, text=odd)
+            anna.write(type=DROP, hash=odd)
+        await expect("firstword")
+        edit = anna.write(type="edit", original=key, text="secondword \ud800")
+        await expect("secondword")
+        assert await found(house, "secondword #moss type:post") == [key]
+        history = (await house.get(f"{message}/history")).text
+        assert history.index("secondword") < history.index("firstword")
+
+        anna.write(type=DROP, sequence=1, hash=key)
+        anna.write(type="edit", original=key, text="lateword")
+        for path in (message, f"{message}/history", f"/message/{segment_of(edit)}"):
+            paths += [path, f"{path}.json"]
+        await expect()
+        page = (await house.get(thread)).text
+        assert "Other apps may still show it." in page
+        assert "<p>answer</p>" in page
+        assert (await house.call("get", key))["content"]["text"] == "firstword"
+        log = gzip.decompress((await house.get("/settings/data/messages.jsonl.gz")).content)
+        assert all(each.data in log for each in anna.messages)
+
+    visit(scene)
+
+
+def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, log = writer(1), house.service.store.log
+        keys = [anna.write(type="post", text="old") for _ in range(3)]
+        anna.write(type=DROP, sequence=1, hash=keys[0])
+        for text, claimed_ms in (("between", 9e12), ("new", 1)):
+            for key in keys[:2]:
+                anna.add({"type": "edit", "original": key, "text": text}, claimed_ms)
+        await house.receive(anna)
+        rows = log_rows(log, (1, log.last_no), None).result() * 2
+        for dice in map(random.Random, range(40)):
+            db, view, step = apsw.Connection(":memory:"), SearchView(), dice.randint(1, 8)
+            db.execute(view.schema)
+            dice.shuffle(rows)
+            for start in range(0, len(rows), step):
+                view.fold(db, rows[start : start + step])
+            for word, numbers in {"old": [(3,)], "between": [], "new": [(2,)]}.items():
+                assert db.execute("SELECT rowid FROM search(?)", (word,)).fetchall() == numbers
+            assert db.execute("SELECT received_no FROM search_times").get == [2, 3]
+
+    visit(scene)
+
+
+def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        theirs = anna.write(type="post", text="v0")
+        for number in range(1, 21):
+            anna.write(type="edit", original=theirs, text=f"v{number}")
+        await house.receive(anna)
+        versions = await streamed(house, "social.history", {"id": theirs})
+        assert [each["text"] for each in versions] == [f"v{n}" for n in range(20, -1, -1)]
+        private = await house.call("private.write", {"people": [anna.id], "text": "secret"})
+        for key, why in ((theirs, "Only the author"), (private["message"]["key"], "Only public")):
+            for method in ("social.edit", "social.delete"):
+                with pytest.raises(ApiError, match=why):
+                    await house.call(method, {"id": key, "text": "x"})
+
+        kept, gone = [
+            "/message/" + segment_of((await house.call("social.post", post))["message"]["key"])
+            for post in ({"text": "oldword"}, {"text": "goneword"})
+        ]
+        form = {"act": "publish", "draft": "edit " + "a" * 16, "text": "long " * 2000}
+        assert "too long" in (await house.post(f"{kept}/edit", form)).text
+        assert form["text"] in (await house.get(f"{kept}/edit")).text
+        form["text"] = "newword"
+        for path in (f"{kept}/edit", f"{gone}/delete") * 2:
+            assert (await house.post(path, form)).status_code == 303
+        assert [each["type"] for each in house.own_messages()[3:]] == ["edit", DROP]
+        assert house.service.store.local.desk.drafts() == {}
+        late = await house.post(f"{gone}/edit", form)
+        assert (late.status_code, "newword</textarea>" in late.text) == (400, True)
+
+        archive = zipfile.ZipFile(io.BytesIO((await house.get("/settings/data/feed.zip")).content))
+        words = [re.findall(rb"\w+word", archive.read(name)) for name in archive.namelist()]
+        assert words == [[b"newword"], [b"oldword", b"goneword", b"newword"], [b"newword"]]
+
+    visit(scene)
+
+
+@pytest.mark.usefixtures("paused_audit")
+def test_an_unchecked_edit_makes_its_post_unchecked(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        key = anna.write(type="post", text="old", channel="käse")
+        await house.receive(anna)
+        edit = anna.write(type="edit", original=key, text="new")
+        for _ in range(100):
+            anna.write(type="other")
+        await house.receive_unfolded(anna, verifies_all=False)
+        await house.receive()
+        (item,) = await streamed(house, "social.thread", key)
+        assert (item["edited"], item["audited"]) == (edit, False)
+
+    visit(scene)
