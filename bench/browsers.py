@@ -58,6 +58,7 @@ def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
     folder.mkdir(parents=True, exist_ok=True)
     writer = LichenPeer(folder / "writer", hops=1, serving=WITH_WEB).start()
     try:
+        writer.call("social.undoTime", {"seconds": 0})  # the figure counts from signing
         writer.follow(reader.feed)
         reader.follow(writer.feed)
         writer.connect(reader.address)

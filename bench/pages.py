@@ -13,6 +13,7 @@ import gzip
 import re
 import statistics
 from collections.abc import Iterable, Iterator
+from itertools import accumulate, islice
 from pathlib import Path
 
 import msgspec
@@ -41,6 +42,8 @@ TARGET = "target: p99_ms <= 30, max_kb <= 100"
 HOME_FIRST = "home, posts rendered for the first time"
 HOME = "home, posts kept rendered"
 NEWEST = "home, newest page"
+TYPED = "search as you type"
+TYPED_QUESTIONS = 40
 RIVAL_FIRST = "ssb-viewer, first visit"
 RIVAL = "ssb-viewer"
 RIVAL_NOTE = "the newest 150 messages of the followed, one below the other"
@@ -56,6 +59,7 @@ OTHERS = (
 )
 
 _OLDER = re.compile(rb'href="(/\?before=[0-9]+)"')
+_TWO_WORDS = re.compile(rb"<p>([A-Za-z]{3,} [a-z]{3,})")
 _THREAD = re.compile(rb'<footer class="thread-foot"><a href="(/thread/[^"]+)"')
 
 
@@ -106,6 +110,7 @@ def measure(village: Village, folder: Path) -> list[Row]:
         figures = _measure_own(village, visitor) | figures
     figures[NEWEST]["ratio"] = rival_ms / figures[NEWEST]["p50_ms"]
     notes = {HOME_FIRST: TARGET, HOME: TARGET, NEWEST: TARGET, RIVAL: RIVAL_NOTE}
+    notes[TYPED] = "target: p99_ms <= 50"
     return [Row(bench, name, found, notes.get(name, "")) for name, found in figures.items()]
 
 
@@ -129,7 +134,16 @@ def _measure_own(village: Village, visitor: Visitor) -> dict[str, dict[str, floa
     plans |= {path: [path] * OTHERS_TIMES for path in OTHERS}
     for name, paths in plans.items():
         figures[name] = _figures(pid, map(visitor.get, paths))
+    figures[TYPED] = _figures(pid, _type_questions(visitor, walked.values()))
     return figures
+
+
+def _type_questions(visitor: Visitor, pages: Iterable[Visited]) -> Iterator[Visited]:
+    """Yield the results after each letter of the first two words of posts."""
+    found = (words.decode() for page in pages for words in _TWO_WORDS.findall(page.body))
+    for question in islice(found, TYPED_QUESTIONS):
+        for typed in accumulate(question):
+            yield visitor.get("/search", {"q": typed})
 
 
 def _walk_home(visitor: Visitor, walked: dict[str, Visited]) -> Iterator[Visited]:

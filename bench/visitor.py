@@ -3,7 +3,7 @@
 import http.client
 import time
 from typing import Self
-from urllib.parse import urlsplit
+from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
@@ -26,6 +26,7 @@ class Visitor:
         assert parts.hostname is not None, "the link is whole"
         self._connection = http.client.HTTPConnection(parts.hostname, parts.port, VISIT_S_MAX)
         self._headers = {"accept-language": "en"}
+        self._origin = f"http://{parts.netloc}"
         self._ask(parts.path or "/")
 
     def __enter__(self) -> Self:
@@ -34,10 +35,10 @@ class Visitor:
     def __exit__(self, *_error: object) -> None:
         self._connection.close()
 
-    def get(self, path: str) -> Visited:
-        """Ask for a page that is there."""
+    def get(self, path: str, form: dict[str, str] | None = None) -> Visited:
+        """Ask for a page that is there, with a form if one is given."""
         began = time.perf_counter()
-        status, body = self._ask(path)
+        status, body = self._ask(path, form)
         ms = (time.perf_counter() - began) * 1000
         if status != 200:
             raise ValueError(f"{path} answered {status}")
@@ -48,8 +49,12 @@ class Visitor:
         self._connection.request("GET", path, headers=self._headers)
         self._connection.getresponse().read(1)
 
-    def _ask(self, path: str) -> tuple[int, bytes]:
-        self._connection.request("GET", path, headers=self._headers)
+    def _ask(self, path: str, form: dict[str, str] | None = None) -> tuple[int, bytes]:
+        if form is None:
+            self._connection.request("GET", path, headers=self._headers)
+        else:
+            more = {"origin": self._origin, "content-type": "application/x-www-form-urlencoded"}
+            self._connection.request("POST", path, urlencode(form), self._headers | more)
         answer = self._connection.getresponse()
         body = answer.read()
         if cookie := answer.headers.get("set-cookie"):

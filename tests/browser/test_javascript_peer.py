@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 from peers import JsPeer, wait_until
-from playwright.sync_api import expect
+from playwright.sync_api import Page, expect
 from scenes import befriend
-from windows import MakeWebPeer, OpenWindow
+from windows import MakeWebPeer, OpenWindow, WebPeer
 
 from lichen.node.paths import segment_of
 
@@ -56,6 +56,32 @@ def test_thread_of_a_javascript_peer_is_shown_and_answered(
     expect(replies).to_have_text("1 new")
     replies.click()
     expect(page.get_by_text("Read back in JavaScript.")).to_be_visible()
+    talk_aside(page, lichen, js_peer, root)
     window.go(f"/people/{segment_of(js_peer.feed)}")
     expect(page.get_by_text("You follow each other.")).to_be_visible()
     wait_until(lambda: lichen.feed in js_peer.connected())
+
+
+def talk_aside(page: Page, lichen: WebPeer, js_peer: JsPeer, root: str) -> None:
+    """Begin a side thread with a warning; the JavaScript peer answers from what it has read."""
+    aside = js_peer.messages(js_peer.feed)[-1][0]
+    page.get_by_role("article").last.get_by_role("link", name="Reply", exact=True).click()
+    expect(page.get_by_role("button", name="Start a side thread")).to_be_visible()
+    page.get_by_label("Your text").fill("They have eight legs.")
+    page.get_by_label("Content warning").fill("Spiders")
+    page.get_by_role("button", name="Start a side thread").click()
+    expect(page.get_by_role("link", name="go to the main thread")).to_be_visible()
+    page.get_by_role("button", name="Publish").click()
+    expect(page.get_by_text("Content warning: Spiders")).to_be_visible()
+
+    js_peer.wait_for({lichen.feed: lichen.received(lichen.feed)})
+    key, text = js_peer.messages(lichen.feed)[-1]
+    read = json.loads(text)["content"]
+    place = {"root": aside, "fork": root, "contentWarning": "Spiders"}
+    assert read.items() >= (place | {"branch": aside, "text": "They have eight legs."}).items()
+    js_peer.publish({"type": "post", "text": "And eight eyes.", "branch": key, **place})
+    page.locator("[data-watch^='social.replies']").click()
+    expect(page.get_by_text("Content warning: Spiders")).to_have_count(2)
+    expect(page.get_by_text("And eight eyes.")).to_be_hidden()
+    page.get_by_text("Content warning: Spiders").last.click()
+    expect(page.get_by_text("And eight eyes.")).to_be_visible()

@@ -83,6 +83,7 @@ async def write_to_group(
     is_piped: bool,
     is_dry_run: bool,
     is_as_written: bool = False,
+    warning: str | None = None,
 ) -> None:
     """Publish a text for the members of a group, and say who can read it. Raises ApiError."""
     async with session.client() as client:
@@ -90,6 +91,8 @@ async def write_to_group(
         body = await with_files(client, text, files, descriptions, is_private=True)
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "text": body}
         request["dryRun"] = is_dry_run
+        if warning:
+            request["contentWarning"] = warning
         if root is not None:
             request["root"] = await resolve(client, root, MESSAGE)
         if is_as_written:

@@ -50,6 +50,8 @@ def encode_said(said: Said) -> dict[str, JsonValue]:
     if said.root is not None:
         content["root"] = said.root
         content["branch"] = said.branch[0] if len(said.branch) == 1 else list(said.branch)
+    if said.warning:
+        content["contentWarning"] = said.warning
     if said.mentions:
         content["mentions"] = list(said.mentions)
     return content

@@ -1,13 +1,31 @@
-"""Whether a private content fits into a message, told before anybody is told that it does."""
+"""Whether a content fits into a message, told before anybody is told that it does."""
 
 from collections.abc import Callable
 
+from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.words import N_, N_many, Phrase
+
+WARNING_CHARACTERS_MAX = 200
+"""Characters of a content warning: pages show no more."""
+
+
+def parse_warning(given: JsonValue) -> str:
+    """Return a content warning as one line; empty for none. Raises ApiError."""
+    if given is None:
+        return ""
+    if isinstance(given, str) and len(line := " ".join(given.split())) <= WARNING_CHARACTERS_MAX:
+        return line
+    raise ApiError(
+        "usage",
+        N_(
+            "A content warning is a text of at most {most} characters.", most=WARNING_CHARACTERS_MAX
+        ),
+    )
 
 
 def check_sealed(peer: Peer, seal: Callable[[], bytes]) -> None:

@@ -26,8 +26,8 @@ _KEY = r"[A-Za-z0-9+/]{43}="
 _AT = re.compile(rf"(?<![/\\@&=])@(?!{_KEY}\.ed25519)")
 _BRACKETS = re.compile(r"\[[^\[\]]*\]")
 _MARKS_FROM = 0xF0000
-"""Private characters: one after each ``@`` tells in what was read where it stands in the text."""
-_MARK = re.compile("@([\U000f0000-\U000ffffd])")
+"""Private characters: one after each sign tells in what was read where it stands in the text."""
+_MARK = re.compile("[@:]([\U000f0000-\U000ffffd])")
 _MENTION = re.compile(rf"\[(@(?:[^\[\]\n]|\[[^\[\]\n]*\])+)\]\(@{_KEY}\.ed25519\)")
 _JOINERS = "\u200c\u200d"
 _HIRAGANA = re.compile("[\u3041-\u309f]")
@@ -57,7 +57,7 @@ def places_in(text: str) -> list[Place]:
     places = list(islice(found, PLACES_MAX))
     if not places:
         return []
-    plain = _among_words(text, [place.start for place in places])
+    plain = among_words(text, [place.start for place in places])
     return [place for number, place in enumerate(places) if number in plain]
 
 
@@ -88,7 +88,7 @@ def _candidates(text: str) -> Iterator[int]:
             yield at
 
 
-def _among_words(text: str, starts: Sequence[int]) -> set[int]:
+def among_words(text: str, starts: Sequence[int]) -> set[int]:
     """Return the numbers of those places that are plain words to whoever reads the Markdown."""
     pieces, done = [], 0
     for number, start in enumerate(starts):

@@ -13,6 +13,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.fitting import parse_warning
 from lichen.node.groups import Invitation
 from lichen.node.mentions import check_choices, describe_names, parse_choices
 from lichen.node.net.runs import encode_for_program
@@ -137,7 +138,7 @@ async def leave(call: Call) -> JsonValue:
 
 
 async def write(call: Call) -> JsonValue:
-    """Write to a group: ``{group, text, root, mentions, asWritten, dryRun}``.
+    """Write to a group: ``{group, text, root, contentWarning, mentions, asWritten, dryRun}``.
 
     Answers ``{message, group, people}``. ``root``: the thread to answer in; without it a new one
     begins. ``mentions``: a name in the text to the id of who is meant, or null; with ``asWritten``
@@ -151,7 +152,13 @@ async def write(call: Call) -> JsonValue:
     choices = parse_choices(options.get("mentions"))
     is_as_written = bool(options.get("asWritten"))
     letter = await writing.prepare(
-        call.peer, group, text, root, choices, is_as_written=is_as_written
+        call.peer,
+        group,
+        text,
+        root,
+        choices,
+        is_as_written=is_as_written,
+        warning=parse_warning(options.get("contentWarning")),
     )
     check_choices(choices, letter.said)
     if options.get("dryRun"):

@@ -100,6 +100,7 @@ async def prepare(
     choices: Choices | None = None,
     *,
     is_as_written: bool = False,
+    warning: str = "",
 ) -> Letter:
     """Return a message for a group, in a thread of it or as a new one. Raises ApiError.
 
@@ -116,7 +117,7 @@ async def prepare(
         else await asyncio.to_thread(resolve, peer, peer.id, text, choices, members)
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, named.text)
-    said = Said(named.text, mentions=(*linked_in(named.text), *files))
+    said = Said(named.text, warning=warning, mentions=(*linked_in(named.text), *files))
     if thread is not None:
         await folded(peer)
         found = await asyncio.to_thread(read_thread, peer, group, thread)

@@ -10,6 +10,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.fitting import parse_warning
 from lichen.node.mentions import check_choices, describe_names, parse_choices
 from lichen.node.net.runs import encode_for_program
 from lichen.words import N_
@@ -45,7 +46,7 @@ async def messages(call: Call) -> AsyncIterator[JsonValue]:
 
 
 async def write(call: Call) -> JsonValue:
-    """Write to people: ``{people, text, root, mentions, asWritten, dryRun}``.
+    """Write to people: ``{people, text, root, contentWarning, mentions, asWritten, dryRun}``.
 
     Answers ``{message, people}``; ``people``: who can read it beside oneself. ``root``: a message
     of the conversation that is answered. With ``dryRun`` nothing is published, and the answer is
@@ -71,6 +72,7 @@ async def write(call: Call) -> JsonValue:
         None if root is None else MsgId(root),
         choices=choices,
         is_as_written=bool(options.get("asWritten")),
+        warning=parse_warning(options.get("contentWarning")),
     )
     check_choices(choices, letter.said)
     readers: JsonValue = [each for each in letter.recps if each != call.peer.id]

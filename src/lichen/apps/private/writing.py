@@ -46,6 +46,7 @@ async def prepare(
     *,
     choices: Choices | None = None,
     is_as_written: bool = False,
+    warning: str = "",
 ) -> Letter:
     """Return a message for people; it continues what was said there last. Raises ApiError.
 
@@ -78,7 +79,7 @@ async def prepare(
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
     mentions = (*linked_in(said.text), *files)
-    letter = Letter(encode_said(Said(said.text, root, branch, mentions=mentions)), recps, said)
+    letter = Letter(encode_said(Said(said.text, root, branch, warning, mentions)), recps, said)
     _check(peer, letter)
     return letter
 

@@ -14,6 +14,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
 from lichen.node.attachments.attaching import file_mentions, share_files
 from lichen.node.errors import ApiError
+from lichen.node.fitting import parse_warning
 from lichen.node.mentions import SeveralFit, check_choices, parse_choices
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Resolved
@@ -30,7 +31,8 @@ async def post(peer: Peer, options: Options) -> Published:
     ``root``: any message of a thread. ``branch``: what is answered, else the heads of the thread.
     ``fork: true``: begin a side thread at that message instead of continuing its thread.
     ``answers``: the one message of the thread that is answered; ``branch`` names it first, and
-    ``reply`` says who wrote it.
+    ``reply`` says who wrote it. ``contentWarning``: a line that readers see instead of the text
+    until they open it.
 
     ``@Name`` becomes a mention of the one person you know by that name. If several fit, nothing is
     published: the fault has ``people`` in its details. ``people`` as an option says who is meant:
@@ -52,6 +54,7 @@ async def post(peer: Peer, options: Options) -> Published:
         place,
         answers=MsgId(answers) if is_msg_id(answers) else None,
         channel=_channel(options.get("channel")),
+        warning=parse_warning(options.get("contentWarning")),
     )
     if not options.get("dryRun"):
         if resolved.open_names:
@@ -77,6 +80,7 @@ def encode_said(
     *,
     answers: MsgId | None,
     channel: str | None,
+    warning: str = "",
 ) -> dict[str, JsonValue]:
     """Return the content of a post at its place; ``answers`` is the one message that it answers.
 
@@ -95,6 +99,8 @@ def encode_said(
             reply=() if answered is None else ((answered.key, answered.feed),),
         )
     )
+    if warning:
+        content["contentWarning"] = warning
     if files:
         named = content.get("mentions")
         content["mentions"] = [*(named if isinstance(named, list) else ()), *files]
@@ -180,7 +186,9 @@ def _reply_place(store: Records, root: MsgId, options: Mapping[str, JsonValue]) 
             N_("The message {id} is not available here, so you cannot reply to it yet.", id=root),
             N_("Connect to a peer that has it."),
         )
-    return place
+    # Every message of a side thread names the main one, not only the first.
+    outer = threads.thread_root(store, place.root or root)
+    return place if outer == place.root else msgspec.structs.replace(place, fork=outer)
 
 
 def _channel(given: JsonValue) -> str | None:

@@ -8,6 +8,7 @@ a boxed blob: a random one, for one made from the file would tell who else has i
 Nobody hears of a file before the message is published (``share_files``).
 """
 
+import asyncio
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -33,6 +34,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.blobs import BYTES_MAX, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
 from lichen.node.peer import Peer
+from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.reading import Link, links_in
 from lichen.words import N_
@@ -127,12 +129,19 @@ async def attach_files(visit: Visit, *, is_private: bool) -> Written:
 
     Raises ApiError; the text is as it was then.
     """
-    text = describe(visit.form.get("text", ""), visit.form)
-    if text.rstrip().endswith(")"):  # behind the last file there is room to write on
-        text = text.rstrip()
+    text = await text_in(visit)
     files = [upload for name, upload in visit.uploads.items() if name.partition(" ")[0] == FIELD]
     attached = [await attach(visit.peer, upload, is_private=is_private) for upload in files]
     return Written(with_links(text, [each.markdown() for each in attached]), bool(attached))
+
+
+async def text_in(visit: Visit) -> str:
+    """Return the text of a form with its descriptions, and with emoji if it has that field."""
+    text = describe(visit.form.get("text", ""), visit.form)
+    if "emoji" in visit.form and ":" in text:
+        text = await asyncio.to_thread(with_emoji, text)
+    # Behind the last file there is room to write on.
+    return text.rstrip() if text.rstrip().endswith(")") else text
 
 
 def with_links(text: str, links: Sequence[str]) -> str:

@@ -10,6 +10,7 @@ const RETRY_MS = 2000;
 const LOCK_MS = 300; // a window that is being closed holds its lock for a moment
 const OWN_LOCK_MS = 5000; // so does the page before this one, on a busy machine for longer
 const PREFIX = "draft ";
+const DRAFT_BYTES_MAX = 65536;
 
 const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes])"));
 const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
@@ -22,15 +23,8 @@ function bodyOf(form) {
   return new URLSearchParams(fields).toString();
 }
 
-// Gives a draft to the peer. Tells whether it is kept there, null if the peer does not answer.
-async function send(body) {
-  try {
-    const response = await fetch("/draft", { method: "POST", body: new URLSearchParams(body) });
-    return response.ok;
-  } catch {
-    return null;
-  }
-}
+// Gives a draft to the peer. Returns the response, null if the peer does not answer.
+const send = (body) => fetch("/draft", { method: "POST", body: new URLSearchParams(body) }).catch(() => null);
 
 // The browser's own memory. It may be full or switched off; then the peer's has to do.
 
@@ -66,7 +60,7 @@ const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_for
 async function catchUp(form, isOld) {
   let isBehind = isOld;
   for (const [key, body] of remembered(form)) {
-    const isKept = await send(body);
+    const isKept = (await send(body))?.ok;
     if (isKept) forget(key, body);
     const left = new URLSearchParams(body);
     const isShown = wordsOf(form).every(({ name, value }) => value === left.get(name));
@@ -155,12 +149,14 @@ function keep(form) {
   async function give() {
     const [text, body, key] = [textOf(form), bodyOf(form), keyOf(form)];
     const isHere = remember(key, body);
-    const isKept = await send(body);
+    const response = await send(body);
+    const isKept = response && response.ok;
     if (isKept) {
       kept = text;
       forget(key, body);
     }
-    if (state) state.textContent = isKept ? state.dataset.kept : isHere ? state.dataset.here : state.dataset.lost;
+    const why = response?.status === 401 ? "out" : response && new Blob([text]).size > DRAFT_BYTES_MAX ? "long" : "here";
+    if (state) state.textContent = isKept ? state.dataset.kept : isHere ? state.dataset[why] : state.dataset.lost;
     return isKept;
   }
 

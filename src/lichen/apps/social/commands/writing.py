@@ -35,6 +35,8 @@ if TYPE_CHECKING:
         'lichen post "Hello, neighbours"',
         "lichen post --channel gardening - < letter.md",
         'lichen post --root %Kwa6Ey "I agree"        # reply',
+        'lichen post --root %b3Tq9x --fork "About the clay"  # side thread',
+        'lichen post --warning "Spiders" "Look who lives in the shed"',
         'lichen post --mention "Anna=@WkSO" "Thank you, @Anna"',
         'lichen post --to anna --to bert "See you at eight"  # private',
         'lichen post --group family "Supper at eight"',
@@ -44,6 +46,14 @@ if TYPE_CHECKING:
 )
 @click.argument("text", default="")
 @click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
+@click.option(
+    "--fork", "is_fork", is_flag=True, help=_("Reply in a side thread that begins at --root.")
+)
+@click.option(
+    "--warning",
+    metavar="TEXT",
+    help=_("A content warning: readers see it before they open the text."),
+)
 @click.option("--channel", metavar="NAME", help=_("Publish in this channel."))
 @mention_option
 @click.option(
@@ -72,6 +82,8 @@ async def post_command(
     session: Session,
     text: str,
     root: str | None,
+    is_fork: bool,
+    warning: str | None,
     channel: str | None,
     mentions: tuple[str, ...],
     is_as_written: bool,
@@ -111,8 +123,12 @@ async def post_command(
         raise usage_error(_("A private message has no --channel."))
     if group is not None and people:
         raise usage_error(_("--group and --to cannot be combined."))
+    if is_fork and (root is None or people or group is not None):
+        raise usage_error(_("--fork needs --root, and works for public replies only."))
     words = [
         *(["--root", root] if root is not None else []),
+        *(["--fork"] if is_fork else []),
+        *(["--warning", warning] if warning else []),
         *(["--channel", channel] if channel is not None else []),
         *(word for each in mentions for word in ("--mention", each)),
         *(["--as-written"] if is_as_written else []),
@@ -136,6 +152,7 @@ async def post_command(
                 is_piped=is_piped,
                 is_dry_run=is_dry_run,
                 is_as_written=is_as_written,
+                warning=warning,
             )
             return
         async with session.client() as client:
@@ -143,8 +160,12 @@ async def post_command(
             request: dict[str, JsonValue] = {"text": text, "dryRun": is_dry_run}
             if root is not None:
                 request["root"] = await resolve(client, root, MESSAGE)
-            if is_as_written:
-                request["asWritten"] = True
+            chosen: dict[str, JsonValue] = {
+                "asWritten": is_as_written,
+                "fork": is_fork,
+                "contentWarning": warning,
+            }
+            request |= {name: value for name, value in chosen.items() if value}
             if people:
                 request["people"] = [await resolve(client, who, FEED) for who in people]
                 request["mentions"] = await parse_mentions(client, mentions)

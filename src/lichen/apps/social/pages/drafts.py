@@ -12,16 +12,21 @@ from collections.abc import Mapping
 
 import msgspec
 
+from lichen.apps.social.pages.composing.holding import holds_of
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.node.page import Visit, digest_of
+from lichen.node.paths import segment_of
 
 NEW = "new"
 """What a post is for that answers nothing."""
 TEXT = "text"
 ANSWERS = "answers"
 """The field that names the message of a thread that is answered."""
-FIELDS = (TEXT, "description", "name", "channel", ANSWERS)
-TYPED = frozenset(FIELDS) - {ANSWERS}
+WARNING = "warning"
+HELD = "held"
+"""Marks a draft that was to be published, with the number of the last own message at that time."""
+FIELDS = (TEXT, "description", "name", "channel", WARNING, ANSWERS, HELD)
+TYPED = frozenset(FIELDS) - {ANSWERS, HELD}
 
 _match_key = re.compile(
     rf"((\S+)(?: [\w-]{{16}})?)(?: ({'|'.join(FIELDS[1:])}))?", re.ASCII
@@ -44,6 +49,15 @@ class Draft(msgspec.Struct, frozen=True):
     def word(self) -> str:
         """Return the word of the form, by which a link finds the draft; may be empty."""
         return self.place.partition(" ")[2]
+
+    @property
+    def path(self) -> str:
+        """Return the path of the page that goes on with it."""
+        if is_feed_id(self.purpose):
+            return f"/people/{segment_of(self.purpose)}/edit?draft={self.word}"
+        if is_msg_id(self.purpose):
+            return f"/thread/{segment_of(self.purpose)}?side&draft={self.word}#reply"
+        return f"/write?draft={self.word}"
 
     @property
     def channel(self) -> str:
@@ -84,6 +98,12 @@ def purpose_in(form: Mapping[str, str]) -> str:
 
 
 def drafts(visit: Visit) -> list[Draft]:
+    """Return the drafts that can be changed: all but those that wait to be signed."""
+    waiting = {word for word, hold in holds_of(visit.peer).items() if hold.is_pending}
+    return [draft for draft in all_drafts(visit) if draft.word not in waiting]
+
+
+def all_drafts(visit: Visit) -> list[Draft]:
     """Return all drafts, the one kept last first."""
     found: dict[str, Draft] = {}
     for key, kept in visit.peer.desk.drafts().items():

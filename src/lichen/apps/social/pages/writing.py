@@ -12,6 +12,9 @@ import msgspec
 from lichen.apps.social import content as social
 from lichen.apps.social.mentioning import resolve_post
 from lichen.apps.social.pages import drafts
+from lichen.apps.social.pages.composing.holding import wait_of
+from lichen.apps.social.pages.composing.repeats import find_held, find_said
+from lichen.apps.social.pages.composing.undoing import Held, held_posts, hold_post, path_of_post
 from lichen.apps.social.pages.reacting import back_of, show_reactions
 from lichen.apps.social.pages.shared import folded, message_at, viewer_of
 from lichen.apps.social.posting import encode_said, post
@@ -21,7 +24,7 @@ from lichen.apps.social.service import vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
-from lichen.node.attachments.attaching import attach_files, file_mentions
+from lichen.node.attachments.attaching import attach_files, file_mentions, text_in
 from lichen.node.errors import ApiError
 from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
@@ -30,11 +33,6 @@ from lichen.node.peer import Peer
 from lichen.people.mentioning import Choices, Resolved
 from lichen.store.errors import StoreError
 from lichen.store.records import Records
-from lichen.text.names import unlink_names
-
-NUMBER_DIGITS_MAX = 16
-SAID_LOOKED_AT_MAX = 100
-"""Own messages among which one is looked for that a form has published already."""
 
 
 class Composer(msgspec.Struct, frozen=True):
@@ -45,7 +43,8 @@ class Composer(msgspec.Struct, frozen=True):
     ``answered`` is what it says if it is here. ``since`` is the number of the last own message when
     the form was made: what the form publishes comes later. Sizes are UTF-16 code units of the
     message as it will be signed; 0 where they are not shown. ``said`` is the text as it will be
-    signed, with whom it names, by the ``choices`` of the form.
+    signed, with whom it names, by the ``choices`` of the form. ``held``: other posts that wait or
+    failed. ``is_undone``: this one was held.
     """
 
     place: str
@@ -60,6 +59,9 @@ class Composer(msgspec.Struct, frozen=True):
     limit: int = 0
     choices: Choices = {}
     said: Resolved = Resolved("")
+    warning: str = ""
+    held: list[Held] = []
+    is_undone: bool = False
 
     @property
     def was(self) -> str:
@@ -75,6 +77,7 @@ class Composer(msgspec.Struct, frozen=True):
 def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
     """Return the composer of a place with what was typed there before; not measured yet."""
     purpose = root or drafts.NEW
+    held = held_posts(visit)
     draft = drafts.find_draft(visit, purpose)
     place = drafts.new_place(purpose) if draft is None else draft.place
     fields = {} if draft is None else draft.fields
@@ -89,6 +92,9 @@ def composer_of(visit: Visit, root: MsgId | None = None) -> Composer:
             text=fields.get("text", ""),
             channel=visit.query.get("channel") or fields.get("channel", ""),
             is_kept=draft is not None,
+            warning=fields.get(drafts.WARNING, ""),
+            held=held,
+            is_undone=draft is not None and "undone" in visit.query,
         ),
     )
 
@@ -120,7 +126,15 @@ def _measured(store: Peer, own: FeedId, composer: Composer) -> Composer:
         place = found or social.Place(root=composer.root, branch=(composer.root,))
     channel = normalize_channel(composer.channel)
     files = file_mentions(store.blobs, said.text)
-    content = encode_said(store, said.text, files, place, answers=composer.answers, channel=channel)
+    content = encode_said(
+        store,
+        said.text,
+        files,
+        place,
+        answers=composer.answers,
+        channel=channel,
+        warning=composer.warning,
+    )
     used, limit = social.post_size(content, store.log.received(own) + 1)
     return msgspec.structs.replace(composer, said=said, used=used, limit=limit)
 
@@ -162,6 +176,7 @@ def _typed(visit: Visit) -> Composer:
         channel=form.get("channel", "").strip(),
         is_kept=True,
         choices=choices_in(form),
+        warning=form.get(drafts.WARNING, "").strip(),
     )
     # Where a draft cannot be kept (too long, disk full), the page that answers holds the text.
     with suppress(StoreError):
@@ -210,7 +225,7 @@ async def _show_composer(
 
 
 async def write(visit: Visit) -> Answer:
-    """Publish what a form holds, show how it will look, or have it answer the whole thread.
+    """Publish what a form holds, show how it will look, or move it to another place.
 
     Where several people fit a name in it, the form comes back and asks.
     """
@@ -223,10 +238,14 @@ async def write(visit: Visit) -> Answer:
     act = visit.form.get("act")
     if act == "thread" and composer.root is not None:
         return _answer_thread(visit, composer)
+    if act == "side" and composer.answers is not None:
+        return _answer_aside(visit, composer)
     if act == "preview" or written.has_new:
         return await _show_composer(visit, composer, is_preview=True, has_new_files=written.has_new)
     key = await asyncio.to_thread(find_said, visit, composer.root)
-    if key is None:
+    if key is not None:
+        path = _path_of(composer, key)
+    else:
         if "@" in composer.text:
             await folded(visit)
         store, own = visit.peer, viewer_of(visit)
@@ -234,23 +253,37 @@ async def write(visit: Visit) -> Answer:
         if said.open_names:
             return await _show_composer(visit, composer, is_asked=True)
         try:
-            made = await post(visit.peer, _options(composer, said))
+            path = await _publish(visit, composer, said)
         except ApiError as fault:
             return await _show_composer(visit, composer, is_preview=True, fault=fault)
-        assert made.stored is not None, "it was no dry run"
-        key = made.stored.key
     # It is said: a draft that cannot be dropped must not make anybody say it again.
     with suppress(StoreError):
         drafts.drop(visit, composer.place)
-    if composer.root is None:
-        return Moved(f"/thread/{segment_of(key)}")
-    return Moved(f"/thread/{segment_of(key)}#m-{segment_of(key)}")
+    return Moved(path)
+
+
+async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
+    """Publish a post, or hold it with ``?hold``; return where it is. Raises ApiError.
+
+    What would be refused after the wait is refused now.
+    """
+    peer = visit.peer
+    is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.standing().is_guarded
+    made = await post(peer, {**_options(composer, said), "dryRun": is_held})
+    if made.stored is None:
+        return f"/write/held/{hold_post(visit, composer.root, made.content)}"
+    return _path_of(composer, made.stored.key)
+
+
+def _path_of(composer: Composer, key: MsgId) -> str:
+    return f"/thread/{segment_of(key)}" if composer.root is None else path_of_post(key)
 
 
 def _options(composer: Composer, said: Resolved) -> dict[str, JsonValue]:
     options: dict[str, JsonValue] = {
         "text": composer.text,
         "people": {each.name: each.feed for each in said.named},
+        "contentWarning": composer.warning,
     }
     if composer.root is not None:
         options["root"] = composer.root
@@ -270,35 +303,22 @@ def _answer_thread(visit: Visit, composer: Composer) -> Moved:
     return Moved(f"/thread/{segment_of(composer.root)}?side&answer=#reply")
 
 
-def find_said(visit: Visit, root: MsgId | None) -> MsgId | None:
-    """Return the post that a form has published already, None if it has not.
-
-    The same words at the same place, later than the form was made: its answer got lost on the way.
-    """
-    form, log, own = visit.form, visit.peer.log, viewer_of(visit)
-    since = form.get("since", "")
-    if not (since.isascii() and since.isdigit() and len(since) < NUMBER_DIGITS_MAX):
-        return None
-    last = log.received(own)
-    channel = normalize_channel(form.get("channel", ""))
-    answers = tuple(filter(None, [form.get(drafts.ANSWERS)]))
-    typed = (unlink_names(form.get("text", "")), root, channel)
-    for sequence in range(last, max(int(since), last - SAID_LOOKED_AT_MAX), -1):
-        stored = log.at(own, sequence)
-        entry = None if stored is None else read_entry(stored)
-        if entry is not None and entry.type == "post":
-            said = (unlink_names(entry.text), entry.place.root, entry.channel)
-            if said == typed and entry.place.branch[: len(answers)] == answers:
-                return entry.key
-    return None
+def _answer_aside(visit: Visit, composer: Composer) -> Moved:
+    """Move what is typed to the side thread that begins at the message that is answered."""
+    assert composer.answers is not None, "a side thread begins at a message"
+    moved = drafts.Draft(drafts.new_place(composer.answers), {}, 0)
+    drafts.keep(visit, moved.place, visit.form)
+    drafts.drop(visit, composer.place)
+    return Moved(moved.path)
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Keep what is typed so far in any form; what was said in the meantime is no draft."""
+    """Keep what is typed so far in any form; what was said or is held by now is no draft."""
     purpose = drafts.purpose_in(visit.form)
     place = drafts.place_in(visit, purpose)
     root = MsgId(purpose) if is_msg_id(purpose) else None
-    if await asyncio.to_thread(find_said, visit, root) is None:
+    sent = msgspec.structs.replace(visit, form={**visit.form, "text": await text_in(visit)})
+    if await asyncio.to_thread(find_said, sent, root) is None and not find_held(sent, root):
         drafts.keep(visit, place, visit.form)
     else:
         drafts.drop(visit, place)

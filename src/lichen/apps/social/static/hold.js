@@ -1,0 +1,44 @@
+// Counts down the time to undo, then shows what became of the post. The peer signs it in any case.
+
+const TICK_MS = 200;
+const ASK_MS = 1000;
+const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+// Returns what the peer says of it now; null while it still waits, or the peer does not answer.
+async function outcome(form) {
+  const html = await fetch(`${form.action}?stay`, { cache: "no-store" }).then((response) => response.text()).catch(() => "");
+  if (!html) return null;
+  const told = new DOMParser().parseFromString(html, "text/html").querySelector("[data-hold]");
+  return told?.dataset.hold === "waiting" ? null : (told ?? ""); // nothing, once the session has ended
+}
+
+async function follow(form) {
+  const total_ms = form.dataset.left * 1000;
+  const due = performance.now() + total_ms;
+  let isSent = false;
+  form.addEventListener("submit", () => (isSent = true));
+  for (let left_ms = total_ms; left_ms > 0; left_ms = due - performance.now()) {
+    form.querySelector("text").textContent = Math.ceil(left_ms / 1000);
+    form.querySelector(".left").style.strokeDashoffset = 100 - (100 * left_ms) / total_ms;
+    await pause(TICK_MS);
+  }
+  form.querySelector("text").textContent = 0;
+  let told;
+  while ((told = await outcome(form)) === null) await pause(ASK_MS);
+  if (isSent) return;
+  if ("alone" in form.dataset) location.replace(form.action);
+  else form.replaceWith(told);
+}
+
+document.querySelectorAll("[data-hold=waiting]").forEach(follow);
+
+// A page that one goes back to may be as it was, with a time that is long over.
+const isOld = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
+async function renew() {
+  for (const form of document.querySelectorAll("[data-hold=waiting]")) {
+    delete form.dataset.alone;
+    const told = await outcome(form);
+    if (told !== null) form.replaceWith(told);
+  }
+}
+addEventListener("pageshow", ({ persisted }) => (persisted || isOld) && renew());
