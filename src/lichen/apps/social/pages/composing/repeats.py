@@ -2,11 +2,13 @@
 
 from collections.abc import Mapping
 
+from lichen.apps.social.mentioning import resolve_post
 from lichen.apps.social.pages.composing.holding import holds_of
 from lichen.apps.social.pages.drafts import ANSWERS, TEXT, WARNING
 from lichen.apps.social.reading.entries import read_entry
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
+from lichen.node.mentions import choices_in
 from lichen.node.page import Visit, digest_of
 from lichen.text.names import unlink_names
 
@@ -22,17 +24,19 @@ def find_said(visit: Visit, root: MsgId | None) -> MsgId | None:
     """
     form, log, own = visit.form, visit.peer.log, visit.peer.id
     since, last = number_of(form, "since"), log.received(own)
-    if since is None:
+    if since is None or since >= last:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))
-    typed = _typed(form, root)
+    # A mention may be published with another name than was typed.
+    named = resolve_post(visit.peer, own, form.get(TEXT, ""), choices_in(form)).text
+    typed = (_typed(form, root), _typed({**form, TEXT: named}, root))
     for sequence in range(last, max(since, last - SAID_LOOKED_AT_MAX), -1):
         stored = log.at(own, sequence)
         entry = None if stored is None else read_entry(stored)
         if entry is not None and entry.type == "post":
             warning = entry.content.get("contentWarning", "")
             said = (unlink_names(entry.text).rstrip(), entry.place.root, entry.channel, warning)
-            if said == typed and entry.place.branch[: len(answers)] == answers:
+            if said in typed and entry.place.branch[: len(answers)] == answers:
                 return entry.key
     return None
 
