@@ -10,11 +10,14 @@ open.
 import ast
 import inspect
 import io
+import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator
+from functools import cache
 from pathlib import Path
 
 import click
+from babel import Locale
 from babel.messages.catalog import Catalog
 from babel.messages.extract import DEFAULT_KEYWORDS, extract
 from babel.messages.pofile import read_po, write_po
@@ -34,10 +37,18 @@ msgstr ""
 "Content-Type: text/plain; charset=utf-8\\n"
 "Content-Transfer-Encoding: 8bit\\n"
 "Plural-Forms: {plural_forms}\\n"
+"X-Name: {name}\\n"
+"X-Direction: {direction}\\n"
 
 """
+PLURAL_FORMS = {
+    "ar": "nplurals=6; plural=(n==0 ? 0 : n==1 ? 1 : n==2 ? 2 : n%100>=3 && n%100<=10 ? 3 : "
+    "n%100>=11 ? 4 : 5);"
+}
+"""Gettext's rules where Babel's differ: it swaps the Arabic forms "many" and "other"."""
 KEYWORDS = {**DEFAULT_KEYWORDS, "N_many": (1, 2), "RefError": None, "SecretError": None}
 """Beside the names of gettext: what marks texts here, and errors whose texts people read."""
+MARKED = re.compile(rf"\b(?:{'|'.join(KEYWORDS)})\(")
 TEMPLATE_OPTIONS = {"trimmed": "true", "silent": "false", "newstyle_gettext": "true"}
 
 VALUES = {"Experiment": 1, "Parameter": 2}
@@ -47,6 +58,7 @@ Found = tuple[str, str | tuple[str, ...], list[str], str | None]
 """Where, the text or its two forms, comments for translators, the context."""
 
 
+@cache
 def collect() -> dict[Path, Catalog]:
     """Return every text in the source by the folder of its catalogue, without translations."""
     found: dict[Path, Catalog] = {LOCALES: Catalog()}
@@ -72,8 +84,11 @@ def _app(place: str) -> str:
 def _found() -> Iterator[Found]:
     for path in sorted(SOURCE.rglob("*.py")):
         place = path.relative_to(SOURCE).as_posix()
-        yield from _texts(path, place, "python")
-        yield from _help_texts(path, place)
+        source = path.read_text("utf-8")
+        if MARKED.search(source):
+            yield from _texts(path, place, "python")
+        if "@command(" in source:
+            yield from _help_texts(path, place)
     for path in sorted((SOURCE / "research").rglob("*.py")):
         yield from _values_of_the_lab(path, path.relative_to(SOURCE).as_posix())
     for path in sorted(SOURCE.rglob("templates/**/*.html")):
@@ -127,11 +142,12 @@ def updated() -> dict[Path, str]:
     Old translations are kept, also of a text that another app's source has now.
     """
     collected = collect()
-    return {
-        folder / f"{language}.po": _updated(language, folder, collected)
-        for language in languages()
-        for folder in collected
-    }
+    texts = {}
+    for language in languages():
+        known = _translations(language, collected)
+        for folder, found in collected.items():
+            texts[folder / f"{language}.po"] = _updated(language, found, known)
+    return texts
 
 
 def languages() -> list[str]:
@@ -139,21 +155,37 @@ def languages() -> list[str]:
     return sorted(path.stem for path in LOCALES.glob("*.po"))
 
 
-def _updated(language: str, folder: Path, collected: Mapping[Path, Catalog]) -> str:
+def header_of(language: str) -> str:
+    """Return the top of a catalogue: all that a running peer knows about the language."""
+    locale = Locale.parse(language)
+    name = locale.display_name or language
+    return HEADER.format(
+        language=language,
+        plural_forms=PLURAL_FORMS.get(locale.language) or Catalog(locale).plural_forms,
+        name=name[0].title() + name[1:],
+        direction=locale.text_direction,
+    )
+
+
+def _translations(language: str, folders: Iterable[Path]) -> Catalog:
     known = Catalog(locale=language)
-    for each in (folder, *collected):
-        path = each / f"{language}.po"
-        if path.exists():
-            with path.open("rb") as file:
-                for message in read_po(file, locale=language):
-                    if message.id and not known.get(message.id, message.context):
-                        known[message.id] = message
-    known.update(collected[folder], no_fuzzy_matching=True)
-    known.obsolete.clear()
+    for path in filter(Path.exists, (folder / f"{language}.po" for folder in folders)):
+        with path.open("rb") as file:
+            for message in read_po(file, locale=language):
+                if message.id and any(message.string):
+                    known[message.id] = message  # of several, the first stays
+    return known
+
+
+def _updated(language: str, found: Catalog, known: Catalog) -> str:
+    made = Catalog(locale=language)
+    for message in found:
+        if message.id and (old := known.get(message.id, message.context)):
+            made[old.id] = old.clone()
+    made.update(found, no_fuzzy_matching=True)
     body = io.BytesIO()
-    write_po(body, known, omit_header=True, include_lineno=False, sort_output=True, width=100)
-    header = HEADER.format(language=language, plural_forms=known.plural_forms)
-    return header + body.getvalue().decode("utf-8").strip("\n") + "\n"
+    write_po(body, made, omit_header=True, include_lineno=False, sort_output=True, width=100)
+    return header_of(language) + body.getvalue().decode("utf-8").strip("\n") + "\n"
 
 
 def main() -> int:

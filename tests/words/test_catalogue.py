@@ -3,59 +3,63 @@
 import re
 import runpy
 from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from babel import Locale
 from babel.messages.catalog import Message
-from babel.messages.pofile import read_po
 
 from lichen.words.catalogue import CatalogueError, parse_catalogue, read_catalogue
 
 COLLECT = runpy.run_path(str(Path(__file__).with_name("collect.py")))
 CATALOGUES = sorted(COLLECT["SOURCE"].rglob("locale/*.po"))
+TRANSLATED = sorted({path.stem for path in CATALOGUES})
+NUMBER = Counter(["{n}", "{count}", "%(n)s", "%(num)s"])
+OPEN = "run make words, and translate what is new"
 
 HEADER = 'msgid ""\nmsgstr ""\n"Plural-Forms: nplurals=2; plural=(n != 1);\\n"\n\n'
 
 
-def test_catalogues_are_what_make_words_writes() -> None:
-    """Where a text stands is for translators; that it moved is no reason to fail."""
-    updated = COLLECT["updated"]()
-    assert set(updated) == set(CATALOGUES)
-    for path, text in updated.items():
-        assert without_places(path.read_text("utf-8")) == without_places(text), (
-            "run make words, and translate what is new"
-        )
+@pytest.mark.parametrize("language", TRANSLATED)
+def test_everything_is_translated_and_placeholders_agree(language: str) -> None:
+    collected = COLLECT["collect"]()
+    assert {path.parent for path in CATALOGUES if path.stem == language} == set(collected), OPEN
+    told: dict[tuple[str, str], tuple[str, ...]] = {}
+    for folder, found in collected.items():
+        text = (folder / f"{language}.po").read_text("utf-8")
+        assert text.startswith(COLLECT["header_of"](language)), OPEN
+        catalogue = parse_catalogue(text)
+        numbers = [catalogue.form_of(n) for n in range(200)]
+        wanted = {(each.context or "", first(each)): each.id for each in found if each.id}
+        assert wanted.keys() ^ catalogue.texts.keys() == set(), OPEN
+        for key, translated in catalogue.texts.items():
+            assert fits(wanted[key], translated, numbers), (key, translated)
+            assert told.setdefault(key, translated) == translated, "only the first one is shown"
 
 
-@pytest.mark.parametrize("path", CATALOGUES, ids=str)
-def test_everything_is_translated_and_placeholders_agree(path: Path) -> None:
-    for message in messages_of(path):
-        assert not message.fuzzy, message.id
-        for english, translated in pairs(message):
-            assert translated, f"not translated: {english}"
-            assert marks(translated) == marks(english), english
-            assert english.endswith("\n") == translated.endswith("\n"), english
+@pytest.mark.parametrize("language", TRANSLATED)
+def test_make_words_keeps_a_catalogue_and_we_read_it_as_babel_does(language: str) -> None:
+    """Babel is slow, so one app stands for all. That a text has moved is no reason to fail."""
+    path = COLLECT["SOURCE"] / "apps" / "gatherings" / "locale" / f"{language}.po"
+    known = COLLECT["_translations"](language, [path.parent])
+    theirs = {(each.context or "", first(each)): tuple(forms(each)) for each in known if each.id}
+    assert read_catalogue(path).texts == theirs
+    written = COLLECT["_updated"](language, COLLECT["collect"]()[path.parent], known)
+    assert without_places(written) == without_places(path.read_text("utf-8")), OPEN
 
 
-def test_a_text_of_several_apps_reads_the_same_in_all() -> None:
-    """Only the first of them is ever shown."""
-    told: dict[tuple[str, str, str], tuple[str, ...]] = {}
-    for path in CATALOGUES:
-        for message in messages_of(path):
-            text = (path.stem, message.context or "", first(message))
-            assert told.setdefault(text, tuple(forms(message))) == tuple(forms(message)), text
+def test_arabic_has_the_plural_forms_of_unicode() -> None:
+    form_of = parse_catalogue(COLLECT["header_of"]("ar")).form_of
+    names, rule = ("zero", "one", "two", "few", "many", "other"), Locale("ar").plural_form
+    assert [names[form_of(n)] for n in range(300)] == [rule(n) for n in range(300)]
 
 
-@pytest.mark.parametrize("path", CATALOGUES, ids=str)
-def test_our_reader_reads_what_babel_reads(path: Path) -> None:
-    ours = read_catalogue(path)
-    theirs = {
-        (message.context or "", first(message)): tuple(forms(message))
-        for message in messages_of(path)
-    }
-    assert ours.texts == theirs
-    assert [ours.form_of(n) for n in (0, 1, 2)] == [1, 0, 1]
+def test_only_a_form_for_a_single_number_may_omit_it() -> None:
+    english, numbers = ("{n} by {who}", "{n} by {who}"), [1, 0, 1]
+    assert fits(english, ("{who}", "{who} {n}"), numbers)
+    assert not fits(english, ("{who}", "{who}"), numbers)
+    assert not fits(english, ("{n}", "{who} {n}"), numbers)
+    assert not fits(english, ("{who} {n}",), numbers)
 
 
 def test_source_is_searched_everywhere() -> None:
@@ -112,11 +116,6 @@ def without_places(catalogue: str) -> str:
     return re.sub(r"^#: .*\n", "", catalogue, flags=re.MULTILINE)
 
 
-def messages_of(path: Path) -> list[Message]:
-    with path.open("rb") as file:
-        return [message for message in read_po(file, locale=path.stem) if message.id]
-
-
 def first(message: Message) -> str:
     return message.id[0] if isinstance(message.id, tuple) else message.id
 
@@ -125,11 +124,18 @@ def forms(message: Message) -> list[str]:
     return list(message.string) if isinstance(message.string, tuple) else [message.string]
 
 
-def pairs(message: Message) -> Iterator[tuple[str, str]]:
-    english = message.id if isinstance(message.id, tuple) else (message.id,)
-    for number, translated in enumerate(forms(message)):
-        yield english[min(number, len(english) - 1)], translated
+def fits(english: str | tuple[str, str], translated: tuple[str, ...], numbers: list[int]) -> bool:
+    """Tell whether all forms are there, with their marks. ``numbers``: the form of 0, 1, 2, …"""
+    if isinstance(english, str):
+        return [marks(text) for text in translated] == [marks(english)]
+    one, many = map(marks, english)
+    return len(translated) == max(numbers) + 1 and all(
+        found == many
+        or (form == numbers[1] and found == one)
+        or (numbers.count(form) == 1 and found == many - NUMBER)
+        for form, found in enumerate(map(marks, translated))
+    )
 
 
 def marks(text: str) -> Counter[str]:
-    return Counter(re.findall(r"\{[^{}]*\}|%\([^()]*\)[a-z]|</?[a-z][^<>]*>", text))
+    return Counter(re.findall(r"\{[^{}]*\}|%\([^()]*\)[a-z]|</?[a-z][^<>]*>|\n\Z", text))

@@ -1,8 +1,12 @@
 """Which language is chosen."""
 
+import runpy
+import shutil
+from pathlib import Path
+
 import pytest
 
-from lichen.words import choose_language, language_of_environment
+from lichen.words import choose_language, language_of_environment, languages
 
 
 @pytest.mark.parametrize(
@@ -12,9 +16,12 @@ from lichen.words import choose_language, language_of_environment
         ("de", "de"),
         ("de-AT,de;q=0.9,en;q=0.8", "de"),
         ("en-GB,en;q=0.9,de;q=0.8", "en"),
-        ("fr,en;q=0.5,de;q=0.6", "de"),
+        ("zz,en;q=0.5,de;q=0.6", "de"),
         ("DE", "de"),
-        ("fr, sv", "en"),
+        ("zz, zy", "en"),
+        ("pt-BR,en;q=0.8", "pt"),
+        ("es-419", "es"),
+        ("ar-EG,fr;q=0.9", "ar"),
         ("*", "en"),
         ("de;q=0", "en"),
         ("de; q=0.5 , en;q=0.4", "de"),
@@ -38,12 +45,26 @@ def test_header_of_a_browser(header: str, language: str) -> None:
         ({"LANG": "C.UTF-8"}, "en"),
         ({"LANG": "de_DE@euro", "LC_MESSAGES": "en_GB"}, "en"),
         ({"LC_ALL": "de_AT", "LANG": "en_US"}, "de"),
-        ({"LANGUAGE": "fr:de:en", "LANG": "en_US"}, "de"),
+        ({"LANGUAGE": "zz:de:en", "LANG": "en_US"}, "de"),
         ({"LANGUAGE": "", "LANG": "de"}, "de"),
         ({"LICHEN_LANGUAGE": "en", "LANG": "de_DE.UTF-8"}, "en"),
         ({"LICHEN_LANGUAGE": "pseudo"}, "pseudo"),
-        ({"LICHEN_LANGUAGE": "fr", "LANG": "de"}, "de"),
+        ({"LICHEN_LANGUAGE": "zz", "LANG": "de"}, "de"),
+        ({"LANG": "pt_BR.UTF-8"}, "pt"),
+        ({"LANG": "fr_CA.UTF-8"}, "fr"),
     ],
 )
 def test_variables_of_a_terminal(variables: dict[str, str], language: str) -> None:
     assert language_of_environment(variables) == language
+
+
+def test_a_catalogue_is_all_that_a_language_needs(tmp_path: Path) -> None:
+    header_of = runpy.run_path(str(Path(__file__).with_name("collect.py")))["header_of"]
+    (tmp_path / "locale").mkdir()
+    for code in ("he", "pt", "pt_PT"):
+        (tmp_path / "locale" / f"{code}.po").write_text(header_of(code), "utf-8")
+    found = runpy.run_path(shutil.copy(languages.__file__, tmp_path))
+    assert found["LANGUAGES"]["pt_PT"] == "Português (Portugal)"
+    assert found["RIGHT_TO_LEFT"] == {"he"}
+    chosen = map(found["choose_language"], ("he-IL", "pt-PT", "pt-BR", "de"))
+    assert list(chosen) == ["he", "pt_PT", "pt", "en"]

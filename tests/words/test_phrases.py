@@ -108,7 +108,8 @@ def test_no_fault_is_english_only() -> None:
     bare = [
         f"{path.relative_to(SOURCE)}:{text.lineno}"
         for path in sorted(SOURCE.rglob("*.py"))
-        for text in bare_texts(ast.parse(path.read_text("utf-8")))
+        if "ApiError(" in (source := path.read_text("utf-8"))
+        for text in bare_texts(ast.parse(source))
     ]
     assert not bare
 

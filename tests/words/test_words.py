@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
+from babel import Locale
 
 from lichen.words import LANGUAGES, Words, add_locale, words, words_for
 from lichen.words.catalogue import CatalogueError
@@ -14,13 +15,16 @@ NOON_S = 1_700_000_000.0  # Tuesday, 14 November 2023, 23:13:20 in Berlin
 MINUTE_S, HOUR_S, DAY_S = 60.0, 3600.0, 86_400.0
 
 
-def test_every_language_has_words() -> None:
+def test_every_language_has_words(berlin: None) -> None:
     for language in LANGUAGES:
         words = words_for(language)
         assert words.language == language
-        assert words.direction == "ltr"
+        assert words.direction == Locale.parse(words.tag.partition("-")[0]).text_direction
+        assert "2023" in words.moment(NOON_S)
+        assert "12" in words.ago(NOON_S - 2.4 * DAY_S, NOON_S)
         assert words_for(language) is words
-    assert [words_for(language).tag for language in LANGUAGES] == ["en", "de", "en-XA"]
+    assert {"Deutsch", "Español", "Français", "Português", "العربية"} < set(LANGUAGES.values())
+    assert words_for("pseudo").tag == "en-XA"
     with pytest.raises(ValueError, match="no such language"):
         Words("../de")
 
@@ -81,7 +85,18 @@ def test_moments_are_local_and_iso_is_utc(berlin: None) -> None:
     assert words_for("en").moment(253_402_214_400.0)
 
 
+def test_a_singular_without_its_number_does_not_stand_for_none(tmp_path: Path) -> None:
+    entry = 'msgid "{}"\nmsgid_plural "{{n}} x"\nmsgstr[0] "{}"\nmsgstr[1] "{{n}} ys"\n\n'
+    (tmp_path / "fr.po").write_text(entry.format("One x", "Un y") + entry.format("{n} x", "{n} y"))
+    french = Words("fr")
+    french.add(tmp_path)
+    assert [french.ngettext("One x", "{n} x", n) for n in (0, 1)] == ["{n} ys", "Un y"]
+    assert french.ngettext("{n} x", "{n} x", 0) == "{n} y"
+
+
 def test_numbers() -> None:
+    assert words_for("fr").number(12_345.5) == "12\u202f345,5"
+    assert words_for("ar").number(12_345.5) == "12,345.5"
     assert words_for("en").number(1_234_567) == "1,234,567"
     assert words_for("de").number(1_234_567.5) == "1.234.567,5"
 

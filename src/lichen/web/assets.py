@@ -12,6 +12,8 @@ from markupsafe import Markup
 
 STYLES = "styles.css"
 """An app's style sheet; every page links it, for messages of its types are on any."""
+DIRECTED = frozenset({"back", "reply", "thread", "undo"})
+"""Icons that always point along the direction of reading."""
 
 
 class Assets:
@@ -48,7 +50,7 @@ class Assets:
         """
         app, _, picture = name.rpartition(":")
         file = self.path(f"{app}/icons.svg" if app else "icons.svg")
-        kind = "icon flip" if flip else "icon"
+        kind = "icon flip" if flip or name in DIRECTED else "icon"
         return Markup('<svg class="{}" aria-hidden="true"><use href="{}#i-{}"/></svg>').format(
             kind, file, picture
         )

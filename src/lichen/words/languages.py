@@ -5,18 +5,41 @@ gettext. A language that is not here is passed over; when none is left it is Eng
 """
 
 from collections.abc import Iterator, Mapping
+from itertools import takewhile
+from pathlib import Path
 from types import MappingProxyType
 
 DEFAULT = "en"
 PSEUDO = "pseudo"
 
-LANGUAGES: Mapping[str, str] = MappingProxyType(
-    {DEFAULT: "English", "de": "Deutsch", PSEUDO: "[Ƥşḗŭḓǿ]"}
-)
-"""The code of each language, and what those who speak it call it."""
+LOCALE_DIRECTORY = Path(__file__).with_name("locale")
 
-TAGS: Mapping[str, str] = MappingProxyType({DEFAULT: "en", "de": "de", PSEUDO: "en-XA"})
+
+def _read_header(path: Path) -> dict[str, str]:
+    """Return the fields at the top of a catalogue, which ``make words`` writes one to a line."""
+    with path.open(encoding="utf-8-sig") as file:
+        lines = [line.strip('"\n').removesuffix("\\n") for line in takewhile(str.strip, file)]
+    return dict(line.split(": ", 1) for line in lines if ": " in line)
+
+
+_HEADERS = {path.stem: _read_header(path) for path in sorted(LOCALE_DIRECTORY.glob("[a-z]*.po"))}
+
+LANGUAGES: Mapping[str, str] = MappingProxyType(
+    {
+        DEFAULT: "English",
+        **{code: header.get("X-Name", code) for code, header in _HEADERS.items()},
+        PSEUDO: "[Ƥşḗŭḓǿ]",
+    }
+)
+"""The code of each language that has a catalogue, and what those who speak it call it."""
+
+TAGS: Mapping[str, str] = MappingProxyType(
+    {code: "en-XA" if code == PSEUDO else code.replace("_", "-") for code in LANGUAGES}
+)
 """The language tags (BCP 47); ``XA`` is what others use for English in disguise, too."""
+
+RIGHT_TO_LEFT = frozenset(code for code in _HEADERS if _HEADERS[code].get("X-Direction") == "rtl")
+_CODES = {tag.lower(): code for code, tag in TAGS.items()} | {PSEUDO: PSEUDO}
 
 HEADER_CHARACTERS_MAX = 1000
 """Browsers send less than 100; what stands behind is not read."""
@@ -58,10 +81,7 @@ def _wanted(environment: Mapping[str, str]) -> Iterator[str]:
 def _code_of(name: str) -> str | None:
     """Return the code for ``de``, ``de-AT``, ``de_DE.UTF-8`` or ``en-XA``; None if unknown."""
     name = name.strip().partition(".")[0].partition("@")[0].replace("_", "-").lower()
-    if name in {PSEUDO, TAGS[PSEUDO].lower()}:
-        return PSEUDO
-    main = name.partition("-")[0]
-    return main if main in LANGUAGES else None
+    return _CODES.get(name) or _CODES.get(name.partition("-")[0])
 
 
 def _weight_of(parameters: str) -> float:

@@ -6,15 +6,16 @@ because the command line must begin at once.
 """
 
 import datetime as dt
+from copy import copy
 from functools import lru_cache
 from pathlib import Path
 
+from lichen.words.bidi import isolate, isolate_parts
 from lichen.words.catalogue import Catalogue, read_catalogue
-from lichen.words.languages import DEFAULT, LANGUAGES, PSEUDO, TAGS
+from lichen.words.languages import DEFAULT, LANGUAGES, LOCALE_DIRECTORY, PSEUDO, RIGHT_TO_LEFT, TAGS
 from lichen.words.phrases import Phrase
 from lichen.words.pseudo import disguise
 
-LOCALE_DIRECTORY = Path(__file__).with_name("locale")
 _APPS = Path(__file__).parent.with_name("apps")
 _app_locales = sorted(_APPS.glob("*/locale"))
 """Where the catalogues of apps lie; of a text that is in several the first counts."""
@@ -33,7 +34,7 @@ _SIZE_UNITS = ("kB", "MB", "GB", "TB")
 class Words:
     """One language: its texts, dates and numbers. Safe to share between threads."""
 
-    __slots__ = ("_catalogue", "direction", "language", "tag")
+    __slots__ = ("_catalogue", "_is_isolating", "direction", "language", "tag")
 
     def __init__(self, language: str) -> None:
         if language not in LANGUAGES:
@@ -41,12 +42,19 @@ class Words:
         self.language = language
         self.tag = TAGS[language]
         """For the ``lang`` attribute of a page."""
-        self.direction = "ltr"
+        self.direction = "rtl" if language in RIGHT_TO_LEFT else "ltr"
+        self._is_isolating = False
         self._catalogue: Catalogue | None = None
         if language not in {DEFAULT, PSEUDO}:
             self._catalogue = read_catalogue(LOCALE_DIRECTORY / f"{language}.po")
             for directory in _app_locales:
                 self.add(directory)
+
+    def for_pages(self) -> "Words":
+        """Return these words for a browser, which unlike most terminals knows isolates."""
+        made = copy(self)
+        made._is_isolating = self.direction == "rtl"
+        return made
 
     def add(self, directory: Path) -> None:
         """Add the texts of a folder with catalogues, if it has one of this language."""
@@ -85,7 +93,11 @@ class Words:
             forms = self._catalogue.texts.get((context, one))
             if forms is not None:
                 # A text that is only asked for in the singular has one form.
-                return forms[self._catalogue.form_of(n) if len(forms) > 1 else 0]
+                form = self._catalogue.form_of(n) if len(forms) > 1 else 0
+                if form == 0 and n != 1 and self._catalogue.form_of(1) == 0:
+                    # French has the singular for 0, too, but "One peer" cannot stand for it.
+                    form = -1 if _count_values(one) < _count_values(many) else 0
+                return _isolated(forms[form]) if self._is_isolating else forms[form]
         english = one if n == 1 else many
         return _disguised(english) if self.language == PSEUDO else english
 
@@ -135,7 +147,8 @@ class Words:
                 break
             amount, unit = amount / 1000, larger
         shown = round(amount, 1) if unit != "B" and amount < 9.95 else round(amount)
-        return f"{self.number(shown)} {unit}"
+        size = f"{self.number(shown)} {unit}"
+        return isolate(size) if self._is_isolating else size
 
     def duration(self, s: float) -> str:
         """Return a time span in its largest fitting unit."""
@@ -176,6 +189,15 @@ def _disguised(text: str) -> str:
     return disguise(text)
 
 
+@lru_cache(TEXTS_KEPT_MAX)
+def _isolated(template: str) -> str:
+    return isolate_parts(template)
+
+
+def _count_values(template: str) -> int:
+    return template.count("{") + template.count("%(")
+
+
 def _local(then_s: float) -> dt.datetime | None:
     """Return a time in the zone of this machine; None if no calendar has it."""
     if not 0 <= then_s <= _TIME_S_MAX:
@@ -213,4 +235,4 @@ def _decimal(tag: str, n: float) -> str:
 
 
 def _locale(tag: str) -> str:
-    return tag.partition("-")[0]
+    return DEFAULT if tag == TAGS[PSEUDO] else tag.replace("-", "_")
