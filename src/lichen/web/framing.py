@@ -23,6 +23,8 @@ from lichen.web.places import Places
 from lichen.web.rendering import Frame
 from lichen.words import LANGUAGES, Words, choose_language, phrase_of, words_for
 
+DEMO_SETTING = "demo"
+"""Set in the data folders that ``lichen demo`` makes."""
 LANGUAGE_SETTING = "language"
 THEME_SETTING = "theme"
 CONTRAST_SETTING = "contrast"
@@ -60,7 +62,7 @@ class Framing:
         return OwnVisit(
             peer=self._service.peer_for(""),
             service=self._service,
-            words=self._words(request.headers.get("accept-language", "")),
+            words=self._words(request.headers.get("accept-language", "")).for_pages(),
             now=time.time(),
             path={key: str(value) for key, value in request.path_params.items()},
             query=dict(request.query_params),
@@ -72,6 +74,7 @@ class Framing:
 
     async def frame(self, visit: OwnVisit, path: str) -> Frame:
         """Return what stands around a page; without a path, around one for whoever is outside."""
+        is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
@@ -82,7 +85,7 @@ class Framing:
             theme=self._choice(THEME_SETTING),
             contrast=self._choice(CONTRAST_SETTING),
             text_size=self._choice(TEXT_SIZE_SETTING),
-            state=line_state(self._service, visit.words),
+            state=line_state(self._service, visit.words) | {"is_demo": is_demo},
             is_checked=self._service.store.log.is_checked,
             copies=partial(copies_words, visit),
             folding=partial(folding_state, self._service, visit.words),

@@ -53,6 +53,7 @@ COMMANDS = Commands(
         },
         _("More"): {
             "help": ("topics", _("Explain a command or a topic.")),
+            "demo": ("peer.demo", _("Try Lichen among simulated neighbours.")),
             "lab": ("laboratory", _("Experiments, published tables, test data.")),
         },
     }

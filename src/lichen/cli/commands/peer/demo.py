@@ -1,0 +1,98 @@
+"""``demo``: a neighbourhood of eight peers, apart from the person's data and the real network."""
+
+import asyncio
+import shlex
+import signal
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.cli.command import command
+from lichen.cli.commands.peer.browser import open_file
+from lichen.cli.exits import Exit
+from lichen.cli.output import Output
+from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.words import _
+from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.demo.neighbourhood import Peers
+
+
+@command(
+    "demo",
+    examples=("lichen demo --open", "lichen demo --folder ./demo       # keep its data"),
+    exits=(Exit.LIMIT, Exit.REFUSED, Exit.UNREACHABLE),
+    sets=(),
+)
+@click.option(
+    "--folder",
+    type=click.Path(file_okay=False, resolve_path=True, path_type=Path),
+    metavar="DIR",
+    help=_("Keep the data in this empty folder; default: a temporary one, removed at the end."),
+)
+@click.option("--open", "is_opened", is_flag=True, help=_("Open the web app in the browser."))
+async def demo_command(session: Session, folder: Path | None, is_opened: bool) -> None:
+    """Run eight peers on this computer until Ctrl-C: one is yours, seven follow a script.
+
+    They have their own folder and network key. Your own data and the real network are not touched.
+    """
+    from lichen.demo.neighbourhood import open_neighbourhood  # noqa: PLC0415 (not for --help)
+
+    log_to_stderr("warning", is_json=session.out.is_json)
+    ended = asyncio.Event()
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        if number != signal.SIGHUP or signal.getsignal(number) is not signal.SIG_IGN:
+            asyncio.get_running_loop().add_signal_handler(number, ended.set)
+    with _empty_folder(folder) as place:
+        session.out.words(_("Starting the demo in {path}").format(path=place))
+        async with open_neighbourhood(place) as peers:
+            showing = asyncio.create_task(_show(session.out, peers, is_opened=is_opened))
+            showing.add_done_callback(lambda _task: ended.set())
+            await ended.wait()
+            showing.cancel()
+            await asyncio.wait([showing])
+            if not showing.cancelled():
+                showing.result()
+
+
+@contextmanager
+def _empty_folder(chosen: Path | None) -> Iterator[Path]:
+    if chosen is None:
+        with tempfile.TemporaryDirectory(prefix="lichen-demo-") as made:
+            yield Path(made)
+    elif chosen.exists() and any(chosen.iterdir()):
+        raise ApiError(
+            Exit.REFUSED.slug,
+            _("The demo needs an empty folder, and {path} is not empty.").format(path=chosen),
+            _("Choose another --folder, or omit it to use a temporary one."),
+        )
+    else:
+        yield chosen
+
+
+async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
+    """Play the script beside the visitor's web app, until the visitor's peer is told to stop."""
+    from lichen.demo.life import Life  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.demo.script import VISITOR  # noqa: PLC0415
+    from lichen.web.server import open_web  # noqa: PLC0415
+
+    life, visitor = Life(peers), peers[VISITOR]
+    await life.begin()
+    async with open_web(visitor, 0) as server:
+        link, home = server.open_link(), str(visitor.home.directory)
+        if is_opened and await asyncio.to_thread(open_file, link.file):
+            out.words(_("Opened in your browser."))
+        out.words(_("This link works once, for a minute:"))
+        out.value({"url": link.url, "origin": server.origin, "directory": home}, link.url)
+        out.flush()
+        again = f"lichen open --home {shlex.quote(home)}"
+        out.words(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
+        async with asyncio.TaskGroup() as tasks:
+            living = tasks.create_task(life.go_on())
+            await visitor.run_until_stopped()
+            living.cancel()

@@ -1,0 +1,70 @@
+"""The peers of the demo. Each has its own folder, key and port; all share a new network key."""
+
+import os
+import resource
+from collections.abc import AsyncIterator, Mapping
+from contextlib import AsyncExitStack, asynccontextmanager
+from pathlib import Path
+
+from lichen.apps import all_apps
+from lichen.demo import script
+from lichen.node.client import OfflineClient
+from lichen.node.home import Home, Settings
+from lichen.node.service import Service
+from lichen.node.work import at_work
+from lichen.people.abouts import encode_follow, encode_profile
+from lichen.web.framing import DEMO_SETTING
+
+FILES_MIN = 1024
+"""Open files that eight peers may need; macOS allows 256 unless a program asks for more."""
+
+Peers = Mapping[str, Service]
+"""By their names in the script."""
+
+
+@asynccontextmanager
+async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
+    """Run the peers in an empty folder, friends connected. Raises ApiError."""
+    _allow_files()
+    settings = Settings(port=0, host="127.0.0.1", network_key=os.urandom(32), lan="off")
+    apps = all_apps()
+    peers = {
+        name: Service(Home(folder / name.lower()), settings, apps)
+        for name in (script.VISITOR, *script.NEIGHBOURS)
+    }
+    async with AsyncExitStack() as opened:
+        for service in peers.values():
+            await service.open(is_online=True)
+            opened.push_async_callback(service.close)
+            service.store.local.set_setting(DEMO_SETTING, True)
+            await service.listen()
+        await opened.enter_async_context(at_work(peers[script.VISITOR]))
+        for name in peers:
+            await _introduce(peers, name)
+        for one, other in script.FRIENDS:
+            await connect(peers[one], peers[other])
+        yield peers
+
+
+async def connect(one: Service, other: Service) -> None:
+    """Let one peer dial another. Raises ApiError."""
+    assert other.doors is not None, "it listens"
+    await OfflineClient(one).call("conn.connect", other.doors.addresses()[0])
+
+
+async def _introduce(peers: Peers, name: str) -> None:
+    about = script.NEIGHBOURS.get(name)
+    description = f"{about} A scripted peer of the demo." if about else "You, in the demo."
+    profile = encode_profile(
+        peers[name].keyring.id, {"name": f"{name} (demo)", "description": description}
+    )
+    friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
+    follows = [encode_follow(peers[each].keyring.id) for each in friends]
+    await peers[name].publish([profile, *follows])
+
+
+def _allow_files() -> None:
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = FILES_MIN if hard == resource.RLIM_INFINITY else min(FILES_MIN, hard)
+    if 0 <= soft < wanted:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))

@@ -1,0 +1,94 @@
+"""Who lives in the demo and what they say. The neighbours are named after genera of lichens."""
+
+import msgspec
+
+VISITOR = "Visitor"
+NEIGHBOURS = {
+    "Cladonia": "A cup lichen at the foot of the wall.",
+    "Usnea": "A beard lichen in the old oak.",
+    "Xanthoria": "An orange lichen on the roof.",
+    "Parmelia": "A shield lichen on the gate.",
+    "Lobaria": "A lung lichen deep in the wood, and often offline.",
+    "Graphis": "A script lichen on the beech.",
+    "Peltigera": "A dog lichen in the grass.",
+}
+HOST = "Cladonia"
+"""Who answers the visitor."""
+TRAVELLER = "Lobaria"
+"""Who is offline from time to time."""
+FRIENDS = (
+    (VISITOR, "Cladonia"),
+    (VISITOR, "Usnea"),
+    (VISITOR, "Xanthoria"),
+    (VISITOR, "Parmelia"),
+    ("Lobaria", VISITOR),
+    ("Cladonia", "Usnea"),
+    ("Cladonia", "Peltigera"),
+    ("Usnea", "Graphis"),
+    ("Xanthoria", "Graphis"),
+    ("Parmelia", "Peltigera"),
+)
+"""Who follow each other; the first dials the second. Two reach the visitor only through others."""
+
+
+class Line(msgspec.Struct, frozen=True):
+    """A post. The first of a ``topic`` begins its thread; ``{visitor}`` becomes a mention."""
+
+    who: str
+    topic: str
+    text: str
+    liked_by: str = ""
+
+
+OPENING = (
+    Line("Parmelia", "gate", "The gate will be painted. Who has room for a neighbour? #housing"),
+    Line("Peltigera", "gate", "There is a free stone next to me. Shady, damp, quiet.", "Parmelia"),
+    Line("Parmelia", "gate", "I will set out at once. Expect me in about ninety years."),
+    Line(
+        "Xanthoria",
+        "growth",
+        "## This year's growth\n\n| side | millimetres |\n|---|---|\n| south | 3 |\n| north | 1 |"
+        "\n\nI may have overdone it. #growth",
+        "Graphis",
+    ),
+    Line("Graphis", "growth", "I finished half a letter. I think it will be an *S*.", "Usnea"),
+    Line("Usnea", "fog", "Fog since dawn. I have doubled my weight. #weather", "Cladonia"),
+    Line("Lobaria", "away", "I am often offline. Watch me come and go on the Network page."),
+    Line(
+        "Cladonia",
+        "welcome",
+        "Welcome, {visitor}! We are seven scripted peers. Some things to try:\n\n"
+        "- Write a post or a private message. I will answer.\n"
+        "- Follow Graphis or Peltigera, who are friends of your friends.\n"
+        "- Say whether you come to our gathering.\n"
+        "- Block one of us. Nobody will mind.",
+        "Usnea",
+    ),
+    Line("Peltigera", "welcome", "You and I are not connected. A friend carried this to you."),
+)
+LATER = (
+    Line("Usnea", "nest", "A finch has taken a part of me for its nest. #housing", "Graphis"),
+    Line("Cladonia", "nest", "Congratulations on the second home.", "Usnea"),
+    Line("Xanthoria", "fog", "No fog on the roof. I am drying out until Thursday."),
+    Line("Parmelia", "snail", "**Snail** on the gate post, heading north. #traffic", "Peltigera"),
+    Line("Peltigera", "snail", "I saw it pass. It was far too fast."),
+    Line("Usnea", "air", "{visitor}, how is the air where you live? I am particular about it."),
+    Line("Graphis", "growth", "Correction: it is a *Z*.", "Xanthoria"),
+    Line("Parmelia", "gate", "They ran out of paint. I am staying.", "Peltigera"),
+    Line("Cladonia", "rain", "Rain! All cups are full. Come and help yourselves. #weather"),
+    Line("Usnea", "rain", "I would, but I am attached to this tree.", "Cladonia"),
+)
+REPORTS = (
+    "Day {day}: dew in the morning, dry by noon. #weather",
+    "Day {day}: measured myself again. No change. #growth",
+    "Day {day}: two ants and a beetle. #traffic",
+)
+"""What is written once the script is over."""
+OFFLINE = "Day {day} in the wood. I wrote this while offline; it came when I connected again."
+LETTER = "This message is encrypted for you and me. Our neighbours carry it and cannot read it."
+ANSWER = "Your message number {sequence} has reached my peer. This is a scripted answer."
+GATHERING = {
+    "title": "Morning dew (demo)",
+    "location": "North side of the wall",
+    "description": "Everybody stays where they are. Bring your own alga.",
+}

@@ -1,0 +1,94 @@
+"""The demo: as a process from start to end, and its script step by step."""
+
+import asyncio
+import json
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import httpx
+import psutil
+
+from lichen.cli.exits import Exit
+from lichen.cli.main import run
+from lichen.demo import script
+from lichen.demo.life import Life
+from lichen.demo.neighbourhood import open_neighbourhood
+from lichen.node.client import OfflineClient
+from lichen.node.home import network_key_default
+from lichen.node.service import Service
+from lichen.store.binding import read_binding
+
+
+def test_it_is_labelled_stays_on_loopback_and_leaves_nothing(tmp_path: Path) -> None:
+    variables = os.environ | {"TMPDIR": str(tmp_path), "LICHEN_HOME": str(tmp_path / "real")}
+    command = [sys.executable, "-m", "lichen", "demo", "--json"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, env=variables, stdout=pipe, stderr=pipe) as demo:
+        try:
+            told = json.loads(demo.stdout.readline())
+            assert read_binding(Path(told["directory"])).network_key != network_key_default()
+            sockets = psutil.Process(demo.pid).net_connections()
+            assert {each.laddr.ip for each in sockets} == {"127.0.0.1"}
+            assert sum(each.status == psutil.CONN_LISTEN for each in sockets) == 8 + 1
+            with httpx.Client(base_url=told["origin"], trust_env=False, timeout=60) as browser:
+                for path in ("/", told["url"], "/", "/settings", "/nowhere"):
+                    assert "This is a demo." in browser.get(path).text, path
+        finally:
+            demo.send_signal(signal.SIGINT)
+        assert demo.communicate() == (b"", b"")
+    assert demo.returncode == 0
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_a_folder_in_use_is_refused(tmp_path: Path) -> None:
+    (tmp_path / "secret").touch()
+    assert run(["demo", "--folder", str(tmp_path)]) == Exit.REFUSED
+    assert list(tmp_path.iterdir()) == [tmp_path / "secret"]
+
+
+def has(reader: Service, author: Service, text: str) -> bool:
+    peer, feed = reader.peer_for(""), author.keyring.id
+    messages = (peer.log.at(feed, at + 1) for at in range(peer.log.received(feed)))
+    return any(
+        text in str(opened.content if (opened := peer.private.get(each.key)) else each.data)
+        for each in messages
+    )
+
+
+def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
+    async def scene() -> None:
+        async with open_neighbourhood(tmp_path) as peers:
+            life, visitor, far = Life(peers), peers[script.VISITOR], peers["Graphis"].keyring.id
+
+            async def hear(name: str, text: str) -> None:
+                while not has(visitor, peers[name], text):
+                    await visitor.hub.growth().wait()
+
+            await life.begin()
+            assert has(visitor, peers["Graphis"], "half a letter")
+            assert far not in visitor.peer_for("").neighbours()
+            for step in range(len(script.LATER) + 1):
+                await life.take_step(step)
+                if step == 3:
+                    await visitor.hub.until(lambda: len(visitor.peer_for("").neighbours()) == 4)
+                    assert not has(visitor, peers[script.TRAVELLER], "while offline")
+                if step == 5:
+                    await hear(script.TRAVELLER, "while offline")
+            living, call = asyncio.create_task(life.go_on(pace_s=1e6)), OfflineClient(visitor).call
+            await call("social.post", {"text": "hello"})
+            await hear(script.HOST, "scripted answer")
+            await call("social.follow", {"id": far})
+            await hear("Graphis", visitor.keyring.id)
+            await call("private.write", {"people": [far], "text": "hello"})
+            await hear("Graphis", "scripted answer")
+            living.cancel()
+            await asyncio.wait([living])
+
+    umask = os.umask(0o077)
+    try:
+        asyncio.run(scene())
+    finally:
+        os.umask(umask)
