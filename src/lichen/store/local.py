@@ -229,6 +229,11 @@ class Local:
             return {} if clock is None else _decode_clock(clock)
         return {}
 
+    def has_clocks(self) -> bool:
+        """Tell whether the clock of any peer was ever saved."""
+        with self._readers.lend() as db:
+            return bool(self._clocks or db.execute("SELECT max(rowid) FROM peer_clocks").get)
+
     def save_clock(self, peer: FeedId, clock: Mapping[FeedId, int]) -> Future[None]:
         """Keep what a peer has."""
         self._clocks[peer] = clock

@@ -6,6 +6,7 @@ from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.pages import data, invites, rooms
 from lichen.web.pages.files import add_files, show_blob, show_face
+from lichen.web.pages.guide import show_guide
 from lichen.web.pages.network import (
     allow_lan,
     disconnect_peer,
@@ -35,6 +36,7 @@ PAGES: tuple[Page, ...] = (
     Page("/network/disconnect", disconnect_peer, "POST"),
     Page("/network/forget", forget_address, "POST"),
     Page("/network/lan", allow_lan, "POST"),
+    Page("/guide", show_guide),
     Page("/publishing", show_publishing),
     Page("/publishing", allow_publishing, "POST"),
     Page("/settings", show_settings),

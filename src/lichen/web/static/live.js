@@ -7,7 +7,9 @@
 //   a number                     the element says it; 0 hides it
 //   {text, mood}                 [data-text] (or the element) says the text, [data-mood] shows it
 //   {version}, for data-refresh  when it is not the element's data-version, the element is fetched
-//                                anew with the page, unless somebody is at work in it
+//                                anew with the page, unless somebody is at work in it. The value of
+//                                data-refresh may name the page. If the element has [data-part]
+//                                elements with ids, only those are renewed, each by the same rule
 //
 // Elements with data-each="NAME" and data-id="ID" ask one question of all their ids. The answer says
 // of each id: null, it is settled (the element goes, or says its data-settled); {text, title}, what
@@ -127,14 +129,40 @@ const isInUse = (element) =>
   element.contains(document.activeElement) ||
   [...element.querySelectorAll("input, textarea")].some(({ value, defaultValue }) => value !== defaultValue);
 
-async function refresh(element, version) {
-  if (element.dataset.version === version || isInUse(element)) return;
-  const response = await fetch(location.href, { cache: "reload", headers: { accept: "text/html" } });
-  if (!response.ok || isInUse(element)) return;
-  const page = new DOMParser().parseFromString(await response.text(), "text/html");
-  const renewed = page.getElementById(element.id);
-  if (renewed) element.replaceWith(document.adoptNode(renewed));
+const newest = new Map(); // by the id of an element, the version that the peer told last
+const fetching = new Set();
+
+function partsOf(element) {
+  const parts = [...element.querySelectorAll("[data-part]")];
+  return parts.length > 0 ? parts : [element];
 }
+
+// One request at a time for an element, so that an older answer never replaces a newer one.
+async function refresh(element, version) {
+  const { id, dataset } = element;
+  newest.set(id, version);
+  if (dataset.version === version || fetching.has(id) || partsOf(element).every(isInUse)) return;
+  fetching.add(id);
+  const text = await fetch(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html" } })
+    .then((response) => (response.ok ? response.text() : ""))
+    .catch(() => "");
+  fetching.delete(id);
+  const page = new DOMParser().parseFromString(text, "text/html");
+  dataset.version = page.getElementById(id)?.dataset.version ?? "";
+  for (const part of partsOf(element)) {
+    const renewed = page.getElementById(part.id);
+    if (!renewed || renewed.isEqualNode(part)) continue;
+    if (isInUse(part)) dataset.version = "";
+    else part.replaceWith(document.adoptNode(renewed));
+  }
+  if (newest.get(id) !== version) refresh(document.getElementById(id), newest.get(id));
+}
+
+// A part that was left as it is for somebody at work is renewed when they go on.
+document.addEventListener("focusout", ({ target }) => {
+  const element = target.closest("[data-part]")?.closest("[data-refresh]");
+  if (element?.dataset.version === "") refresh(element, newest.get(element.id));
+});
 
 // Relative times, in the words of the page's language, as the peer itself writes them.
 

@@ -15,10 +15,13 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.circle import circle_of
+from lichen.people.faces import Face
 from lichen.store.errors import StoreError
 from lichen.store.views.queries import Page
 
 ONE = Page(limit=1)
+FACES_MAX = 8
+"""Faces of followed people: one row on a phone."""
 
 
 class Steps(msgspec.Struct, frozen=True):
@@ -34,6 +37,9 @@ class Steps(msgspec.Struct, frozen=True):
     follows: tuple[FeedId, ...]
     has_written: bool
     is_guarded: bool
+    has_met: bool = False
+    """Somebody is or was connected, or messages of others have come in a file."""
+    has_proxy: bool = False
 
 
 async def show_welcome(visit: Visit) -> Answer:
@@ -41,20 +47,27 @@ async def show_welcome(visit: Visit) -> Answer:
     return await _show(visit)
 
 
-async def _show(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_retry(visit: Visit, address: str, fault: ApiError) -> Answer:
+    """Show the steps with an address that did not work in its field, and the reason."""
+    return await _show(visit, fault, address)
+
+
+async def _show(visit: Visit, fault: ApiError | None = None, address: str | None = None) -> Answer:
     await folded(visit)
     steps = await read_steps(visit)
     draft = drafts.find_draft(visit, viewer_of(visit))
-    feeds = {*steps.near, *steps.follows, *(feed for feed, _ in steps.door)}
+    faces = await _faces_of(visit, steps)
     return Shown(
         "social/welcome.html",
         {
             "steps": steps,
-            "version": digest_of(steps),
+            "version": _version_of(steps, faces),
             "fault": fault,
+            "bad_address": address,
+            "shown_follows": steps.follows[:FACES_MAX],
             "typed": dict(visit.form) or (draft.fields if draft else {}),
             "own": viewer_of(visit),
-            "faces": await visit.peer.faces(feeds),
+            "faces": faces,
             "reachable": visit.peer.standing().addresses,
         },
         400 if fault else 200,
@@ -77,12 +90,23 @@ async def read_steps(visit: Visit) -> Steps:
         follows=tuple(sorted(circle.follows)),
         has_written=bool(peer.views.by_author(own, ONE, kind="post")),
         is_guarded=standing.is_guarded,
+        has_met=bool(near) or standing.has_met or peer.log.count() > peer.log.received(own),
+        has_proxy=standing.has_proxy,
     )
 
 
+async def _faces_of(visit: Visit, steps: Steps) -> dict[FeedId, Face]:
+    return await visit.peer.faces({*steps.near, *steps.follows[:FACES_MAX], *dict(steps.door)})
+
+
+def _version_of(steps: Steps, faces: dict[FeedId, Face]) -> str:
+    return digest_of((steps, sorted((feed, face.name, face.image) for feed, face in faces.items())))
+
+
 async def watch_welcome(visit: Visit) -> JsonValue:
-    """Tell that another step is done, or somebody else is near."""
-    return {"version": digest_of(await read_steps(visit))}
+    """Tell that another step is done, somebody else is near, or their name has come."""
+    steps = await read_steps(visit)
+    return {"version": _version_of(steps, await _faces_of(visit, steps))}
 
 
 async def name_oneself(visit: Visit) -> Answer:
