@@ -79,6 +79,7 @@ def measure_seen(folder: Path) -> list[figures.Row]:
         LichenPeer(folder / name, hops=1, serving=WITH_WEB).start() for name in ("writer", "reader")
     )
     try:
+        writer.call("social.undoTime", {"seconds": 0})  # the figure counts from signing
         writer.follow(reader.feed)
         reader.follow(writer.feed)
         writer.connect(reader.address)

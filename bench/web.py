@@ -1,6 +1,7 @@
 """Measure the web app: ``make bench-web``, or some of it by name.
 
-python bench/web.py                     everything, as tables
+python bench/web.py                     pages, paint, typing, rival, seen and flood, as tables
+python bench/web.py open start          idle pages and start-up, which run only by name
 python bench/web.py pages --json        one benchmark, a line of JSON for each row
 """
 
@@ -16,6 +17,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import browsers
 import figures
+import flood
 import install
 import pages
 import start
@@ -24,36 +26,46 @@ from peers import Peer
 from sync import make_peer
 from visitor import Visitor
 
-MESSAGES = 20_000
+MESSAGES = 100_000
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-web")
+
+
+PARTS: dict[str, Callable[[pages.Village, Path], list[figures.Row]]] = {
+    "pages": pages.measure,
+    "paint": browsers.measure_paint,
+    "typing": pages.measure_typing,
+    "rival": pages.measure_rival,
+    # These add messages to the log.
+    "seen": lambda village, folder: browsers.measure_seen(village.peer, folder),
+    "flood": lambda village, folder: flood.measure(village.peer, folder),
+    "open": lambda village, _folder: browsers.measure_open_pages(village.peer),
+}
 
 
 def main() -> None:
     """Run what was asked for."""
+    known = [*PARTS, "start"]
     parser = argparse.ArgumentParser(description="Measure the web app.")
-    parser.add_argument("names", nargs="*", metavar="NAME", help="pages, seen, open, start")
+    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(known))
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="in the peer's log")
     chosen = parser.parse_args()
-    benches: dict[str, Callable[[pages.Village, Path], list[figures.Row]]] = {
-        "pages": pages.measure,
-        "seen": lambda village, folder: browsers.measure_seen(village.peer, folder),
-        "open": lambda village, _folder: browsers.measure_open_pages(village.peer),
-        "start": lambda _village, folder: measure_start(folder),
-    }
-    unknown = set(chosen.names) - set(benches)
-    if unknown:
+    names = set(chosen.names or PARTS.keys() - {"open"})
+    if unknown := names - set(known):
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
     tell = figures.print_json if chosen.json else figures.print_table
     install.main()
     tell([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
-        village = pages.settle(Path(folder) / "village", chosen.messages)
-        try:
-            for name in chosen.names or benches:
-                tell(benches[name](village, Path(folder) / name))
-        finally:
-            village.peer.kill()
+        if "start" in names:
+            tell(measure_start(Path(folder) / "start"))
+        if parts := [name for name in PARTS if name in names]:
+            village = pages.settle(Path(folder) / "village", chosen.messages)
+            try:
+                for name in parts:
+                    tell(PARTS[name](village, Path(folder) / name))
+            finally:
+                village.peer.kill()
 
 
 def measure_start(folder: Path) -> list[figures.Row]:

@@ -1,0 +1,91 @@
+"""Live updates under load: another peer publishes 200 replies a second, and a page counts them.
+
+A page is told counts, and one event may stand for several messages. So a reply is lost if no count
+ever includes it. Counts end at 99; the replies go to so many threads that each count stays exact.
+"""
+
+import statistics
+import threading
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from http.client import HTTPException
+from pathlib import Path
+from urllib.parse import urlencode
+
+import orjson
+from browsers import HOME_WATCHES
+from figures import Row, percentile
+from lichen_peer import LichenPeer
+from visitor import Visitor
+
+RATE = 200
+REPLIES = 1800
+THREADS = 20
+LATE_S_MAX = 10.0
+"""What is not told so long after the last reply is lost."""
+
+Times = dict[str, list[float]]
+"""By the watch of a thread, a time for each reply."""
+
+
+def measure(reader: LichenPeer, folder: Path) -> list[Row]:
+    """Return how many replies a page of ``reader`` was told of, and how late."""
+    folder.mkdir(parents=True, exist_ok=True)
+    writer = LichenPeer(folder / "writer", hops=0).start()
+    try:
+        writer.publish_many([{"type": "post", "text": f"thread {n}"} for n in range(THREADS)])
+        reader.follow(writer.feed)
+        writer.connect(reader.address)
+        reader.wait_for({writer.feed: THREADS})
+        roots = {
+            "social.replies?" + urlencode({"thread": key, "after": reader.held()}): key
+            for key, _text in writer.messages(writer.feed)
+        }
+        told: Times = {watch: [] for watch in roots}
+        with Visitor(reader.open_web()) as visitor:
+            asked = urlencode([("watch", name) for name in (*HOME_WATCHES, *roots)])
+            line = visitor.listen(f"/live?{asked}")
+            hearing = threading.Thread(target=_hear, args=(line, told), daemon=True)
+            hearing.start()
+            began = time.monotonic()
+            sent = _publish(writer, roots)
+            rate = REPLIES / (time.monotonic() - began)
+            hearing.join(LATE_S_MAX)
+            pairs = (pair for each in roots for pair in zip(sent[each], told[each], strict=False))
+            delays = [(end - start) * 1000 for start, end in pairs]
+    finally:
+        writer.kill()
+    figures = {"replies": REPLIES, "per_s": rate, "lost": REPLIES - len(delays)}
+    if delays:
+        figures |= {"p50_ms": statistics.median(delays), "p99_ms": percentile(delays, 0.99)}
+    return [Row("live updates", "lichen -> lichen", figures, f"target: per_s {RATE}, lost 0")]
+
+
+def _publish(writer: LichenPeer, roots: dict[str, str]) -> Times:
+    """Publish each reply when it is due; several at once where the disk has been slower."""
+    sent: Times = {watch: [] for watch in roots}
+    plan = list(roots) * (REPLIES // THREADS)
+    began, done = time.monotonic(), 0
+    while done < REPLIES:
+        time.sleep(max(0, began + done / RATE - time.monotonic()))
+        now = time.monotonic()
+        due = plan[done : int((now - began) * RATE) + 1]
+        keys = (roots[watch] for watch in due)
+        writer.publish_many([{"type": "post", "text": "yes", "root": k, "branch": k} for k in keys])
+        for watch in due:
+            sent[watch].append(now)
+        done += len(due)
+    return sent
+
+
+def _hear(lines: Iterable[bytes], told: Times) -> None:
+    """Note when each reply was first counted, until all are."""
+    with suppress(OSError, ValueError, HTTPException):  # the line was closed
+        for line in lines:
+            event = orjson.loads(line[5:]) if line.startswith(b"data:") else {}
+            if event.get("watch") in told and event["answer"]:
+                times, count = told[event["watch"]], int(event["answer"]["text"].split()[0])
+                times += [time.monotonic()] * (count - len(times))
+                if sum(map(len, told.values())) >= REPLIES:
+                    return
