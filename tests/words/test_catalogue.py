@@ -9,7 +9,9 @@ import pytest
 from babel import Locale
 from babel.messages.catalog import Message
 
+from lichen.words.bidi import isolate_parts
 from lichen.words.catalogue import CatalogueError, parse_catalogue, read_catalogue
+from lichen.words.languages import RIGHT_TO_LEFT
 
 COLLECT = runpy.run_path(str(Path(__file__).with_name("collect.py")))
 CATALOGUES = sorted(COLLECT["SOURCE"].rglob("locale/*.po"))
@@ -25,16 +27,21 @@ def test_everything_is_translated_and_placeholders_agree(language: str) -> None:
     collected = COLLECT["collect"]()
     assert {path.parent for path in CATALOGUES if path.stem == language} == set(collected), OPEN
     told: dict[tuple[str, str], tuple[str, ...]] = {}
+    missing: set[tuple[str, str]] = set()
     for folder, found in collected.items():
         text = (folder / f"{language}.po").read_text("utf-8")
         assert text.startswith(COLLECT["header_of"](language)), OPEN
         catalogue = parse_catalogue(text)
         numbers = [catalogue.form_of(n) for n in range(200)]
         wanted = {(each.context or "", first(each)): each.id for each in found if each.id}
-        assert wanted.keys() ^ catalogue.texts.keys() == set(), OPEN
+        missing |= wanted.keys() - catalogue.texts.keys()
+        assert catalogue.texts.keys() - wanted.keys() == set(), OPEN
         for key, translated in catalogue.texts.items():
             assert fits(wanted[key], translated, numbers), (key, translated)
             assert told.setdefault(key, translated) == translated, "only the first one is shown"
+            if language in RIGHT_TO_LEFT:
+                assert fits(wanted[key], tuple(map(isolate_parts, translated)), numbers), key
+    assert not missing, OPEN
 
 
 @pytest.mark.parametrize("language", TRANSLATED)
@@ -129,10 +136,12 @@ def fits(english: str | tuple[str, str], translated: tuple[str, ...], numbers: l
     if isinstance(english, str):
         return [marks(text) for text in translated] == [marks(english)]
     one, many = map(marks, english)
+    # Where the number has no usual name, it may be any one placeholder.
+    shorter = [many - Counter([mark]) for mark in many & NUMBER or many if mark[0] in "{%"]
     return len(translated) == max(numbers) + 1 and all(
         found == many
         or (form == numbers[1] and found == one)
-        or (numbers.count(form) == 1 and found == many - NUMBER)
+        or (numbers.count(form) == 1 and found in shorter)
         for form, found in enumerate(map(marks, translated))
     )
 

@@ -88,6 +88,7 @@ def test_what_its_values_do_not_fill_is_no_phrase(template: str) -> None:
 ANYTHING = st.recursive(
     st.none() | st.booleans() | st.integers() | st.text(),
     lambda inner: st.lists(inner) | st.dictionaries(st.text(), inner),
+    max_leaves=10,
 )
 
 

@@ -34,7 +34,7 @@ _SIZE_UNITS = ("kB", "MB", "GB", "TB")
 class Words:
     """One language: its texts, dates and numbers. Safe to share between threads."""
 
-    __slots__ = ("_catalogue", "_is_isolating", "direction", "language", "tag")
+    __slots__ = ("_catalogue", "_for_pages", "_is_isolating", "direction", "language", "tag")
 
     def __init__(self, language: str) -> None:
         if language not in LANGUAGES:
@@ -44,6 +44,7 @@ class Words:
         """For the ``lang`` attribute of a page."""
         self.direction = "rtl" if language in RIGHT_TO_LEFT else "ltr"
         self._is_isolating = False
+        self._for_pages: Words | None = None
         self._catalogue: Catalogue | None = None
         if language not in {DEFAULT, PSEUDO}:
             self._catalogue = read_catalogue(LOCALE_DIRECTORY / f"{language}.po")
@@ -52,9 +53,15 @@ class Words:
 
     def for_pages(self) -> "Words":
         """Return these words for a browser, which unlike most terminals knows isolates."""
-        made = copy(self)
-        made._is_isolating = self.direction == "rtl"
-        return made
+        if self.direction == "rtl" and self._for_pages is None:
+            made = copy(self)
+            made._is_isolating = True
+            self._for_pages = made  # always the same, for it is a key of caches
+        return self._for_pages or self
+
+    def isolate(self, text: str) -> str:
+        """Return a text, such as an id, so that it keeps its order on a page in this language."""
+        return isolate(text) if self._is_isolating else text
 
     def add(self, directory: Path) -> None:
         """Add the texts of a folder with catalogues, if it has one of this language."""
@@ -147,8 +154,7 @@ class Words:
                 break
             amount, unit = amount / 1000, larger
         shown = round(amount, 1) if unit != "B" and amount < 9.95 else round(amount)
-        size = f"{self.number(shown)} {unit}"
-        return isolate(size) if self._is_isolating else size
+        return self.isolate(f"{self.number(shown)} {unit}")
 
     def duration(self, s: float) -> str:
         """Return a time span in its largest fitting unit."""

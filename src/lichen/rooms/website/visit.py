@@ -38,7 +38,9 @@ class Visit:
         self.request = request
         self.query = request.query_params
         self.body = b""
-        self.words = words_for(choose_language(request.headers.get("accept-language", "")))
+        self.words = words_for(
+            choose_language(request.headers.get("accept-language", ""))
+        ).for_pages()
         self._is_secure = self.site.url.startswith("https:")
         self.identify()
 
