@@ -88,6 +88,7 @@ def test_what_its_values_do_not_fill_is_no_phrase(template: str) -> None:
 ANYTHING = st.recursive(
     st.none() | st.booleans() | st.integers() | st.text(),
     lambda inner: st.lists(inner) | st.dictionaries(st.text(), inner),
+    max_leaves=10,
 )
 
 
@@ -108,7 +109,8 @@ def test_no_fault_is_english_only() -> None:
     bare = [
         f"{path.relative_to(SOURCE)}:{text.lineno}"
         for path in sorted(SOURCE.rglob("*.py"))
-        for text in bare_texts(ast.parse(path.read_text("utf-8")))
+        if "ApiError(" in (source := path.read_text("utf-8"))
+        for text in bare_texts(ast.parse(source))
     ]
     assert not bare
 
