@@ -1,0 +1,76 @@
+"""Whom to follow: people whom the followed follow, first those whom most of them follow.
+
+Only the latest follows of the latest followed are counted, so the work does not grow with the log.
+"""
+
+from collections.abc import Collection
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.people.circle import Circle, as_list, as_marks, feeds_in, feeds_marked
+from lichen.store.log import feed_mark
+from lichen.store.records import Records
+
+INTRODUCERS_MAX = 50
+"""Followed people whose follows are counted."""
+FOLLOWS_MAX = 1_500
+"""Follows that are counted, in equal shares of these people: a millisecond or two."""
+
+
+class Suggestion(msgspec.Struct, frozen=True):
+    """Somebody to follow. ``by``: the people the viewer follows who follow them, latest first."""
+
+    feed: FeedId
+    by: tuple[FeedId, ...]
+
+
+def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestion]:
+    """Return people to follow; nobody whom the viewer follows, hides or has unfollowed."""
+    own = feed_mark(circle.viewer)
+    rows = store.views.read(
+        "SELECT target FROM contacts INDEXED BY contacts_by_source"
+        " WHERE source = ? AND value = 1 ORDER BY received_no DESC LIMIT ?",
+        (own, INTRODUCERS_MAX),
+    )
+    is_few = len(circle.follows) <= INTRODUCERS_MAX
+    asked = (circle.follows if is_few else circle.follows & feeds_in(rows)) - circle.blocks
+    if not asked:
+        return []
+    rows = store.views.read(
+        "SELECT c.target FROM json_each(?1) f"
+        " CROSS JOIN contacts c INDEXED BY contacts_by_source ON c.source = f.value AND c.value = 1"
+        " AND c.received_no >= ifnull((SELECT received_no FROM contacts"
+        "  INDEXED BY contacts_by_source WHERE source = f.value AND contacts.value = 1"
+        "  ORDER BY received_no DESC LIMIT 1 OFFSET ?2), 0)"
+        " WHERE c.target NOT IN (SELECT value FROM json_each(?3)) GROUP BY c.target"
+        " HAVING NOT EXISTS (SELECT 1 FROM contacts WHERE source = ?4 AND target = c.target)"
+        " ORDER BY count(*) DESC, max(c.received_no) DESC LIMIT ?5",
+        (
+            as_marks(asked),
+            FOLLOWS_MAX // len(asked) - 1,
+            as_list(circle.mine | circle.blocks),
+            own,
+            limit,
+        ),
+    )
+    feeds = [FeedId(str(feed)) for (feed,) in rows]
+    by = introducers_of(store, circle, feeds)
+    found = [Suggestion(feed, by[feed]) for feed in feeds if by.get(feed)]
+    return sorted(found, key=lambda each: -len(each.by))
+
+
+def introducers_of(
+    store: Records, circle: Circle, feeds: Collection[FeedId]
+) -> dict[FeedId, tuple[FeedId, ...]]:
+    """Return who follows each of these among those whom the viewer follows, latest first."""
+    found: dict[FeedId, list[FeedId]] = {}
+    for target, source in store.views.read(
+        "SELECT target, source FROM json_each(?) t"
+        " CROSS JOIN contacts INDEXED BY contacts_by_target ON target = t.value"
+        " AND contacts.value = 1 WHERE source IN (SELECT value FROM json_each(?))"
+        " ORDER BY received_no DESC",
+        (as_list(feeds), circle.follows_marked),
+    ):
+        found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
+    return {feed: tuple(by) for feed, by in found.items()}
