@@ -157,7 +157,7 @@ class Notify(msgspec.Struct, frozen=True):
     """Tell the people around what happened.
 
     ``topic`` is ``connected``, ``disconnected``, ``dial-failed``, ``nearby``, ``nearby-gone``,
-    ``room`` (its state or its attendants changed),
+    ``room`` (its state or its attendants changed), ``introduced`` (a stranger told its name),
     ``guard-set``, ``guard-lifted``, ``taken-back`` (messages of a peer failed their audit) or
     ``blob`` (one that a person wanted is here); ``detail`` the words, the reason, the address or
     the id that belong to it.

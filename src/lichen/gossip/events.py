@@ -169,6 +169,13 @@ class AddressAdded(msgspec.Struct, frozen=True):
     address: Address
 
 
+class IntroductionWanted(msgspec.Struct, frozen=True):
+    """A person chose to connect to this peer. ``is_anew``: just now, so it is asked again."""
+
+    peer: FeedId
+    is_anew: bool = False
+
+
 class AddressForgotten(msgspec.Struct, frozen=True):
     """A person wants an address kept no longer; a connection over it stays."""
 
@@ -337,6 +344,7 @@ Event = (
     | IngestFailed
     | DialFailed
     | AddressAdded
+    | IntroductionWanted
     | AddressForgotten
     | PeerDismissed
     | PeerTrusted

@@ -226,6 +226,10 @@ class Node:
         """Return how far the exchange with each connected peer is."""
         return self._calls.receipts.exchanges()
 
+    def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
+        """Return the ``name`` and ``image`` that strangers have told. From any thread."""
+        return self._calls.introductions.known
+
     def hops(self) -> Mapping[FeedId, float]:
         """Return how far away each known feed is; negative: blocked, or followed no longer."""
         return self._parts.replication.hops

@@ -165,11 +165,11 @@ class Shell:
 
         The brain has been told before that a person asks for this peer.
         """
-        if self.brain.is_reached(peer):
-            return
-        waiter: asyncio.Future[None] = self._loop.create_future()
-        self._waiters.setdefault(peer, []).append(waiter)
-        await waiter
+        if not self.brain.is_reached(peer):
+            waiter: asyncio.Future[None] = self._loop.create_future()
+            self._waiters.setdefault(peer, []).append(waiter)
+            await waiter
+        self.deliver(events.IntroductionWanted(peer, is_anew=True))
 
     def link_of(self, connection: ConnectionId) -> Link:
         """Return the link of an open connection."""
@@ -259,6 +259,8 @@ class Shell:
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.held_by(link.peer)))
+        if link.is_client:  # a stranger is dialled only at an address that a person gave
+            self.deliver(events.IntroductionWanted(link.peer))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Pass on what a peer said."""

@@ -13,6 +13,7 @@ from lichen.gossip.calls.blob_downloads import BlobDownloads
 from lichen.gossip.calls.blobs import BlobCalls
 from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.history import HistoryCalls
+from lichen.gossip.calls.introductions import Introductions
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
 from lichen.gossip.calls.receipts import Receipts
@@ -46,6 +47,7 @@ class Calls:
         "downloads",
         "events",
         "history",
+        "introductions",
         "methods",
         "receipts",
         "rooms",
@@ -57,6 +59,7 @@ class Calls:
         self._parts = parts
         self.history = HistoryCalls(parts)
         self.receipts = Receipts(parts)
+        self.introductions = Introductions(parts)
         self.blobs = BlobCalls(parts)
         self.downloads = BlobDownloads(parts)
         self.whoami = Whoami(parts)
@@ -65,6 +68,7 @@ class Calls:
             EbtCalls(parts, self.history),
             self.history,
             self.receipts,
+            self.introductions,
             Pings(parts),
             self.blobs,
             self.downloads,

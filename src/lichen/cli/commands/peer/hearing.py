@@ -82,6 +82,8 @@ class Hearing:
         if said:
             await names.learn([said[0]] if said[0] else [])
             await self._line(_sum_words(*said, names))
+        if text_member(notice, "topic") == "introduced":
+            names.forget(text_member(notice, "peer"))
         if notice is None or text_member(notice, "topic") in {"room", "invite"}:  # for open pages
             return
         if text_member(notice, "topic") == "message":
@@ -168,6 +170,10 @@ def _connected(notice: JsonValue, names: Names) -> str:
     return _("connected to {name}").format(name=names.name(text_member(notice, "peer")))
 
 
+def _introduced(notice: JsonValue, names: Names) -> str:
+    return _("introduced as {name}").format(name=names.name(text_member(notice, "peer")))
+
+
 def _disconnected(notice: JsonValue, names: Names) -> str:
     return _("disconnected from {name}: {reason}").format(
         name=names.name(text_member(notice, "peer")),
@@ -247,6 +253,7 @@ def _detail(notice: JsonValue) -> str:
 
 _TOPICS: dict[str, Words] = {
     "connected": _connected,
+    "introduced": _introduced,
     "disconnected": _disconnected,
     "nearby": _nearby,
     "nearby-gone": _nearby_gone,
