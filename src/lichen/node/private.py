@@ -5,7 +5,7 @@ Their text lies in private.db alone. What is given here belongs into no other fi
 
 import asyncio
 from binascii import b2a_base64
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -23,8 +23,9 @@ from lichen.node.drafts import PrivateDrafts, derive_key
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.facts import Facts
 from lichen.node.keyring import Keyring
+from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored
+from lichen.store.log import Stored, feed_mark
 from lichen.store.views.limited import LimitedViews
 from lichen.store.views.private import BOXED_MARK, PRIVATE_FILE, private_base_views
 from lichen.store.views.queries import Page, Views
@@ -54,13 +55,14 @@ class Opened(Hidden, frozen=True):
 class PrivateMessages:
     """The private messages of one peer, for one app."""
 
-    __slots__ = ("_allowed", "_service", "_views")
+    __slots__ = ("_allowed", "_names", "_service", "_views")
 
     def __init__(self, service: "Service", views: Collection[str] = ()) -> None:
         """Make those of an app; ``views`` are the names of its own in private.db."""
         self._service = service
         self._allowed = {*BASE_VIEWS, *views}
         self._views: LimitedViews | None = None
+        self._names: tuple[int, Mapping[str, str]] = (-1, {})
 
     @property
     def views(self) -> Views:
@@ -148,6 +150,36 @@ class PrivateMessages:
     def facts(self) -> Facts:
         """Return the facts of the person: notes to oneself that apps keep."""
         return Facts(self._service, self._tables)
+
+    def names(self) -> Mapping[str, str]:
+        """Return the owner's private names by subject; none for who may not read private data."""
+        try:
+            tables = self._tables()
+        except ApiError as error:
+            return self._names_in_log() if error.slug == "locked" else {}
+        changes = tables.changes(PrivateNamesView.name)
+        if self._names[0] != changes:
+            # Public pages work while private.db is made anew.
+            with suppress(StoreError):
+                rows = tables.read(
+                    "SELECT subject, name FROM private_names WHERE feed = ? AND name != ''",
+                    (feed_mark(self._service.keyring.id),),
+                )
+                self._names = changes, {str(subject): str(name) for subject, name in rows}
+        return self._names[1]
+
+    def _names_in_log(self) -> Mapping[str, str]:
+        """Read the same beside another process, or a typed name could mean somebody else there."""
+        keyring, log = self._service.keyring, self._service.store.log
+        first, last = 1, log.received(keyring.id)
+        if self._names[0] != last:
+            names: dict[str, str] = {}
+            while run := log.run(keyring.id, first, last, limits.RUN_BYTES_MAX):
+                for opened in filter(None, (unseal(keyring, stored) for stored in run)):
+                    names |= private_name_in(keyring.id, decode_value(opened.content.data))
+                first = run[-1].sequence + 1
+            self._names = last, {subject: name for subject, name in names.items() if name}
+        return self._names[1]
 
     def _tables(self) -> Views:
         tables = self._service.store.further.get(PRIVATE_FILE)

@@ -6,18 +6,18 @@ for. A name counts as pages show it, and one that the viewer gave wins over all 
 found by their index: how many people have other names does not matter.
 """
 
-import unicodedata
 from collections.abc import Collection, Mapping
 
 import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.people.circle import Circle, as_list, circle_of, feeds_marked
+from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.faces import Face, faces
-from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
+from lichen.people.names import answers_to, private_names, ranked_names
+from lichen.people.rules import Name, name_skeleton
+from lichen.people.suggesting import introducers_of
 from lichen.store.records import Records
-from lichen.text.lines import clean_line
 
 NAMESAKES_MAX = 2_000
 """People whose names are alike that are looked at for one text."""
@@ -56,13 +56,14 @@ def acquaintances(
     circle = circle_of(store, viewer)
     skeletons = {name: name_skeleton(name) for name in names}
     found = _known(store, circle, {*skeletons.values()} - {""}, writers)
-    seen = faces(store, viewer, found, circle=circle)
-    called: dict[str, list[FeedId]] = {}
-    for feed, face in seen.items():
-        if face.name is not None:
-            called.setdefault(_plain(face.name), []).append(feed)
-    meant = {name: _own_first(called.get(_plain(name), ()), seen) for name in skeletons}
-    introducers = _introducers(store, circle, {feed for feeds in meant.values() for feed in feeds})
+    called: dict[str, dict[FeedId, list[Name]]] = {}
+    for subject, its in ranked_names(store, circle, found).items():
+        for each in its:
+            called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
+    meant = {name: _meant(name, called.get(key, {}), viewer) for name, key in skeletons.items()}
+    everybody = {feed for feeds in meant.values() for feed in feeds}
+    seen = faces(store, viewer, everybody, circle=circle)
+    introducers = introducers_of(store, circle, everybody)
     return {
         name: tuple(
             sorted(
@@ -75,9 +76,10 @@ def acquaintances(
     }
 
 
-def _own_first(feeds: Collection[FeedId], seen: Mapping[FeedId, Face]) -> Collection[FeedId]:
-    """Return those whom the viewer calls so, if there are any, else all."""
-    return [feed for feed in feeds if seen[feed].is_petname] or feeds
+def _meant(typed: str, names: Mapping[FeedId, list[Name]], viewer: FeedId) -> list[FeedId]:
+    """Return those whom the viewer calls so, if there are any, else all who are called so."""
+    fitting = {feed: name for feed, its in names.items() if (name := answers_to(its, typed))}
+    return [feed for feed, name in fitting.items() if viewer in name.by] or list(fitting)
 
 
 def _acquaintance(
@@ -93,7 +95,8 @@ def _acquaintance(
         return Acquaintance(feed, face, FOLLOWED)
     if feed in writers:
         return Acquaintance(feed, face, IN_THREAD)
-    return Acquaintance(feed, face, NEARBY, introducers.get(feed, ()))
+    by = sorted(introducers.get(feed, ()))[:INTRODUCERS_MAX]
+    return Acquaintance(feed, face, NEARBY, tuple(by))
 
 
 def _known(
@@ -102,6 +105,7 @@ def _known(
     """Return known people of whom anybody says a name that looks like one of these."""
     if not skeletons:
         return []
+    private = private_names(store, circle.viewer)
     rows = store.views.read(
         "SELECT DISTINCT subject FROM json_each(?1) s"
         " CROSS JOIN abouts INDEXED BY abouts_by_skeleton"
@@ -112,31 +116,11 @@ def _known(
         (
             as_list(skeletons),
             circle.viewer,
-            as_list({*circle.follows, *writers}),
+            as_list({*circle.follows, *writers, *private}),
             circle.follows_marked,
             NAMESAKES_MAX,
         ),
     )
-    others = {subject for (subject,) in rows if is_feed_id(subject)}
+    alike = {subject for subject, name in private.items() if name_skeleton(name) in skeletons}
+    others = {subject for subject in alike.union(*rows) if is_feed_id(subject)}
     return sorted(others - circle.blocks - {circle.viewer})
-
-
-def _introducers(
-    store: Records, circle: Circle, feeds: Collection[FeedId]
-) -> dict[FeedId, tuple[FeedId, ...]]:
-    """Return some whom the viewer follows who follow each of these."""
-    found: dict[FeedId, list[FeedId]] = {}
-    for target, source in store.views.read(
-        "SELECT target, source FROM json_each(?) t"
-        " CROSS JOIN contacts INDEXED BY contacts_by_target ON target = t.value"
-        " AND contacts.value = 1 WHERE source IN (SELECT value FROM json_each(?))",
-        (as_list(feeds), circle.follows_marked),
-    ):
-        found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
-    return {feed: tuple(sorted(by)[:INTRODUCERS_MAX]) for feed, by in found.items()}
-
-
-def _plain(name: str) -> str:
-    """Return a name as it is compared: as a page shows it, without capitals."""
-    line = unicodedata.normalize("NFC", clean_line(name, NAME_CHARACTERS_MAX))
-    return unicodedata.normalize("NFC", line.casefold())

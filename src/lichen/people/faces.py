@@ -1,26 +1,30 @@
 """What stands beside everything somebody wrote: a name, a picture, and whose words the name is.
 
-Names and pictures are chosen as ssb-about does: what the viewer says, else what the subject says,
-else what most people say. What these two say of all feeds of a page is one question; what others
-say is asked of those alone for whom that is nothing. What is claimed goes through ``clean_line``:
-no name can break out of its line or turn the writing around.
-
-``lookalikes`` compares names by ``name_skeleton``, which finds the easy tricks only.
+The name is chosen by ``rank_names``. The picture is the one that the viewer gave, else the
+subject's, else the one that most people gave. A whole page takes a few questions. No name can break
+out of its line or turn the writing around.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.people.circle import Circle, as_list, circle_of
-from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, choose_value, name_skeleton
+from lichen.people.confusables import shapes_of
+from lichen.people.names import CLAIMS_MAX, claim_of, introduced, private_names, ranked_names
+from lichen.people.rules import (
+    AGREEING_MIN,
+    Claim,
+    Name,
+    Source,
+    choose_value,
+    plain_name,
+    rank_names,
+)
 from lichen.store.records import Records
-from lichen.text.lines import clean_line
 
-CLAIMS_MAX = 20_000
-"""Claims read for one page: a hundred feeds, each named and pictured by a hundred others."""
 NAMERS_MAX = 3
 """Feeds that a face names as those who call somebody so."""
 LOOKALIKES_MAX = 10
@@ -32,7 +36,8 @@ class Face(msgspec.Struct, frozen=True):
 
     ``is_own_name``: it is what they call themselves. ``is_petname``: it is the viewer's word.
     Otherwise ``namers`` say so, nearest first, ``namer_count`` of them in all. ``own_name`` is what
-    they call themselves in any case.
+    they call themselves in any case. ``name`` may be private: what others get to read takes
+    ``public_name``. ``looks_like``: somebody the viewer knows for whom they can be mistaken.
     """
 
     name: str | None
@@ -42,6 +47,9 @@ class Face(msgspec.Struct, frozen=True):
     own_name: str | None = None
     namers: tuple[FeedId, ...] = ()
     namer_count: int = 0
+    source: Source | None = None
+    public_name: str | None = None
+    looks_like: FeedId | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)
@@ -55,77 +63,124 @@ class Lookalike(msgspec.Struct, frozen=True):
 
 
 def faces(
-    store: Records, viewer: FeedId, feeds: Collection[FeedId], *, circle: Circle | None = None
+    store: Records,
+    viewer: FeedId,
+    feeds: Collection[FeedId],
+    *,
+    circle: Circle | None = None,
+    is_public: bool = False,
 ) -> dict[FeedId, Face]:
-    """Return the face of each feed, for a whole page in one question."""
-    circle = circle or Circle(viewer)
-    names, images = _claims_that_settle(store, viewer, feeds)
-    for field, of_field in (("name", names), ("image", images)):
-        # Only where neither the viewer nor the subject says anything does count what others say.
-        open_feeds = [f for f in feeds if not any(claim.value for claim in of_field.get(f, ()))]
-        if not open_feeds:
-            continue
+    """Return the face of each feed. ``is_public``: for others to see, so without private names."""
+    circle = circle or circle_of(store, viewer)
+    names = ranked_names(store, circle, feeds, is_public=is_public)
+    images = _images(store, viewer, feeds)
+    twins = {} if is_public else _known_twins(store, circle, names)
+    return {feed: _face(feed, names[feed], images[feed], viewer, twins.get(feed)) for feed in feeds}
+
+
+def _images(store: Records, viewer: FeedId, feeds: Collection[FeedId]) -> dict[str, list[Claim]]:
+    """Return who gave each feed which picture; others count only if it and the viewer gave none."""
+    told = introduced(store, "image")
+    said: dict[str, dict[object, object]] = {feed: {feed: told.get(feed)} for feed in feeds}
+    for subject, author, value in store.views.read(
+        "SELECT subject, author, abouts.value FROM json_each(?) s"
+        " CROSS JOIN abouts ON subject = s.value WHERE field = 'image' AND author IN (?, s.value)",
+        (as_list(said), viewer),
+    ):
+        said[str(subject)][author] = value
+    if unsettled := [feed for feed, images in said.items() if not any(images.values())]:
         for subject, author, value in store.views.read(
             "SELECT subject, author, value FROM abouts"
-            " WHERE subject IN (SELECT value FROM json_each(?)) AND field = ? LIMIT ?",
-            (as_list(open_feeds), field, CLAIMS_MAX),
+            " WHERE subject IN (SELECT value FROM json_each(?)) AND field = 'image' LIMIT ?",
+            (as_list(unsettled), CLAIMS_MAX),
         ):
-            claim = claim_of(author, value, is_line=field == "name")
-            of_field.setdefault(FeedId(str(subject)), []).append(claim)
+            said[str(subject)][author] = value
     return {
-        feed: face_of(feed, names.get(feed, ()), images.get(feed, ()), circle) for feed in feeds
+        feed: [claim_of(*each, is_line=False) for each in images.items()]
+        for feed, images in said.items()
     }
 
 
-_Claims = dict[FeedId, list[Claim]]
-
-
-def _claims_that_settle(
-    store: Records, viewer: FeedId, feeds: Collection[FeedId]
-) -> tuple[_Claims, _Claims]:
-    """Return what the viewer and each feed itself say of its name, and of its picture."""
-    names: _Claims = {}
-    images: _Claims = {}
-    for subject, field, author, value in store.views.read(
-        "SELECT subject, field, author, abouts.value FROM json_each(?) s"
-        " CROSS JOIN abouts ON subject = s.value"
-        " WHERE field IN ('name', 'image') AND author IN (?, s.value)",
-        (as_list(feeds), viewer),
-    ):
-        of_field = names if field == "name" else images
-        claim = claim_of(author, value, is_line=field == "name")
-        of_field.setdefault(FeedId(str(subject)), []).append(claim)
-    return names, images
-
-
-def claim_of(author: object, value: object, *, is_line: bool) -> Claim:
-    """Return a claim as read from the view, a name made fit for a line."""
-    text = None if value is None else str(value)
-    if text is not None and is_line:
-        text = clean_line(text, NAME_CHARACTERS_MAX) or None
-    return Claim(FeedId(str(author)), text)
-
-
 def face_of(feed: FeedId, names: Sequence[Claim], images: Sequence[Claim], circle: Circle) -> Face:
-    """Choose a face from all claims."""
-    by_author = {claim.author: claim.value for claim in names}
-    name = choose_value(names, circle.viewer, feed)
-    own_name = by_author.get(feed)
-    is_petname = circle.viewer != feed and name is not None and by_author.get(circle.viewer) == name
-    is_own_name = name is not None and own_name == name
-    namers: tuple[FeedId, ...] = ()
-    if not is_own_name and not is_petname:
-        namers = nearest([c.author for c in names if c.value == name and name], circle)
-    image = choose_value(images, circle.viewer, feed)
+    """Choose a face from all public claims."""
+    ranked = rank_names(names, circle.viewer, circle.follows, feed)
+    return _face(feed, ranked, images, circle.viewer, None)
+
+
+def _face(
+    feed: FeedId,
+    names: Sequence[Name],
+    images: Sequence[Claim],
+    viewer: FeedId,
+    twin: FeedId | None,
+) -> Face:
+    chosen = choose_value(images, viewer, feed)
+    image = chosen if is_blob_id(chosen) else None
+    if not names:
+        return Face(None, image, is_own_name=False)
+    name = names[0]
+    own_name = next((each.text for each in names if feed in each.by), None)
+    is_petname = viewer != feed and viewer in name.by
+    namers = () if is_petname or name.text == own_name else name.by
     return Face(
-        name=name,
-        image=BlobId(image) if is_blob_id(image) else None,
-        is_own_name=is_own_name,
+        name=name.text,
+        image=image,
+        is_own_name=name.text == own_name,
         is_petname=is_petname,
         own_name=own_name,
         namers=namers[:NAMERS_MAX],
         namer_count=len(namers),
+        source=name.source,
+        public_name=next((each.text for each in names if each.source != "private"), None),
+        looks_like=twin,
     )
+
+
+def _known_twins(
+    store: Records, circle: Circle, names: Mapping[str, Sequence[Name]]
+) -> dict[str, FeedId]:
+    """Return who can be mistaken for the viewer, or for somebody the viewer follows or has named.
+
+    Whom the viewer has named is told apart already. Followed people may simply share a name.
+    """
+    viewer = circle.viewer
+    shown = {
+        feed: its[0].text
+        for feed, its in names.items()
+        if its and viewer not in its[0].by and feed != viewer
+    }
+    shapes = {shape for text in shown.values() for shape in shapes_of(text)}
+    if not shapes:
+        return {}
+    private = private_names(store, viewer)
+    rows = store.views.read(
+        "SELECT subject FROM (SELECT subject, author, skeleton AS key FROM json_each(?1) k"
+        "  CROSS JOIN abouts INDEXED BY abouts_by_skeleton ON field = 'name' AND skeleton = k.value"
+        "  UNION ALL SELECT subject, author, shape FROM json_each(?1) k"
+        "  CROSS JOIN abouts INDEXED BY abouts_by_shape ON shape = k.value) s"
+        " WHERE subject IN (SELECT value FROM json_each(?2)) OR EXISTS (SELECT 1 FROM abouts"
+        "  WHERE subject = s.subject AND field = 'name' AND author = ?3 AND value IS NOT NULL)"
+        " GROUP BY subject, key HAVING max(author IN (subject, ?3)) OR count(*) >= ?4",
+        (as_list(shapes), as_list([*circle.mine, *private]), viewer, AGREEING_MIN),
+    )
+    alike = {subject for subject, text in private.items() if shapes & shapes_of(text)}
+    known = {each for each in alike.union(*rows) if is_feed_id(each)} - circle.blocks
+    names = {**names, **ranked_names(store, circle, known - names.keys())}
+    bearers: dict[str, list[tuple[FeedId, str]]] = {}
+    for other in nearest(known, circle):
+        for name in names[other]:
+            if name.source != "others":
+                for shape in shapes_of(name.text):
+                    bearers.setdefault(shape, []).append((other, plain_name(name.text)))
+    found: dict[str, FeedId] = {}
+    for feed, text in shown.items():
+        for other, spelled in (
+            each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
+        ):
+            if other != feed and (feed not in circle.follows or spelled != plain_name(text)):
+                found[feed] = other
+                break
+    return found
 
 
 def nearest(
@@ -142,24 +197,26 @@ def lookalikes(
 ) -> list[Lookalike]:
     """Return other known feeds whose name, as the viewer sees it, can be mistaken for this one's.
 
-    Capitals, compatibility forms, accents and the commonest twins of letters do not count. Were
-    there very many, those are looked at who call themselves so, or whom the viewer does.
+    Capitals, accents and confusable signs do not count. Were there very many, those are looked at
+    who call themselves so, or whom the viewer does.
     """
     circle = circle or circle_of(store, viewer)
-    name = faces(store, viewer, [feed], circle=circle)[feed].name
-    skeleton = name_skeleton(name) if name else ""
-    if not skeleton:
-        return []
+    face = faces(store, viewer, [feed], circle=circle)[feed]
+    shapes = shapes_of(face.name)
     rows = store.views.read(
-        "SELECT subject FROM abouts WHERE field = 'name' AND skeleton = ?"
-        " AND subject != ? GROUP BY subject"
-        " ORDER BY min(author != subject AND author != ?), subject LIMIT ?",
-        (skeleton, feed, viewer, LOOKALIKES_MAX),
+        "SELECT subject FROM (SELECT subject, author FROM abouts INDEXED BY abouts_by_skeleton"
+        "  WHERE field = 'name' AND skeleton IN (SELECT value FROM json_each(?1))"
+        "  UNION ALL SELECT subject, author FROM abouts INDEXED BY abouts_by_shape"
+        "  WHERE shape IS NOT NULL AND shape IN (SELECT value FROM json_each(?1)))"
+        " WHERE subject != ?2 GROUP BY subject"
+        " ORDER BY min(author != subject AND author != ?3), subject LIMIT ?4",
+        (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
-    others = [subject for (subject,) in rows if is_feed_id(subject)]
-    seen = faces(store, viewer, others, circle=circle)
+    others = {each for (each,) in [*rows, (face.looks_like,)] if is_feed_id(each)}
+    names = ranked_names(store, circle, others)
     return [
-        Lookalike(other, known_as)
+        Lookalike(other, name.text)
         for other in nearest(others, circle)
-        if (known_as := seen[other].name) is not None and name_skeleton(known_as) == skeleton
+        for name in names[other][:1]
+        if other == face.looks_like or shapes & shapes_of(name.text)
     ]

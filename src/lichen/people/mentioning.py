@@ -1,9 +1,11 @@
 """Names in a text that is about to be said, and who is meant by them.
 
 Where one person fits, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. Where
-several do, nothing is guessed: the writer chooses. A name that nobody has stays as it is.
+several do, nothing is guessed: the writer chooses. A name that nobody has stays as it is. A private
+name never stays in such a link: the public one takes its place.
 """
 
+import re
 from collections.abc import Collection, Mapping
 
 import msgspec
@@ -11,12 +13,22 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.acquaintances import Acquaintance, acquaintances
+from lichen.people.names import names_of, private_names
+from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.store.records import Records
+from lichen.text.lines import clean_line
 from lichen.text.names import Place, link_names, places_in
 from lichen.text.reading import links_in
 
 CANDIDATES_MAX = 20
 """People who are listed for one name, the nearest."""
+
+ID_CHARACTERS = 7
+"""Characters of a key that stand in a mention of somebody without a public name."""
+
+_LINK_TO_FEED = re.compile(r"\]\((@[A-Za-z0-9+/]{43}=\.ed25519)\)")
+_MARKUP = re.compile(r"[\[\]\\`<>|]")
+"""Signs with which a name could end its link."""
 
 Choices = Mapping[str, FeedId | None]
 """A written name to who is meant by it; None for nobody."""
@@ -84,7 +96,7 @@ def resolve(
     """
     places = places_in(text)
     if not places:
-        return Resolved(text)
+        return Resolved(without_private_names(store, viewer, text))
     chosen = {name_key(name): feed for name, feed in (choices or {}).items()}
     written = {text[place.start + 1 : end] for place in places for end in place.ends}
     known = acquaintances(store, viewer, written, writers)
@@ -104,7 +116,30 @@ def resolve(
         done = end
         if person.feed is not None:
             links.append((place.start, end, person.feed))
-    return Resolved(link_names(text, links), tuple(named.values()), tuple(unknown))
+    said = without_private_names(store, viewer, link_names(text, links))
+    return Resolved(said, tuple(named.values()), tuple(unknown))
+
+
+def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
+    """Return a text in which no mention calls somebody by the viewer's private name for them."""
+    private = private_names(store, viewer) if "](@" in text else {}
+    pieces, done = [], 0
+    for link in _LINK_TO_FEED.finditer(text):
+        feed, end = link[1], link.start()
+        # A name may hold brackets, and each of its signs may be escaped.
+        near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
+        for start in (at + 2 for at in near if text.startswith("[@", at)):
+            if _bare(text[start:end]) == _bare(private[feed]):
+                name = names_of(store, viewer, [feed], is_public=True).get(feed, "")
+                pieces += [text[done:start], _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]]
+                done = end
+                break
+    return "".join([*pieces, text[done:]])
+
+
+def _bare(name: str) -> str:
+    """Return a name as it is compared when it is looked up, and without Markdown's escapes."""
+    return plain_name(clean_line(name.replace("\\", ""), NAME_CHARACTERS_MAX))
 
 
 def linked_in(text: str) -> list[JsonValue]:

@@ -1,39 +1,144 @@
-"""Which name counts for whom, for one viewer, and who is called so."""
+"""Which name counts for a person, message or blob, for one viewer, and who is called so.
 
-import unicodedata
-from collections.abc import Iterator, Sequence
-from itertools import islice
+Private names are among them if the store is a peer that may read them. Whatever leaves this
+machine is made with ``is_public``.
+"""
 
-import orjson
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from heapq import merge
+from itertools import groupby, islice
+from typing import Protocol, runtime_checkable
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.people.faces import claim_of
-from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, choose_value, name_skeleton
+from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.rules import (
+    NAME_CHARACTERS_MAX,
+    Claim,
+    Name,
+    name_skeleton,
+    plain_name,
+    rank_names,
+)
 from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 NAMESAKES_MAX = 1_000
 """Feeds of one name that are given at once."""
+SUBJECTS_AT_ONCE = 50
+"""Subjects whose names are read in one go while a name is looked up."""
+CLAIMS_MAX = 20_000
+"""Claims of strangers read for one page: a hundred feeds, each named by two hundred."""
 
 
-def names_of(store: Records, viewer: FeedId, subjects: Sequence[str]) -> dict[str, str]:
+@runtime_checkable
+class Acquainted(Protocol):
+    """A store that knows names which are in no public view: a peer."""
+
+    def private_names(self) -> Mapping[str, str]:
+        """Return the names that the owner gave in private, by subject."""
+        ...
+
+    def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
+        """Return the ``name`` and ``image`` that connected strangers have told."""
+        ...
+
+
+def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
+    """Return the viewer's private names, as far as this store may read them."""
+    return store.private_names() if isinstance(store, Acquainted) and viewer == store.own() else {}
+
+
+def introduced(store: Records, field: str) -> dict[str, str]:
+    """Return what strangers have told of a field of theirs."""
+    known = store.introductions() if isinstance(store, Acquainted) else {}
+    return {feed: said[field] for feed, said in known.items() if said.get(field)}
+
+
+def claim_of(author: object, value: object, *, is_line: bool) -> Claim:
+    """Return a claim as read from the view, a name made fit for a line."""
+    text = None if value is None else str(value)
+    if text is not None and is_line:
+        text = clean_line(text, NAME_CHARACTERS_MAX) or None
+    return Claim(FeedId(str(author)), text)
+
+
+def ranked_names(
+    store: Records,
+    circle: Circle,
+    subjects: Collection[str],
+    *,
+    is_public: bool = False,
+    is_complete: bool = False,
+) -> dict[str, list[Name]]:
+    """Return the names of each subject, first the one that counts.
+
+    What strangers say is read only where nobody nearer says anything, or with ``is_complete``.
+    """
+    if not subjects:
+        return {}
+    claims: dict[str, dict[object, object]] = {subject: {} for subject in subjects}
+    for subject, name in introduced(store, "name").items():
+        if subject in claims:
+            claims[subject][subject] = name
+    for about, author, value in store.views.read(
+        "SELECT subject, author, abouts.value FROM json_each(?) s"
+        " CROSS JOIN abouts ON subject = s.value AND field = 'name'"
+        " WHERE +author IN (?, s.value) OR +author IN (SELECT value FROM json_each(?))",
+        (as_list(claims), circle.viewer, circle.follows_listed),
+    ):
+        claims[str(about)][author] = value
+    private = {} if is_public else private_names(store, circle.viewer)
+
+    def rank(subject: str) -> list[Name]:
+        owner = _owner(store, subject)
+        said = [
+            claim_of(author, value, is_line=True)
+            for author, value in claims[subject].items()
+            if author == owner or author not in circle.hidden
+        ]
+        return rank_names(said, circle.viewer, circle.follows, owner, private.get(subject))
+
+    found = {subject: rank(subject) for subject in claims}
+    unsettled = [
+        subject
+        for subject, names in found.items()
+        if is_complete or all(name.source in {"private", "others"} for name in names)
+    ]
+    if unsettled:
+        for about, author, value in store.views.read(
+            "SELECT subject, author, value FROM abouts"
+            " WHERE subject IN (SELECT value FROM json_each(?)) AND field = 'name' LIMIT ?",
+            (as_list(unsettled), CLAIMS_MAX),
+        ):
+            claims[str(about)][author] = value
+    return found | {subject: rank(subject) for subject in unsettled}
+
+
+def names_of(
+    store: Records, viewer: FeedId, subjects: Sequence[str], *, is_public: bool = False
+) -> dict[str, str]:
     """Return the names that count for the viewer, of those subjects that have one.
 
     As on pages they are fit for a line, and what has no sign that can be seen is no name.
     """
-    claims: dict[str, list[Claim]] = {}
-    for subject, author, value in store.views.read(
-        "SELECT subject, author, value FROM abouts"
-        " WHERE field = 'name' AND subject IN (SELECT value FROM json_each(?))",
-        (orjson.dumps(list(subjects)).decode(),),
-    ):
-        claims.setdefault(str(subject), []).append(claim_of(author, value, is_line=True))
-    chosen = {
-        subject: choose_value(said, viewer, _owner(store, subject))
-        for subject, said in claims.items()
-    }
-    return {subject: name for subject, name in chosen.items() if name is not None}
+    found = ranked_names(store, circle_of(store, viewer), subjects, is_public=is_public)
+    return {subject: names[0].text for subject, names in found.items() if names}
+
+
+def answers_to(names: Sequence[Name], typed: str) -> Name | None:
+    """Return which of a subject's names was typed, if that one means the subject.
+
+    These do: the private name, the public one that counts, and the owner's if it was outvoted.
+    """
+    wanted = plain_name(clean_line(typed, NAME_CHARACTERS_MAX))
+    public = next((name for name in names if name.source != "private"), None)
+    for name in names:
+        is_outvoted = name.source == "owner" and public is not None and public.source == "circle"
+        counts = name.source == "private" or name is public or is_outvoted
+        if counts and plain_name(name.text) == wanted:
+            return name
+    return None
 
 
 def feeds_named(
@@ -44,33 +149,47 @@ def feeds_named(
     Capitals do not count. What only others call somebody does not, where another name counts. They
     come in the order of their ids, ``limit`` of them after the id ``after``.
     """
-    is_mine = any(_named(store, viewer, name, "", 1, author=viewer))
-    author = viewer if is_mine else None
-    return dict(islice(_named(store, viewer, name, after, limit, author=author), limit))
+    found = _called(store, circle_of(store, viewer), name, "@", after)
+    return {FeedId(feed): text for feed, text in islice(found, limit)}
 
 
-def _named(
-    store: Records, viewer: FeedId, name: str, after: str, at_once: int, *, author: str | None
-) -> Iterator[tuple[FeedId, str]]:
-    """Yield the feeds of which this name counts; with an author, of those that author named so."""
-    name = clean_line(name, NAME_CHARACTERS_MAX)
-    skeleton, wanted = name_skeleton(name), _without_capitals(name)
+def things_named(store: Records, viewer: FeedId, name: str) -> dict[str, str]:
+    """Return the messages and blobs that the viewer knows by this name, in the same way."""
+    return dict(islice(_called(store, circle_of(store, viewer), name, "%&", ""), NAMESAKES_MAX))
+
+
+def _called(
+    store: Records, circle: Circle, name: str, sigils: str, after: str
+) -> Iterator[tuple[str, str]]:
+    """Yield the subjects that a name means, of those whose id begins with one of the sigils."""
+    skeleton = name_skeleton(clean_line(name, NAME_CHARACTERS_MAX))
+
+    def find(more: Mapping[str, str], author: str | None, start: str) -> Iterator[tuple[str, str]]:
+        alike = sorted(
+            s for s, text in more.items() if s > start and name_skeleton(text) == skeleton
+        )
+        both = groupby(merge(alike, _with_skeleton(store, skeleton, author, start)))
+        subjects = (subject for subject, _ in both if subject[0] in sigils)
+        while some := list(islice(subjects, SUBJECTS_AT_ONCE)):
+            for subject, names in ranked_names(store, circle, some).items():
+                if (meant := answers_to(names, name)) is not None:
+                    yield subject, meant.text
+
+    if mine := list(find(private_names(store, circle.viewer), circle.viewer, "")):
+        return (each for each in mine if each[0] > after)
+    return find(introduced(store, "name"), None, after)
+
+
+def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:
+    """Yield the subjects to which this author, or any, gave such a name, in the order of ids."""
     while rows := store.views.read(
         "SELECT DISTINCT subject FROM abouts INDEXED BY abouts_by_skeleton"
         " WHERE field = 'name' AND skeleton = ?1 AND subject > ?2 AND (?3 IS NULL OR author = ?3)"
         " ORDER BY subject LIMIT ?4",
-        (skeleton, after, author, at_once),
+        (skeleton, after, author, SUBJECTS_AT_ONCE),
     ):
-        subjects = [subject for (subject,) in rows if is_feed_id(subject)]
-        names = names_of(store, viewer, subjects)
-        for subject in subjects:
-            if subject in names and _without_capitals(names[subject]) == wanted:
-                yield subject, names[subject]
+        yield from (str(subject) for (subject,) in rows)
         after = str(rows[-1][0])
-
-
-def _without_capitals(name: str) -> str:
-    return unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
 
 
 def own_name_for(store: Records, viewer: FeedId, subject: str) -> str | None:

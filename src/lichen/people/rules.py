@@ -2,7 +2,8 @@
 
 import unicodedata
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from typing import Literal
 
 import msgspec
 
@@ -11,6 +12,11 @@ from lichen.words import SSB_BEGAN_S
 
 NAME_CHARACTERS_MAX = 120
 """Characters of a name: the longest real ones are full names with a title."""
+AGREEING_MIN = 2
+"""Followed people who must use a name for it to come before the one that its owner chose."""
+
+Source = Literal["private", "mine", "circle", "owner", "others"]
+"""Whose word a name is, in the order in which they count."""
 
 # Letters and digits that most typefaces draw nearly alike, each as the one it is compared by.
 _LOOKS_LIKE = str.maketrans(
@@ -30,8 +36,55 @@ class Claim(msgspec.Struct, frozen=True):
     value: str | None
 
 
+class Name(msgspec.Struct, frozen=True):
+    """A name, why it counts, and who uses it."""
+
+    text: str
+    source: Source
+    by: tuple[FeedId, ...]
+
+
+def rank_names(
+    claims: Sequence[Claim],
+    viewer: FeedId,
+    follows: Collection[FeedId],
+    owner: FeedId | None,
+    private: str | None = None,
+) -> list[Name]:
+    """Return the names of a person or thing; the first is the one that the viewer sees.
+
+    The order: the viewer's private name, the viewer's public one, those on which followed people
+    other than the owner agree, the owner's, all others. Within a step, more followed users win,
+    then the owner's name, then more users, then the order of code points.
+    """
+    users: dict[str, set[FeedId]] = {}
+    for claim in claims:
+        if claim.value:
+            users.setdefault(claim.value, set()).add(claim.author)
+    ranked = []
+    for text, by in users.items():
+        votes = sum(each in follows and each != owner for each in by)
+        reasons: dict[Source, bool] = {
+            "mine": viewer in by,
+            "circle": votes >= AGREEING_MIN,
+            "owner": owner in by,
+            "others": True,
+        }
+        step, source = next(each for each in enumerate(reasons) if reasons[each[1]])
+        nearest = sorted(by, key=lambda each: (each != viewer, each not in follows, each))
+        name = Name(text, source, tuple(nearest))
+        ranked.append(((step, -votes, owner not in by, -len(by), text), name))
+    public = [name for _, name in sorted(ranked)]
+    return [Name(private, "private", (viewer,)), *public] if private else public
+
+
+def plain_name(name: str) -> str:
+    """Return a name as it is compared with what somebody typed: without capitals."""
+    return unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
+
+
 def choose_value(claims: Sequence[Claim], viewer: FeedId, owner: FeedId | None) -> str | None:
-    """Return the value that counts for ``viewer``: own word, the owner's, the most frequent one.
+    """Return the picture or description that counts: the viewer's, the owner's, the most frequent.
 
     Equally frequent values: the one first in code point order, so that the choice is stable.
     """
@@ -47,7 +100,7 @@ def name_skeleton(name: str) -> str:
     """Return what names that look alike have in common; empty where nothing is left to compare.
 
     Compatibility forms, capitals, accents, spaces and the commonest twins of Latin letters do not
-    count. It is no full table of confusable signs: it finds the easy tricks.
+    count. Names are looked up by it; ``confusables`` knows all other twins.
     """
     folded = unicodedata.normalize("NFKC", name[: 8 * NAME_CHARACTERS_MAX]).casefold()
     bare = unicodedata.normalize("NFKD", folded).translate(_LOOKS_LIKE)

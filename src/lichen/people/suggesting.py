@@ -34,7 +34,7 @@ def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestio
         (own, INTRODUCERS_MAX),
     )
     is_few = len(circle.follows) <= INTRODUCERS_MAX
-    asked = (circle.follows if is_few else circle.follows & feeds_in(rows)) - circle.blocks
+    asked = (circle.follows if is_few else circle.follows & feeds_in(rows)) - circle.hidden
     if not asked:
         return []
     rows = store.views.read(
@@ -49,7 +49,7 @@ def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestio
         (
             as_marks(asked),
             FOLLOWS_MAX // len(asked) - 1,
-            as_list(circle.mine | circle.blocks),
+            as_list(circle.mine | circle.hidden),
             own,
             limit,
         ),

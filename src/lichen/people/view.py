@@ -4,16 +4,28 @@ from collections.abc import Sequence
 
 import apsw
 
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
-from lichen.people.rules import name_skeleton
+from lichen.people.confusables import name_shape
+from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
+from lichen.store.log import feed_mark
 from lichen.store.views import FoldRow
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 _SET_FIELD = """
-INSERT INTO abouts(subject, field, author, sequence, value, skeleton)
-VALUES (?, ?, ?, ?, ?, ?)
+INSERT INTO abouts(subject, field, author, sequence, value, skeleton, shape)
+VALUES (?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
-SET sequence = excluded.sequence, value = excluded.value, skeleton = excluded.skeleton
+SET sequence = excluded.sequence, value = excluded.value, skeleton = excluded.skeleton,
+    shape = excluded.shape
+WHERE excluded.sequence > sequence
+"""
+_SET_PRIVATE = """
+INSERT INTO private_names(feed, subject, sequence, name) VALUES (?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET sequence = excluded.sequence, name = excluded.name
 WHERE excluded.sequence > sequence
 """
 
@@ -23,16 +35,17 @@ class NamesView:
 
     name = "abouts"
     title = N_("Names and pictures of people")
-    version = 3
+    version = 4
     types = frozenset({"about"})
     is_early = True
     schema = """
     CREATE TABLE abouts(
         subject TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL,
-        sequence INTEGER NOT NULL, value TEXT, skeleton TEXT,
+        sequence INTEGER NOT NULL, value TEXT, skeleton TEXT, shape TEXT,
         PRIMARY KEY (subject, field, author)) STRICT, WITHOUT ROWID;
     CREATE INDEX abouts_by_skeleton ON abouts(skeleton, subject)
         WHERE field = 'name';
+    CREATE INDEX abouts_by_shape ON abouts(shape, subject) WHERE shape IS NOT NULL;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -42,12 +55,57 @@ class NamesView:
             about = parse_about(row.content)
             if about is not None:
                 fields += [
-                    (about.subject, field, row.feed, row.sequence, value, _skeleton(field, value))
+                    (about.subject, field, row.feed, row.sequence, value, *_shapes(field, value))
                     for field, value in about.fields
                 ]
         if fields:
             db.executemany(_SET_FIELD, fields)
 
 
-def _skeleton(field: str, value: str | None) -> str | None:
-    return name_skeleton(value) if field == "name" and value is not None else None
+class PrivateNamesView:
+    """The latest name that an author gave each subject in a message to themselves alone.
+
+    Others can make such messages readable here, too; only the owner's are asked for.
+    """
+
+    name = "private_names"
+    title = N_("Notes to yourself")
+    version = 1
+    types = frozenset({"about"})
+    schema = """
+    CREATE TABLE private_names(
+        feed INTEGER NOT NULL, subject TEXT NOT NULL, sequence INTEGER NOT NULL,
+        name TEXT NOT NULL, PRIMARY KEY (feed, subject)) STRICT, WITHOUT ROWID;
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Take over what authors say later than what is there."""
+        names = [
+            (feed_mark(row.feed), subject, row.sequence, name)
+            for row in rows
+            for subject, name in private_name_in(row.feed, row.content).items()
+        ]
+        db.executemany(_SET_PRIVATE, names)
+
+
+def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:
+    """Return the subject and name of an opened content, if it has them; an empty name takes back.
+
+    Nobody has a private name for themselves: one's own name goes into invites and exports.
+    """
+    about = parse_about(content)
+    recps = read_recps(content.get("recps")) if isinstance(content, dict) else ()
+    if about is None or about.subject == author or set(recps) != {author}:
+        return {}
+    fields = dict(about.fields)
+    name = clean_line(fields.get("name") or "", NAME_CHARACTERS_MAX)
+    return {about.subject: name} if "name" in fields else {}
+
+
+def _shapes(field: str, value: str | None) -> tuple[str | None, str | None]:
+    """Return the skeleton of a name, and its shape if that is another."""
+    if field != "name" or value is None:
+        return None, None
+    skeleton = name_skeleton(value)
+    shape = skeleton if value.isascii() else name_shape(value)
+    return skeleton, None if shape == skeleton else shape

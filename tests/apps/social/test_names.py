@@ -12,8 +12,8 @@ from lichen.apps.social.search import people as meant
 from lichen.apps.social.search.people import people_called, people_meant
 from lichen.node.errors import ApiError
 from lichen.people.faces import faces
-from lichen.people.names import _without_capitals, feeds_named, names_of
-from lichen.people.rules import name_skeleton
+from lichen.people.names import feeds_named, names_of
+from lichen.people.rules import name_skeleton, plain_name
 
 
 def call(person: Any, subject: Any, name: str) -> None:
@@ -65,7 +65,7 @@ def test_a_name_that_cannot_be_seen_is_none_as_on_pages(desk: Any, anna: Any, be
 def test_the_index_finds_whatever_differs_by_capitals_alone() -> None:
     for sign in map(chr, range(sys.maxunicode + 1)):
         for other in {sign.upper(), sign.lower(), sign.title(), sign.casefold()} - {sign}:
-            if _without_capitals(other) == _without_capitals(sign):
+            if plain_name(other) == plain_name(sign):
                 assert name_skeleton(other) == name_skeleton(sign), sign
 
 

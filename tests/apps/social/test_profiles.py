@@ -1,12 +1,12 @@
 """Who somebody is: names and whose words they are, relations both ways, pages of people."""
 
 import random
-from typing import Any, get_args
+from typing import Any
 
 import pytest
 
 from lichen.apps.social.reading import profiles
-from lichen.apps.social.reading.people import PeopleKind, people
+from lichen.apps.social.reading.people import people
 from lichen.apps.social.reading.profiles import OtherName, Some, open_profile
 from lichen.apps.social.reading.reactions import Reaction, own_vote, reactions
 from lichen.feed.refs import blob_id_from_bytes
@@ -42,13 +42,31 @@ def test_face_is_my_word_then_theirs_then_the_others(
     def face() -> Face:
         return faces(desk.store, desk.id, [anna.id], circle=circle)[anna.id]
 
-    assert face() == Face("annie", BLOB, False, namers=(carl.id, bert.id), namer_count=2)
+    assert face() == Face(
+        "annie",
+        BLOB,
+        False,
+        namers=(carl.id, bert.id),
+        namer_count=2,
+        source="others",
+        public_name="annie",
+    )
     about(anna, anna, name="Anna", image={"link": OTHER_BLOB, "size": 1})
     desk.receive(anna)
-    assert face() == Face("Anna", OTHER_BLOB, True, own_name="Anna")
+    assert face() == Face(
+        "Anna", OTHER_BLOB, True, own_name="Anna", source="owner", public_name="Anna"
+    )
     about(desk.me, anna, name="sister")
     desk.receive(desk.me)
-    assert face() == Face("sister", OTHER_BLOB, False, is_petname=True, own_name="Anna")
+    assert face() == Face(
+        "sister",
+        OTHER_BLOB,
+        False,
+        is_petname=True,
+        own_name="Anna",
+        source="mine",
+        public_name="sister",
+    )
 
 
 def test_face_of_nobody(desk: Any, anna: Any) -> None:
@@ -56,7 +74,7 @@ def test_face_of_nobody(desk: Any, anna: Any) -> None:
     assert faces(desk.store, desk.id, []) == {}
 
 
-def test_faces_of_a_page_are_one_question(
+def test_faces_of_a_page_are_a_few_questions(
     desk: Any, anna: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     others = crowd(anna, 30)
@@ -72,7 +90,7 @@ def test_faces_of_a_page_are_one_question(
     )
     found = faces(desk.store, desk.id, [other.id for other in others])
     assert {face.name for face in found.values()} == {"x"}
-    assert len(asked) == 1
+    assert len(asked) == 4  # the circle, names, pictures, look-alikes
     about(anna, anna, name="anna")
     anna.write(type="about", about=others[0].id, name={"remove": True})
     others[1].write(type="about", about=others[1].id, name={"remove": True})
@@ -83,7 +101,7 @@ def test_faces_of_a_page_are_one_question(
     assert [face.name for face in found.values()] == ["anna", "x", "one"]
     assert found[others[1].id].namers == (anna.id,)
     # What others say is asked where it counts: one name and one picture.
-    assert len(asked) == 3
+    assert len(asked) == 6
 
 
 def test_names_that_would_break_a_line_are_made_fit(desk: Any, anna: Any) -> None:
@@ -234,7 +252,7 @@ def test_followers_and_blocked(desk: Any, anna: Any, bert: Any, carl: Any) -> No
     assert blocked.introduced_by == (carl.id,)
 
 
-@pytest.mark.parametrize("kind", get_args(PeopleKind))
+@pytest.mark.parametrize("kind", ["follows", "followers", "nearby", "blocked"])
 @pytest.mark.parametrize("seed", range(6))
 def test_pages_of_people_hold_everybody_once_whatever_is_said_in_between(
     desk: Any, seed: int, kind: Any

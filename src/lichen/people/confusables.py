@@ -1,0 +1,62 @@
+"""Which names can be mistaken for each other, by the confusables of Unicode (UTS #39).
+
+The table is that of the package confusable-homoglyphs. It is read when the first name needs it.
+"""
+
+import unicodedata
+from functools import cache, lru_cache
+from importlib.resources import files
+
+import msgspec
+
+from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
+from lichen.text.lines import clean_line
+
+NAMES_KEPT_MAX = 1_024
+"""Names whose shapes are remembered: those of a few pages."""
+_BLANKS = "\u115f\u1160\u2800\u3164\uffa0"
+"""Letters and symbols that are drawn as nothing."""
+_LEFT_TO_RIGHT = "\u200e"
+"""The table has this mark around right-to-left letters."""
+
+
+class _Twin(msgspec.Struct, gc=False):
+    text: str = msgspec.field(name="c")
+
+
+def name_shape(name: str) -> str:
+    """Return the skeleton of a name in which each sign stands for the one that it resembles."""
+    line = clean_line(name, NAME_CHARACTERS_MAX)
+    parts = unicodedata.normalize("NFD", line)
+    if not all(sign.isascii() or unicodedata.combining(sign) for sign in parts):
+        # Before capitals are dropped: a Greek capital nu resembles N, and a small one v.
+        line = unicodedata.normalize("NFKD", parts.translate(_prototypes()))
+        line = line.translate(_prototypes())
+    return name_skeleton(line)
+
+
+@lru_cache(NAMES_KEPT_MAX)
+def shapes_of(name: str | None) -> frozenset[str]:
+    """Return by what a name is compared: two look alike if they have one of these in common."""
+    return frozenset({name_skeleton(name), name_shape(name)} - {""} if name else ())
+
+
+@cache
+def _prototypes() -> dict[int, str]:
+    """Return each sign beyond ASCII with the text that stands for all that resemble it."""
+    data = files("confusable_homoglyphs").joinpath("confusables.json").read_bytes()
+    twins = msgspec.json.decode(data, type=dict[str, list[_Twin]])
+
+    def rank(text: str) -> tuple[int, int, str]:
+        # Pairs are listed both ways, so a prototype is known by having the most twins.
+        bare = text.strip(_LEFT_TO_RIGHT)
+        return -len(twins[text]), -len(bare), bare
+
+    table = {}
+    for text, others in twins.items():
+        sign = text.strip(_LEFT_TO_RIGHT)
+        if len(sign) == 1 and not sign.isascii():
+            prototype = min(text, others[0].text, key=rank).strip(_LEFT_TO_RIGHT)
+            if prototype not in {sign, unicodedata.normalize("NFKD", sign)}:
+                table[ord(sign)] = prototype
+    return table | dict.fromkeys(map(ord, _BLANKS), "")
