@@ -5,13 +5,23 @@ import click
 from lichen.cli.command import OPENS_DATA, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
-from lichen.cli.ids import Names
-from lichen.cli.session import Session, member, text_member
-from lichen.cli.words import _
+from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
 LIMIT_DEFAULT = 50
-KINDS = ("follows", "followers", "nearby", "blocked")
+KINDS = (
+    "follows",
+    "followers",
+    "nearby",
+    "blocked",
+    "friends",
+    "suggested",
+    "kept",
+    "mutual",
+    "introducers",
+)
 
 
 @command(
@@ -20,11 +30,14 @@ KINDS = ("follows", "followers", "nearby", "blocked")
         "lichen people",
         "lichen people --name ann                 # Anna, Mary Ann",
         "lichen people followers --limit 10",
+        "lichen people mutual --of anna",
+        "lichen people kept",
         "lichen people nearby --json | jq -r '.people[].id'",
     ),
     exits=(*OPENS_DATA, Exit.NOT_FOUND),
 )
-@click.argument("kind", type=click.Choice(KINDS), default=KINDS[0])
+@click.argument("kind", type=click.Choice(KINDS), default=KINDS[0], metavar="[LIST]")
+@click.option("--of", metavar="ID", help=_("Show the list of this person instead of yours."))
 @click.option(
     "--name", metavar="TEXT", help=_("Only people with a word in their name that begins like this.")
 )
@@ -33,12 +46,16 @@ KINDS = ("follows", "followers", "nearby", "blocked")
     "--before", type=int, metavar="NUMBER", help=_("Continue where the previous list ended.")
 )
 async def people_command(
-    session: Session, kind: str, name: str | None, limit: int, before: int | None
+    session: Session, kind: str, of: str | None, name: str | None, limit: int, before: int | None
 ) -> int:
     """List people, the most recently followed or blocked first.
 
     follows: whom you follow. followers: who follows you. nearby: whom the people you follow follow.
-    blocked: whom you block.
+    blocked: whom you block, also privately. friends: who follows you back. suggested: whom to
+    follow. kept: everybody whose messages you keep, by storage used.
+
+    With --of: follows, followers, friends, mutual (friends of you both) and introducers (their
+    followers whom you follow).
 
     With --json, the output is one object, as returned by social.people. Exit code 4: nobody found.
     """
@@ -48,6 +65,8 @@ async def people_command(
     if before is not None:
         options["before"] = before
     async with session.client() as client:
+        if of is not None:
+            options["of"] = await resolve(client, of, FEED)
         answer = await client.call("social.people", options)
         people = member(answer, "people")
         found = people if isinstance(people, list) else []
@@ -72,6 +91,16 @@ def _refs(person: JsonValue) -> list[str]:
 def _render(person: JsonValue, names: Names) -> str:
     feed, *introducers = _refs(person)
     line = names.name(feed)
+    if member(person, "looksLike"):
+        line = f"{line} ({_('look-alike')})"
+    if member(person, "messageBytes"):
+        messages, files = (
+            WORDS.size(int(number_member(person, key))) for key in ("messageBytes", "fileBytes")
+        )
+        words = _("{name}: {messages} of messages, {files} of files")
+        return words.format(name=line, messages=messages, files=files)
+    if member(person, "isBlockedPrivately"):
+        return _("{name}, blocked privately").format(name=line)
     if text_member(person, "theirs") == "follows":
         return _("{name}, follows you").format(name=line)
     if introducers:

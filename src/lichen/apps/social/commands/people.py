@@ -1,11 +1,12 @@
-"""``follow``, ``unfollow``, ``block`` and ``name``: what one says about others."""
+"""``follow``, ``unfollow`` and ``block``: what one says about others."""
 
 import click
 
+from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.exits import Exit
-from lichen.cli.ids import ANY, FEED, resolve
+from lichen.cli.ids import FEED, resolve
 from lichen.cli.publishing import dry_run_option, report_published
 from lichen.cli.session import Session
 from lichen.cli.words import _
@@ -41,25 +42,6 @@ async def block_command(session: Session, who: str, is_dry_run: bool) -> None:
     Everybody can see whom you block. To undo it, use unfollow.
     """
     await _relate(session, "social.block", who, is_dry_run, _("Undo: lichen unfollow ID"))
-
-
-@command(
-    "name",
-    examples=("lichen name @8UlX9W anna", 'lichen name @anna "Anna of the mill"'),
-    exits=EXITS,
-)
-@click.argument("who", metavar="ID")
-@click.argument("name")
-@dry_run_option
-async def name_command(session: Session, who: str, name: str, is_dry_run: bool) -> None:
-    """Give somebody, yourself or a message a name. Everybody can read it."""
-    with giving_back(session, "name", who, name, is_dry_run=is_dry_run):
-        async with session.client() as client:
-            subject = await resolve(client, who, ANY)
-            answer = await client.call(
-                "social.setName", {"id": subject, "name": name, "dryRun": is_dry_run}
-            )
-    report_published(session.out, answer, "")
 
 
 async def _relate(

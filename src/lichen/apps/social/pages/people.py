@@ -5,11 +5,13 @@ import hashlib
 import re
 from collections.abc import Mapping
 from contextlib import suppress
+from typing import get_args
 
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.reacting import reactions_on
 from lichen.apps.social.pages.shared import feed_at, folded, number_in, viewer_of
-from lichen.apps.social.reading import cards, people, profiles, timeline
+from lichen.apps.social.reading import cards, people, profiles, storage, timeline
+from lichen.apps.social.reading.reactions import reactions
 from lichen.apps.social.service import block, follow, set_profile, unfollow
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -18,38 +20,35 @@ from lichen.node.attachments.pictures import prepare_face
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
-from lichen.people.circle import circle_of
+from lichen.people.circle import Circle, circle_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.errors import StoreError
 
 RELATIONS = {"follow": follow, "unfollow": unfollow, "block": block}
-KINDS: dict[str, people.PeopleKind] = {
-    "follows": "follows",
-    "followers": "followers",
-    "nearby": "nearby",
-    "blocked": "blocked",
-}
+KINDS: dict[str, people.PeopleKind] = {kind: kind for kind in get_args(people.PeopleKind)}
 _may_go_back_to = re.compile(
-    rf"/welcome|/network|/people(?:\?kind=(?:{'|'.join(KINDS)})"
+    rf"/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(KINDS)})"
     r"(?:&name=[\w./~+%-]{1,2000})?(?:&before=\d{1,18})?)?",
     re.ASCII,
 ).fullmatch
 
 
 async def show_people(visit: Visit) -> Answer:
-    """Show whom I follow, who follows me, whom my people follow, or whom I block."""
+    """Show a list of people: one of mine, or one of the person whom the path names."""
     store, own = visit.peer, viewer_of(visit)
     await folded(visit)
-    kind = KINDS.get(visit.query.get("kind", ""), "follows")
+    kind = KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
+    of = feed_at(visit) if "feed" in visit.path else own
     before = number_in(visit, "before")
     name = visit.query.get("name", "").strip()[:NAME_CHARACTERS_MAX]
-    page = await asyncio.to_thread(people.people, store, own, kind, name=name, before=before)
-    feeds = {person.feed for person in page.people}
+    page = await asyncio.to_thread(people.people, store, own, kind, of=of, name=name, before=before)
+    feeds = {of, *(person.feed for person in page.people)}
     feeds.update(feed for person in page.people for feed in person.introduced_by)
     return Shown(
         "social/people.html",
         {
             "kind": kind,
+            "of": of,
             "called": name,
             "before": before,
             "page": page,
@@ -59,31 +58,58 @@ async def show_people(visit: Visit) -> Answer:
 
 
 async def show_profile(visit: Visit) -> Answer:
-    """Show a person: names, words, how we relate, threads."""
+    """Show a person: names, words, how we relate, threads or replies."""
+    if visit.query.get("kind") in people.KINDS_OF_OTHERS:
+        return await show_people(visit)
     store, own, feed = visit.peer, viewer_of(visit), feed_at(visit)
     await folded(visit)
     circle = await asyncio.to_thread(circle_of, store, own)
     profile = await asyncio.to_thread(profiles.open_profile, store, own, feed, circle=circle)
     twins = await asyncio.to_thread(profiles.lookalikes, store, own, feed, circle=circle)
     before = number_in(visit, "before")
-    page = await asyncio.to_thread(
-        timeline.profile_page, store, own, feed, before=before, circle=circle
-    )
-    page = cards.fitted(page)
-    named = {feed, *cards.people_of(page), *(twin.feed for twin in twins)}
-    named.update(profile.followed_by.feeds, profile.blocked_by.feeds)
+    is_replies = visit.query.get("show") == "replies"
+    written, named = await (_replies if is_replies else _threads)(visit, circle, feed, before)
+    named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
+    named.update([feed], profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
+    is_measured = "measure" in visit.query or storage.is_quick(store, feed)
+    used = await asyncio.to_thread(storage.storage_of, store, feed) if is_measured else None
     return Shown(
         "social/profile.html",
         {
             "profile": profile,
             "twins": twins,
-            "page": page,
-            "likes": await reactions_on(visit, page),
+            **written,
+            "is_replies": is_replies,
+            "storage": used,
+            "is_hidden": feed in circle.hidden,
+            "is_blocked_privately": profiles.is_blocked_privately(store, circle, feed),
             "is_first": before is None,
             "faces": await visit.peer.faces(named),
         },
     )
+
+
+_Written = tuple[dict[str, object], set[FeedId]]
+"""What a profile shows of somebody's posts, and who is named there."""
+
+
+async def _threads(visit: Visit, circle: Circle, feed: FeedId, before: int | None) -> _Written:
+    page = await asyncio.to_thread(
+        timeline.profile_page, visit.peer, circle.viewer, feed, before=before, circle=circle
+    )
+    page = cards.fitted(page)
+    return {"page": page, "likes": await reactions_on(visit, page)}, set(cards.people_of(page))
+
+
+async def _replies(visit: Visit, circle: Circle, feed: FeedId, before: int | None) -> _Written:
+    page = await asyncio.to_thread(profiles.replies_of, visit.peer, feed, before)
+    keys = [entry.key for entry in page.entries]
+    likes = await asyncio.to_thread(reactions, visit.peer, circle.viewer, keys)
+    roots = {entry.place.root for entry in page.entries if entry.place.root}
+    found = await asyncio.to_thread(visit.peer.log.with_keys, roots)
+    starters = {key: root.feed for key, root in found.items() if root.feed not in circle.hidden}
+    return {"page": page, "likes": likes, "starters": starters}, set(starters.values())
 
 
 async def relate(visit: Visit) -> Answer:

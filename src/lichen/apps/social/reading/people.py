@@ -1,21 +1,28 @@
 """Lists of people, for one viewer: the followed, followers, the blocked, friends of friends.
 
-Each is a stretch of an index of the contacts folded so far, those first of whom something was said
+Most are a stretch of an index of the contacts folded so far, those first of whom something was said
 last. A page goes on before the ``received_no`` of a contact message, so that what is said meanwhile
-shifts nothing, and costs the same however many people there are.
+shifts nothing, and costs the same however many people there are. The others are made whole, and a
+page goes on at a place in them.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import islice
+from collections.abc import Collection, Iterator, Mapping
+from itertools import chain, islice
 from typing import Literal
 
 import msgspec
 
-from lichen.apps.social.reading.profiles import FEEDS_NAMED_MAX
+from lichen.apps.social.reading.profiles import (
+    FEEDS_NAMED_MAX,
+    followed_in_between,
+    is_blocked_privately,
+)
+from lichen.apps.social.reading.storage import Storage, largest_first
 from lichen.apps.social.search.excerpts import find_said
 from lichen.apps.social.search.query import Said
 from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
+from lichen.node.peer import Peer
 from lichen.people.circle import (
     BLOCKS,
     FOLLOWS,
@@ -26,10 +33,12 @@ from lichen.people.circle import (
     circle_of,
     feeds_in,
     feeds_marked,
+    read_circle,
     relation_word,
 )
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.people.names import names_of
+from lichen.people.suggesting import whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
@@ -44,22 +53,40 @@ PEOPLE_PAGE_MAX = 200
 """People of one page."""
 NAMES_AT_ONCE = 200
 """Names looked at in one go, where people are looked for by name."""
+SUGGESTED_MAX = 50
+"""People who are suggested."""
+BEYOND_LOG = 2**48
+"""Private contacts are in no index; they stand first, with numbers above this one."""
 
-PeopleKind = Literal["follows", "followers", "nearby", "blocked"]
+PeopleKind = Literal[
+    "follows",
+    "followers",
+    "nearby",
+    "blocked",
+    "friends",
+    "suggested",
+    "kept",
+    "mutual",
+    "introducers",
+]
 """Which people: see ``people``."""
+KINDS_OF_OTHERS = ("follows", "followers", "friends", "mutual", "introducers")
+"""The lists that there are of somebody else; the last two only of somebody else."""
 
 
 class Person(msgspec.Struct, frozen=True):
     """One line of a list of people.
 
     ``introduced_by``: some of those the viewer follows who follow this feed; none are looked for
-    where they follow the viewer.
+    where they follow the viewer. ``storage`` is given in the list ``kept``.
     """
 
     feed: FeedId
     face: Face
     relation: Relation
     introduced_by: tuple[FeedId, ...]
+    is_blocked_privately: bool = False
+    storage: Storage | None = None
 
 
 class People(msgspec.Struct, frozen=True):
@@ -74,6 +101,7 @@ def people(
     viewer: FeedId,
     kind: PeopleKind = "follows",
     *,
+    of: FeedId | None = None,
     name: str = "",
     before: int | None = None,
     limit: int = 50,
@@ -81,32 +109,77 @@ def people(
 ) -> People:
     """Return a page of people, those first of whom it was said last.
 
-    ``kind``: ``follows`` (whom the viewer follows), ``followers`` (of the viewer), ``blocked``, and
-    ``nearby`` (whom those follow whom the viewer follows, but not the viewer). A page goes on
-    before the ``received_no`` of a contact message, so that what is said meanwhile shifts nothing,
-    and costs the same however many people there are; but with a ``name`` (only those in whose name
-    a word begins so) it looks through the names of the list until the page is full.
+    ``follows``, ``followers`` and ``friends`` (both) are those ``of`` a feed, by default of the
+    viewer. ``mutual`` are friends of both, ``introducers`` its followers whom the viewer follows.
+    The viewer's alone are ``blocked``, ``nearby`` (whom the followed follow, but not the viewer),
+    ``suggested`` and, of a peer, ``kept`` (by the room they take). With a ``name`` (only those in
+    whose name a word begins so) the names of the list are looked through until the page is full.
     """
     circle = circle or circle_of(store, viewer)
     limit = max(1, min(limit, PEOPLE_PAGE_MAX))
-    end = store.log.last_no + 1 if before is None else before
-    if kind == "nearby":
-        found = _nearby(store, circle, end, is_first=before is None)
+    sizes = largest_first(store) if kind == "kept" and isinstance(store, Peer) else {}
+    if kind == "kept":
+        found = _placed(dict.fromkeys(sizes, ()), before)
     else:
-        found = _told(store, viewer, kind, end, limit + 1)
+        found = _listed(store, circle, kind, of or viewer, before, at_once=limit + 1)
+    if of not in {None, viewer}:
+        found = (each for each in found if each[0] not in circle.hidden)
     if name.strip():
         found = _called(store, viewer, found, name)
     # One more than is shown tells whether there is a next page.
     chosen = list(islice(found, limit + 1))
     shown = chosen[:limit]
     return People(
-        _persons(store, [feed for feed, _, _ in shown], circle, {f: by for f, _, by in shown}),
+        _persons(store, circle, {feed: by for feed, _, by in shown}, sizes),
         older_before=shown[-1][1] if len(chosen) > limit else None,
     )
 
 
 _Told = tuple[FeedId, int, tuple[FeedId, ...]]
 """A feed, the number of the message that puts it where it stands, and who introduced it lately."""
+
+
+def _listed(
+    store: Records,
+    circle: Circle,
+    kind: PeopleKind,
+    of: FeedId,
+    before: int | None,
+    *,
+    at_once: int,
+) -> Iterator[_Told]:
+    end = min(store.log.last_no + 1, BEYOND_LOG if before is None else before)
+    if kind == "nearby":
+        return _nearby(store, circle, end, is_first=before is None)
+    if kind == "suggested":
+        suggested = whom_to_follow(store, circle, SUGGESTED_MAX)
+        return _placed({each.feed: each.by[:FEEDS_NAMED_MAX] for each in suggested}, before)
+    if kind in {"mutual", "introducers"}:
+        introducers, mutual = followed_in_between(store, circle, of)
+        return _placed(
+            dict.fromkeys(sorted(mutual if kind == "mutual" else introducers), ()), before
+        )
+    if kind == "friends":
+        follows = (circle if of == circle.viewer else read_circle(store, of)).follows
+        return (each for each in _told(store, of, "followers", end, at_once) if each[0] in follows)
+    told = _told(store, of, kind, end, at_once)
+    if kind == "followers" or of != circle.viewer or store.relations() is None:
+        return told
+    now, public = (
+        c.follows if kind == "follows" else c.blocks for c in (circle, read_circle(store, of))
+    )
+    private = _placed(dict.fromkeys(sorted(now - public), ()), before, BEYOND_LOG)
+    return chain(private, (each for each in told if each[0] in now))
+
+
+def _placed(
+    feeds: Mapping[FeedId, tuple[FeedId, ...]], before: int | None, lowest: int = 0
+) -> Iterator[_Told]:
+    """Yield a whole list from a place on; its places are counted down."""
+    for at, (feed, by) in enumerate(feeds.items()):
+        number = lowest + len(feeds) - at
+        if before is None or number < before:
+            yield feed, number, by
 
 
 def _called(store: Records, viewer: FeedId, found: Iterator[_Told], name: str) -> Iterator[_Told]:
@@ -155,7 +228,7 @@ def _told_rows(
 def _nearby(store: Records, circle: Circle, end: int, *, is_first: bool) -> Iterator[_Told]:
     """Yield whom the followed follow, but not the viewer, the last introduced first."""
     top, span = end, NEARBY_SPAN
-    seen: set[FeedId] = set(circle.mine | circle.blocks)
+    seen: set[FeedId] = set(circle.mine | circle.hidden)
     while end > 0:
         introduced: dict[FeedId, tuple[int, list[FeedId]]] = {}
         for target, source, number in store.views.read(
@@ -194,10 +267,11 @@ def _introduced_later(
 
 def _persons(
     store: Records,
-    feeds: Sequence[FeedId],
     circle: Circle,
     introduced: Mapping[FeedId, tuple[FeedId, ...]],
+    sizes: Mapping[FeedId, Storage],
 ) -> tuple[Person, ...]:
+    feeds = list(introduced)
     known = faces(store, circle.viewer, feeds, circle=circle)
     marks = {feed_mark(feed): feed for feed in feeds}
     seen_by = {
@@ -217,6 +291,8 @@ def _persons(
             known.get(feed, NOBODY),
             Relation(circle.word_for(feed), relation_word(seen_by.get(feed))),
             introducers[feed],
+            is_blocked_privately(store, circle, feed),
+            sizes.get(feed),
         )
         for feed in feeds
     )

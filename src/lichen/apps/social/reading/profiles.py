@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from lichen.apps.social.reading.entries import Entry, read_entry
 from lichen.feed.message import BlobId, FeedId
 from lichen.people.circle import (
     BLOCKS,
@@ -21,7 +22,8 @@ from lichen.people.circle import (
     feeds_marked,
     relation_word,
 )
-from lichen.people.faces import Face, Lookalike, claim_of, faces, lookalikes, nearest
+from lichen.people.faces import Face, Lookalike, faces, lookalikes, nearest
+from lichen.people.names import claim_of
 from lichen.people.rules import choose_value
 from lichen.store.log import feed_mark
 from lichen.store.views.queries import SqlValue
@@ -48,6 +50,8 @@ OTHER_NAMES_MAX = 20
 """Names others gave that a profile lists."""
 FEEDS_NAMED_MAX = 5
 """Feeds that a profile names where it counts more."""
+REPLIES_MAX = 15
+"""Replies on one page of a profile."""
 DESCRIPTION_CHARACTERS_MAX = 8_000
 """Characters of a description: no message holds more."""
 
@@ -102,7 +106,7 @@ def open_profile(
     face = faces(store, viewer, [feed], circle=circle)[feed]
     said = _fields_said(store, viewer, feed)
     follows, relation_back = _seen_from(store, feed, viewer)
-    followed_by, in_common = _followed_in_between(store, circle, feed)
+    followed_by, in_common = followed_in_between(store, circle, feed)
     blockers = circle.follows & _blockers(store, feed)
     last = store.log.at(feed, store.log.received(feed))
     description = said.get(("description", viewer)) or said.get(("description", feed))
@@ -112,7 +116,7 @@ def open_profile(
         feed=feed,
         face=face,
         petname=said.get(("name", viewer)) if viewer != feed else None,
-        own_name=said.get(("name", feed)),
+        own_name=face.own_name,
         other_names=_other_names(store, feed, circle),
         description=description[:DESCRIPTION_CHARACTERS_MAX] if description else None,
         image=face.image,
@@ -126,6 +130,32 @@ def open_profile(
         message_count=store.log.received(feed),
         is_forked=store.log.is_forked(feed),
     )
+
+
+class Replies(msgspec.Struct, frozen=True):
+    """A page of replies. ``older_before``: where the next page goes on, None after the last."""
+
+    entries: tuple[Entry, ...]
+    older_before: int | None
+
+
+def replies_of(store: Records, feed: FeedId, before: int | None = None) -> Replies:
+    """Return what a feed has answered in threads, newest first."""
+    rows = store.views.read(
+        "SELECT received_no FROM social_threads INDEXED BY social_threads_by_feed"
+        " WHERE feed = ? AND is_post = 1 AND role < 2 AND role > 0 AND received_no < ?"
+        " ORDER BY received_no DESC LIMIT ?",
+        (feed_mark(feed), store.log.last_no + 1 if before is None else before, REPLIES_MAX + 1),
+    )
+    numbers = [number for (number,) in rows if isinstance(number, int)]
+    found = sorted(store.log.at_numbers(numbers[:REPLIES_MAX]), key=lambda one: -one.received_no)
+    older = numbers[REPLIES_MAX - 1] if len(numbers) > REPLIES_MAX else None
+    return Replies(tuple(map(read_entry, found)), older)
+
+
+def is_blocked_privately(store: Records, circle: Circle, feed: FeedId) -> bool:
+    """Tell whether the viewer blocks a feed without having said so in public."""
+    return feed in circle.blocks and circle.viewer not in _blockers(store, feed)
 
 
 def _fields_said(
@@ -161,7 +191,7 @@ def _other_names(store: Records, feed: FeedId, circle: Circle) -> tuple[OtherNam
         " AND author NOT IN (SELECT value FROM json_each(?3))"
         # Were there very many, those would count whom the viewer follows.
         " ORDER BY author NOT IN (SELECT value FROM json_each(?4)) LIMIT ?5",
-        (feed, circle.viewer, circle.blocks_listed, circle.follows_listed, NAMERS_LOOKED_AT),
+        (feed, circle.viewer, as_list(circle.hidden), circle.follows_listed, NAMERS_LOOKED_AT),
     ):
         if name := claim_of(author, value, is_line=True).value:
             namers.setdefault(name, []).append(FeedId(str(author)))
@@ -199,7 +229,7 @@ def _count_followers(store: Records, feed: FeedId) -> int:
     return count
 
 
-def _followed_in_between(
+def followed_in_between(
     store: Records, circle: Circle, feed: FeedId
 ) -> tuple[frozenset[FeedId], frozenset[FeedId]]:
     """Return whom the viewer follows of a feed's followers, and who of them is a friend of both."""

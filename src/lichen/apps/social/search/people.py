@@ -8,7 +8,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
 from lichen.people.circle import Circle, circle_of
-from lichen.people.names import feeds_named, names_of
+from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
 from lichen.store.records import Records
 
 PEOPLE_MAX = 50
@@ -68,8 +68,17 @@ def people_called(
     if len(numbers) == CLAIMS_MAX:
         # Whom one follows is found however many others are called so.
         subjects |= dict.fromkeys(near.follows)
-    names = names_of(store, viewer, list(subjects))
-    fitting = {FeedId(s): name for s, name in names.items() if find_said(name, [said])}
+    subjects |= {
+        subject: None
+        for more in (private_names(store, viewer), introduced(store, "name"))
+        for subject, name in more.items()
+        if is_feed_id(subject) and find_said(name, [said])
+    }
+    fitting = {
+        FeedId(subject): names[0].text
+        for subject, names in ranked_names(store, near, subjects).items()
+        if any(find_said(each.text, [said]) and answers_to(names, each.text) for each in names)
+    }
     ranked = sorted(fitting.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
     return dict(ranked[:PEOPLE_MAX])
 

@@ -1,0 +1,128 @@
+"""``name`` and ``names``: what people and things are called, and by whom."""
+
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.cli.again import giving_back
+from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import ANY, CANDIDATES_SHOWN_MAX, Names, resolve
+from lichen.cli.output import AmbiguousId
+from lichen.cli.publishing import dry_run_option, report_published
+from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.terminal import clean_line
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.pasted import clean_pasted
+from lichen.feed.refs import is_blob_id
+from lichen.node.errors import ApiError
+
+if TYPE_CHECKING:
+    from lichen.node.client import Client
+
+
+@command(
+    "name",
+    examples=(
+        "lichen name @8UlX9W anna",
+        'lichen name @anna "Anna of the mill"',
+        "lichen name --private @anna landlady",
+        "lichen name --private --remove landlady",
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE),
+)
+@click.argument("who", metavar="ID")
+@click.argument("name", required=False)
+@click.option("--private", "is_private", is_flag=True, help=_("Only you can see this name."))
+@click.option("--remove", "is_removed", is_flag=True, help=_("Take back the name that you gave."))
+@dry_run_option
+async def name_command(
+    session: Session,
+    who: str,
+    name: str | None,
+    is_private: bool,
+    is_removed: bool,
+    is_dry_run: bool,
+) -> None:
+    """Give somebody, yourself, a message or a file a name.
+
+    Everybody can read it, unless it is --private. You see it instead of the names that others use.
+    """
+    if is_removed != (name is None):
+        raise usage_error(_("Give either a name or --remove."))
+    method = "setPrivateName" if is_private else "setProfile" if is_removed else "setName"
+    words = [*(["--private"] if is_private else []), who, "--remove" if name is None else name]
+    with giving_back(session, "name", *words, is_dry_run=is_dry_run):
+        async with session.client() as client:
+            subject = await _subject(client, who)
+            answer = await client.call(
+                f"social.{method}", {"id": subject, "name": name, "dryRun": is_dry_run}
+            )
+    if is_private and is_dry_run and not member(answer, "already"):
+        session.out.value(answer, encode_compact(member(answer, "content")))
+        session.out.words(_("Nothing was published."))
+    else:
+        report_published(session.out, answer, _("Readable by you alone.") if is_private else "")
+
+
+@command(
+    "names",
+    examples=("lichen names anna", "lichen names %Kwa6Ey --json"),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("who", metavar="ID")
+async def names_command(session: Session, who: str) -> int:
+    """List the names of a person, message or file, and who uses them. You see the first.
+
+    With --json, the output is one object, as returned by social.namesOf. Exit code 4: no name.
+    """
+    async with session.client() as client:
+        answer = await client.call("social.namesOf", {"id": await _subject(client, who)})
+        found, names = _items(answer, "names"), Names(client)
+        twins = [str(each) for each in _items(answer, "lookalikes")]
+        await names.learn([*twins, *(str(feed) for each in found for feed in _items(each, "by"))])
+    if session.out.is_json:
+        session.out.line_of_json(answer)
+    else:
+        for each in found:
+            session.out.text(f"{clean_line(text_member(each, 'name'))}: {_users(each, names)}")
+        for twin in twins:
+            words = _("Somebody else has almost the same name: {name}")
+            session.out.words(words.format(name=names.name(twin)))
+        if not found:
+            session.out.words(_("Nobody has given a name yet."))
+    return Exit.DONE if found else Exit.NOT_FOUND
+
+
+def _users(name: JsonValue, names: Names) -> str:
+    if member(name, "source") == "private":
+        return _("Only you can see this name.")
+    users = [names.name(str(feed)) for feed in _items(name, "by")]
+    if more := number_member(name, "count") - len(users):
+        users.append(_("and {count} more").format(count=WORDS.number(more)))
+    return _("used by {people}").format(people=", ".join(users))
+
+
+async def _subject(client: "Client", text: str) -> str:
+    """Return the id that a text means; a person before a thing of that name. Raises ApiError."""
+    typed = clean_pasted(text)
+    if is_blob_id(typed):
+        return typed
+    try:
+        return await resolve(client, text, ANY)
+    except ApiError as error:
+        if error.slug != Exit.NOT_FOUND.slug:
+            raise
+        things = await client.call("social.thingsByName", typed)
+        ids = [text_member(each, "id") for each in _items(things)[:CANDIDATES_SHOWN_MAX]]
+        if not ids:
+            raise
+    if len(ids) > 1:
+        raise AmbiguousId(clean_line(typed, 60), ids, ids)
+    return ids[0]
+
+
+def _items(value: JsonValue, *path: str) -> list[JsonValue]:
+    found = member(value, *path)
+    return found if isinstance(found, list) else []

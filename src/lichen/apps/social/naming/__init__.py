@@ -1,0 +1,1 @@
+"""The names of a person, message or blob: who uses which, and the private one."""

@@ -1,0 +1,31 @@
+"""``lichen name`` and ``lichen names``, against a client that answers."""
+
+from typing import Any
+
+from lichen.cli.exits import Exit
+from lichen.feed.refs import blob_id_from_bytes, feed_id_from_bytes
+
+ANNA, BLOB = feed_id_from_bytes(bytes(32)), blob_id_from_bytes(bytes(32))
+
+
+def test_a_private_name_is_given_and_taken_back(lichen: Any, client: Any) -> None:
+    client.answers["social.setPrivateName"] = {"content": {}}
+    assert "everybody" not in lichen("name", "--private", "--dry-run", ANNA, "aunt").err
+    lichen("name", "--private", "--remove", ANNA)
+    assert lichen("name", "--private", ANNA).code == Exit.USAGE
+    assert [each["name"] for (each,) in client.asked("social.setPrivateName")] == ["aunt", None]
+
+
+def test_a_thing_is_found_by_its_name(lichen: Any, client: Any) -> None:
+    name = {"name": "map", "source": "circle", "count": 3, "by": [ANNA]}
+    client.answers |= {
+        "social.byName": [],
+        "lichen.resolve": [],
+        "social.thingsByName": [{"id": BLOB, "name": "map"}],
+        "social.namesOf": {"names": [name], "lookalikes": []},
+        "social.names": {ANNA: "anna"},
+    }
+    out = lichen("names", "map").out
+    assert client.asked("social.namesOf") == [({"id": BLOB},)]
+    assert out.startswith("map: used by anna")
+    assert out.endswith("and 2 more\n")
