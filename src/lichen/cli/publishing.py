@@ -147,6 +147,9 @@ def report_published(out: Output, answer: JsonValue, next_step: str) -> None:
     else:
         content = encode_compact(member(answer, "content"))
         out.value(answer, content)
+        if member(answer, "content", "recps"):
+            out.words(_("This would be encrypted. Nothing was published."))
+            return
         out.words(
             _("{count} bytes of content, readable by everybody. Nothing was published.").format(
                 count=WORDS.number(len(content.encode("utf-8", "replace")))

@@ -102,6 +102,13 @@ class Facts:
         )
         return {str(name): _decode(str(value)) for name, value in rows}
 
+    def changes(self) -> int | None:
+        """Return a number that grows when facts may have changed; None: they cannot be read."""
+        try:
+            return self._tables().changes(FactsView.name)
+        except (ApiError, KeyError):  # no private data for this caller, or no app brings the view
+            return None
+
     async def set(self, kind: str, name: str, value: JsonValue) -> bool:
         """Keep a fact, None to forget it; return once that is durable.
 

@@ -68,7 +68,7 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Readers, "_open", opened)
         patch.setattr(reading, "WINDOW", 20)
-        patch.setattr(timeline, "CHUNK_ROWS", 20)
+        patch.setattr("lichen.apps.social.reading.lifting.CHUNK_ROWS", 20)
         patch.setattr(views_of_all, "AUTHOR_NUMBERS_FIRST", 50)
         patch.setattr(people, "NEARBY_SPAN", 200)
         patch.setattr(people, "FOLLOWERS_LOOKED_AT", 3)

@@ -237,7 +237,7 @@ def test_what_arrives_between_pages_shifts_nothing(desk: Any, anna: Any) -> None
 def test_silent_people_are_found_however_long_ago_they_wrote(
     desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(timeline, "ROWS_FIRST", 2)
+    monkeypatch.setattr("lichen.apps.social.reading.lifting.ROWS_FIRST", 2)
     desk.relate("follow", anna)
     old = post(anna)
     desk.receive(anna)
@@ -289,7 +289,7 @@ def test_channel_has_named_and_tagged_posts(desk: Any, anna: Any, bert: Any, car
 def test_channel_pages_hold_each_thread_once(
     desk: Any, anna: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(timeline, "CHUNK_ROWS", 3)
+    monkeypatch.setattr("lichen.apps.social.reading.lifting.CHUNK_ROWS", 3)
     rng = random.Random(4)
     roots: list[Any] = []
     last: dict[Any, int] = {}

@@ -14,13 +14,13 @@ from weakref import WeakKeyDictionary
 import msgspec
 
 from lichen.apps.activity import rules
-from lichen.apps.activity.rules import FOLLOWED, KINDS, MUTED, Concern, Interests
+from lichen.apps.activity.rules import FOLLOWED, KINDS, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.app import finish
 from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
-from lichen.people.circle import as_numbers, circle_of
+from lichen.people.circle import Circle, as_numbers, circle_of
 from lichen.people.rules import believable_ms
 from lichen.store.log import Stored, link_mark
 from lichen.store.views.base import IndexView
@@ -49,7 +49,7 @@ class Event(msgspec.Struct, frozen=True, gc=False):
 
 
 class Inbox(msgspec.Struct, frozen=True):
-    """The events of each kind, newest first; none of blocked people or in muted threads.
+    """The events of each kind, newest first; none that is hidden.
 
     ``newest_no``: up to where the log was looked at. ``is_whole``: without a gap. ``moved_ms``:
     when the identity came to this machine, 0 if it began here.
@@ -65,9 +65,13 @@ class _Basis(msgspec.Struct, frozen=True):
     """All that an inbox depends on."""
 
     folded: tuple[Interval, ...]
-    blocks: frozenset[FeedId]
+    circle: Circle
     facts_changes: int
     cuts: int
+
+    def leaves_out(self) -> object:
+        """Return what decides which messages are left out; a new follow does not change it."""
+        return self.circle.hidden, self.circle.choices, self.cuts
 
 
 class _OwnFeed:
@@ -99,7 +103,7 @@ class _Collector:
     """Keeps the inbox of one peer up to date; for one thread at a time."""
 
     def __init__(self, owner: FeedId) -> None:
-        self.basis = _Basis((), frozenset(), -1, -1)
+        self.basis = _Basis((), Circle(owner), -1, -1)
         self._own = _OwnFeed()
         self._owner = owner
         self._begin({})
@@ -107,7 +111,6 @@ class _Collector:
     def _begin(self, choices: Mapping[MsgId, Choice]) -> None:
         followed = {key: each.since_ms for key, each in choices.items() if each.state == FOLLOWED}
         self._choices = choices
-        self._muted = {key for key, each in choices.items() if each.state == MUTED}
         self._interests = Interests(self._owner, self._own.written, self._own.joined, followed)
         self._latest: dict[str, dict[tuple[FeedId, MsgId | None], Event]] = {
             kind: {} for kind in KINDS
@@ -125,7 +128,7 @@ class _Collector:
         before, self.basis = self.basis, basis
         seen, fresh = before.folded, basis.folded
         choices = self._choices if before.facts_changes == basis.facts_changes else choices_of(peer)
-        if (before.blocks, before.cuts, self._choices) != (basis.blocks, basis.cuts, choices):
+        if (before.leaves_out(), self._choices) != (basis.leaves_out(), choices):
             self._begin(choices)
             seen = ()
         # After a move the own feed can arrive later than the replies to it.
@@ -175,13 +178,13 @@ class _Collector:
             ]
 
     def _event_of(self, stored: Stored) -> Event | None:
-        if stored.feed == self._owner or stored.feed in self.basis.blocks:
+        if stored.feed == self._owner or stored.feed in self.basis.circle.hidden:
             return None
         row = decode_row(stored)
         if isinstance(row.content, str):
             return None
         concern = rules.concern_of(row.key, row.content, row.received_ms, self._interests)
-        if concern is None or concern.thread in self._muted:
+        if concern is None or self.basis.circle.cause_of(row.feed, row.content, concern.thread):
             return None
         shown_ms = believable_ms(row.timestamp, row.received_ms)
         return Event(row.received_no, row.feed, shown_ms, concern)
@@ -204,7 +207,7 @@ async def _collected(peer: Peer) -> Inbox:
     async with lock:
         basis = _Basis(
             peer.views.folded(IndexView.name),
-            circle_of(peer, peer.id).blocks,
+            circle_of(peer, peer.id),
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,
         )

@@ -8,7 +8,13 @@ from lichen.apps.activity import reading, telling
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import KINDS
 from lichen.node.peer import Peer
+from lichen.node.private import Opened
+from lichen.people.circle import circle_of
 from lichen.people.names import names_of
+from lichen.store.views.intervals import first_gap
+from lichen.store.views.private import PrivateView
+from lichen.store.views.queries import Page
+from lichen.store.views.rows import decode_row
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400
@@ -17,6 +23,8 @@ ITEMS_MAX = 20
 """Items that one piece of news holds; the others are counted."""
 PAUSE_S_MIN = 30.0
 """Time between two notifications, however much arrives."""
+PRIVATE_MAX = 100
+"""Private messages that are looked at for one piece of news, the newest."""
 SHORT_ID_CHARACTERS = 8
 
 
@@ -34,12 +42,15 @@ class News(msgspec.Struct, frozen=True):
 async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[News | None, int]:
     """Return the news after a ``received_no``, and the number to ask with next time.
 
-    News waits until the log is indexed and the signatures of its items are checked.
+    News waits until the log is indexed and the signatures of its items are checked. Of private
+    messages it holds only their number.
     """
     if after >= peer.log.last_no:
         return None, peer.log.last_no
     inbox = await inbox_of(peer)
-    if not inbox.is_whole:
+    await peer.private.folded(PrivateView.name)
+    opened = peer.private.views.folded(PrivateView.name)
+    if not inbox.is_whole or first_gap(opened, inbox.newest_no, after + 1):
         return None, after
     oldest_ms = (now - AGE_S_MAX) * 1000
     fresh = {
@@ -50,15 +61,33 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     }
     events = reading.newest(fresh, KINDS, ITEMS_MAX)
     items = tuple(await asyncio.to_thread(reading.items_of, peer, events, fresh))
-    if not items:
+    part = Page(PRIVATE_MAX, after, inbox.newest_no + 1)
+    private = await asyncio.to_thread(_private_posts, peer, part, oldest_ms)
+    if not items and not private:
         return None, max(after, inbox.newest_no)
     if not all(each.is_checked for each in items):
         return None, after
     counts = {kind: len(each) for kind, each in fresh.items()}
-    count, summary, last = sum(counts.values()), telling.summary(words, counts), items[0]
+    count = sum(counts.values()) + len(private)
+    summary = telling.summary(words, counts, len(private))
+    if not items:
+        path = "/groups" if private[0].group else "/private"
+        return News(count, summary, summary, path=path), inbox.newest_no
+    last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author])
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
     said = telling.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
     if count == 1:
         return News(count, summary, said, last.text, last.path, items), inbox.newest_no
     return News(count, summary, summary, said, items=items), inbox.newest_no
+
+
+def _private_posts(peer: Peer, part: Page, oldest_ms: float) -> list[Opened]:
+    """Return the recent private posts of others in a part of the log; none of hidden people."""
+    left_out = circle_of(peer, peer.id).hidden | {peer.id}
+    opened = (
+        peer.private.get(stored.key)
+        for stored in peer.log.at_numbers(peer.private.numbers(part))
+        if stored.feed not in left_out and decode_row(stored).timestamp > oldest_ms
+    )
+    return [each for each in opened if each and each.content.get("type") == "post"]

@@ -16,8 +16,10 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
+from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
 from lichen.node.paths import message_of, segment_of
+from lichen.people.circle import circle_of
 from lichen.words import N_
 
 COUNTED_MAX = 100
@@ -83,26 +85,33 @@ async def show_settings(visit: Visit) -> Answer:
     )
 
 
-async def show_choice(visit: Visit) -> Answer:
+async def show_choice(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show whether a thread is followed or muted, with the form that changes it."""
     thread = _thread_at(visit)
     state = await threads.state_of(visit.peer, thread)
     texts = await asyncio.to_thread(reading.excerpts, visit.peer, [thread])
+    mute = circle_of(visit.peer, visit.peer.id).choices.threads.get(thread)
     return Shown(
         "activity/choice.html",
         {
             "thread": thread,
             "text": texts.get(thread, ""),
-            "state": state,
+            "state": visit.form.get("state", state),
+            "terms": {**terms_of(mute), **visit.form},
+            "fault": fault,
             "saved": telling.state_words(visit.words, state) if "saved" in visit.query else "",
         },
+        400 if fault else 200,
     )
 
 
 async def choose(visit: Visit) -> Answer:
     """Follow or mute a thread, or neither."""
     thread = _thread_at(visit)
-    await threads.choose(visit.peer, thread, visit.form.get("state"))
+    try:
+        await threads.choose(visit.peer, thread, visit.form)
+    except ApiError as fault:
+        return await show_choice(visit, fault)
     return Moved(f"/activity/thread/{segment_of(thread)}?saved")
 
 

@@ -122,12 +122,12 @@ def items_of(
 
 
 def excerpts(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, str]:
-    """Return the first words of those messages that are here, unless the author is blocked."""
-    blocks = circle_of(peer, peer.id).blocks
+    """Return the first words of those messages that are here, unless they are hidden."""
+    circle = circle_of(peer, peer.id)
     return {
-        key: excerpt_of(decode_row(stored).content)
-        for key, stored in peer.log.with_keys(keys).items()
-        if stored.feed not in blocks
+        row.key: excerpt_of(row.content)
+        for row in map(decode_row, peer.log.with_keys(keys).values())
+        if not circle.cause_of(row.feed, row.content if isinstance(row.content, dict) else None)
     }
 
 

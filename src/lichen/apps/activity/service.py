@@ -56,8 +56,9 @@ async def list_threads(call: Call) -> JsonValue:
 
 
 async def set_thread(call: Call) -> JsonValue:
-    """Follow or mute a thread: ``{id, state}``. Answers ``{thread, state, changed}``.
+    """Follow or mute a thread: ``{id, state, reason, until}``.
 
+    Answers ``{thread, state, changed}``.
     A reply stands for its thread, unless a side thread that is followed or muted begins at it.
     """
     key, state = call.options().get("id"), call.options().get("state")
@@ -66,7 +67,7 @@ async def set_thread(call: Call) -> JsonValue:
     thread, stored = key, call.peer.log.get(key)
     if stored is not None and await threads.state_of(call.peer, key) == DEFAULT:
         thread = thread_of(key, content_of(stored))
-    is_changed = await threads.choose(call.peer, thread, state)
+    is_changed = await threads.choose(call.peer, thread, call.options())
     return {"thread": thread, "state": state, "changed": is_changed}
 
 

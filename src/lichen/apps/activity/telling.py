@@ -19,7 +19,7 @@ def sentence(words: Words, kind: str, detail: str) -> str:
     }[kind]
 
 
-def summary(words: Words, counts: Mapping[str, int]) -> str:
+def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
     """Return how many events there are of each kind. No text of a stranger is in it."""
     forms = {
         MENTION: words.ngettext("{n} mention", "{n} mentions", counts[MENTION]),
@@ -27,7 +27,9 @@ def summary(words: Words, counts: Mapping[str, int]) -> str:
         REACTION: words.ngettext("{n} reaction", "{n} reactions", counts[REACTION]),
         FOLLOW: words.ngettext("{n} new follower", "{n} new followers", counts[FOLLOW]),
         NAME: words.ngettext("{n} name for you", "{n} names for you", counts[NAME]),
+        "private": words.ngettext("{n} private message", "{n} private messages", private),
     }
+    counts = {**counts, "private": private}
     return ", ".join(forms[kind].format(n=words.number(n)) for kind, n in counts.items() if n)
 
 

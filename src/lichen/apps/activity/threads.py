@@ -1,6 +1,7 @@
 """Threads that the owner follows or mutes. Each choice is a fact of the person."""
 
 import time
+from collections.abc import Mapping
 
 import msgspec
 
@@ -11,10 +12,12 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
 from lichen.node.hub import content_of
+from lichen.node.moderating.mutes import parse_terms, set_mute
 from lichen.node.peer import Peer
+from lichen.people.hiding.choices import THREAD_FACT, parse_mute
 from lichen.words import N_
 
-FACT = "activity-thread"
+FACT = THREAD_FACT
 
 
 class Choice(msgspec.Struct, frozen=True):
@@ -38,13 +41,16 @@ async def state_of(peer: Peer, thread: MsgId) -> str:
     return _parse_choice(peer.private.facts.get(FACT, thread)).state
 
 
-async def choose(peer: Peer, thread: MsgId, state: JsonValue) -> bool:
-    """Keep a choice; tell whether it is another one than before. Raises ApiError."""
+async def choose(peer: Peer, thread: MsgId, typed: Mapping[str, JsonValue]) -> bool:
+    """Keep ``{state, reason, until}``; tell whether that changes anything. Raises ApiError."""
+    state = typed.get("state")
     if state not in STATES:
         raise ApiError("usage", N_("The state is one of: {states}.", states=", ".join(STATES)))
     stored = peer.log.get(thread)
     if state != DEFAULT and stored is not None and isinstance(content_of(stored), str):
         raise ApiError("usage", N_("This message is private. Activity lists public threads only."))
+    if state == MUTED:
+        return await set_mute(peer, FACT, thread, parse_terms(typed))
     async with peer.alone(FACT):
         if await state_of(peer, thread) == state:
             return False
@@ -54,6 +60,7 @@ async def choose(peer: Peer, thread: MsgId, state: JsonValue) -> bool:
 
 def _parse_choice(value: JsonValue) -> Choice:
     match value:
-        case {"state": str(state), "since": int() | float() as since} if state in {FOLLOWED, MUTED}:
-            return Choice(state, since)
+        case {"state": str(state), "since": int() | float() as since}:
+            if state == FOLLOWED or parse_mute(value, time.time() * 1000):
+                return Choice(state, since)
     return Choice(DEFAULT, 0)

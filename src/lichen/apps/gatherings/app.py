@@ -16,5 +16,7 @@ APP = App(
     pages=PAGES,
     watches=WATCHES,
     places=(Place("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
-    kinds=(Kind("gathering", N_("Gathering"), title_of, "gatherings/kind.html", path_of),),
+    kinds=(
+        Kind("gathering", N_("Gathering"), title_of, "gatherings/kind.html", path_of, on_home=True),
+    ),
 )

@@ -1,7 +1,8 @@
 """Gatherings as the owner sees them: one, or a list. For any thread.
 
 Anybody may change a gathering, and of each field the latest change counts, as in Patchwork. People
-whom the owner blocks change nothing and attend nothing, and their gatherings are in no list.
+whom the owner hides attend nothing and change only their own gatherings, which are in no list.
+Blocked people change nothing at all.
 """
 
 import asyncio
@@ -17,7 +18,8 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import as_list, circle_of
+from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.hiding.rules import Cause
 from lichen.words import N_
 
 LISTS = ("upcoming", "attending", "past", "newest")
@@ -29,15 +31,17 @@ CHUNK_ROWS = 40
 _HOSTS = """
 SELECT key, host, received_no,
     (SELECT count(*) FROM gatherings_answers a WHERE a.key = g.key AND is_attending = 1
-        AND author NOT IN (SELECT value FROM json_each(:blocked))),
+        AND author NOT IN (SELECT value FROM json_each(:hidden))),
     (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND author = :own)
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
 # Beside max(), SQLite takes the other columns from the row that has the maximum.
 _FIELDS = """
-SELECT key, field, max(said_ms), author, message, text, epoch_ms, link FROM gatherings_fields
+SELECT key, field, max(said_ms), author, message, text, epoch_ms, link FROM gatherings_fields f
 WHERE key IN (SELECT value FROM json_each(:keys))
     AND author NOT IN (SELECT value FROM json_each(:blocked))
+    AND (author NOT IN (SELECT value FROM json_each(:hidden))
+        OR author = (SELECT host FROM gatherings g WHERE g.key = f.key))
 GROUP BY key, field
 """
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND is_attending = 1"
@@ -133,8 +137,9 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
 
 def read_gatherings(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Gathering]:
     """Return those of some messages that are gatherings."""
-    blocked = circle_of(peer, peer.id).blocks_listed
-    asked = {"keys": as_list(keys), "blocked": blocked, "own": peer.id}
+    circle = circle_of(peer, peer.id)
+    asked = {"keys": as_list(keys), "own": peer.id}
+    asked |= {"blocked": circle.blocks_listed, "hidden": circle.hidden_listed}
     fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
     for key, name, *row in peer.views.read(_FIELDS, asked):
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
@@ -146,14 +151,14 @@ def attendees_of(peer: Peer, key: MsgId) -> list[FeedId]:
     """Return who attends: the owner first, then those whom the owner follows."""
     circle = circle_of(peer, peer.id)
     feeds = (FeedId(str(feed)) for (feed,) in peer.views.read(_ATTENDEES, (key,)))
-    return sorted((feed for feed in feeds if feed not in circle.blocks), key=circle.steps)
+    return sorted((feed for feed in feeds if feed not in circle.hidden), key=circle.steps)
 
 
 def list_gatherings(
     peer: Peer, which: str, now_ms: float, limit: int, after: Gathering | None = None
 ) -> list[Gathering]:
     """Return a page of one of ``LISTS``. Only ``newest`` has gatherings without a date."""
-    blocks = circle_of(peer, peer.id).blocks
+    circle = circle_of(peer, peer.id)
     candidates = _candidates(peer, which, now_ms, after)
     listed: list[Gathering] = []
     known: dict[MsgId, Gathering] = {}
@@ -161,11 +166,18 @@ def list_gatherings(
         known |= read_gatherings(peer, {key for _, key in chunk if key not in known})
         for place, key in chunk:
             each = known.get(key)
-            if each is None or each.host in blocks or _place(each, which) != place:
+            if each is None or _place(each, which) != place or cause_of(circle, each):
                 continue
             if which == "newest" or each.is_over(now_ms) == (which == "past"):
                 listed.append(each)
     return listed[:limit]
+
+
+def cause_of(circle: Circle, one: Gathering) -> Cause | None:
+    """Return why no list has a gathering. One that the owner attends is hidden only by a block."""
+    if one.is_attending and one.host not in circle.blocks:
+        return None
+    return circle.cause_of(one.host, {"title": one.title, "text": one.description})
 
 
 def _place(gathering: Gathering, which: str) -> int:

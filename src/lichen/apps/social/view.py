@@ -1,8 +1,9 @@
 """Three views folded from the log: threads, channels, and who likes what.
 
 ``ThreadsView``   one row for each thread a message is in: its own if it begins one, else those it
-                  names as root and fork
-``ChannelsView``  channel to the posts in it: those that name it, and those with its tag
+                  names as root and fork; and the messages of other types that may begin one
+``ChannelsView``  channel to the posts in it: those that name it, and those with its tag;
+                  and who subscribes to it
 ``VotesView``     the latest vote of each author on each target
 
 Threads, targets of votes and authors stand by their marks (``store/log/marks.py``).
@@ -20,6 +21,7 @@ from lichen.apps.social.content import channels_of, parse_place, parse_post, par
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
+from lichen.feed.refs import normalize_channel
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.views import FoldRow
 from lichen.words import N_
@@ -28,7 +30,19 @@ BEGINS, ANSWERS, BESIDE = 0, 1, 2
 """What a message is to a thread: its root, in it by ``root``, or in a side thread of it."""
 CHANNELS_OF_POST_MAX = 20
 """Channels that one post can be in: so many that nobody means more, and a bound to its rows."""
+NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
+"""Types without a row in ``social_starts``: most of a log, and never the card of another app."""
 
+_ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
+_SET_NEWEST = """
+INSERT INTO social_channel_names(channel, newest_no) VALUES (?, ?)
+ON CONFLICT DO UPDATE SET newest_no = excluded.newest_no WHERE excluded.newest_no > newest_no
+"""
+_SET_SUBSCRIPTION = """
+INSERT INTO social_subscriptions(feed, channel, sequence, is_subscribed) VALUES (?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET sequence = excluded.sequence, is_subscribed = excluded.is_subscribed
+WHERE excluded.sequence > sequence
+"""
 _ADD_PLACE = """
 INSERT INTO social_threads(thread, received_no, feed, role, is_post) VALUES (?, ?, ?, ?, ?)
 ON CONFLICT DO NOTHING
@@ -49,12 +63,13 @@ class ThreadsView:
     """Thread to the messages in it. A post that names no thread begins its own.
 
     The partial indexes are the questions of a timeline: what somebody wrote last in threads, what
-    anybody did, and which threads somebody began.
+    anybody did, and which threads somebody began. ``social_starts`` also has types that no app
+    knows, so that installing one needs no new fold.
     """
 
     name = "social_threads"
     title = N_("Threads")
-    version = 4
+    version = 5
     schema = """
     CREATE TABLE social_threads(
         thread BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
@@ -66,6 +81,10 @@ class ThreadsView:
         WHERE is_post = 1 AND role < 2;
     CREATE INDEX social_threads_begun ON social_threads(feed, received_no)
         WHERE is_post = 1 AND role = 0;
+    CREATE TABLE social_starts(
+        type TEXT NOT NULL, feed INTEGER NOT NULL, received_no INTEGER NOT NULL,
+        thread BLOB NOT NULL, PRIMARY KEY (type, feed, received_no)) STRICT, WITHOUT ROWID;
+    CREATE INDEX social_starts_by_thread ON social_starts(thread);
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -78,6 +97,15 @@ class ThreadsView:
         ]
         if places:
             db.executemany(_ADD_PLACE, places)
+        starts = [
+            (row.type, feed_mark(row.feed), row.received_no, message_mark(row.key))
+            for row in rows
+            if row.type not in NO_STARTS
+            and isinstance(row.content, dict)
+            and row.content.get("root") is None
+        ]
+        if starts:
+            db.executemany(_ADD_START, starts)
 
 
 class ChannelsView:
@@ -85,19 +113,27 @@ class ChannelsView:
 
     name = "social_channels"
     title = N_("Channels")
-    version = 2
-    types = frozenset({"post"})
+    version = 3
+    types = frozenset({"post", "channel"})
     schema = """
     CREATE TABLE social_channels(
         channel TEXT NOT NULL, received_no INTEGER NOT NULL, thread BLOB NOT NULL,
         feed INTEGER NOT NULL, PRIMARY KEY (channel, received_no)) STRICT, WITHOUT ROWID;
     CREATE INDEX social_channels_by_thread ON social_channels(channel, thread, received_no);
+    CREATE TABLE social_channel_names(
+        channel TEXT PRIMARY KEY, newest_no INTEGER NOT NULL) STRICT, WITHOUT ROWID;
+    CREATE INDEX social_channel_names_newest ON social_channel_names(newest_no);
+    CREATE TABLE social_subscriptions(
+        feed INTEGER NOT NULL, channel TEXT NOT NULL, sequence INTEGER NOT NULL,
+        is_subscribed INTEGER NOT NULL, PRIMARY KEY (feed, channel)) STRICT, WITHOUT ROWID;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add posts to their channels."""
+        """Add posts to their channels, and take over subscriptions."""
         found = []
         for row in rows:
+            if row.type == "channel":
+                _fold_subscription(db, row)
             post = parse_post(row.content) if _may_name_channels(row.content) else None
             if post is not None:
                 thread, feed = message_mark(post.root or row.key), feed_mark(row.feed)
@@ -107,6 +143,7 @@ class ChannelsView:
                 ]
         if found:
             db.executemany(_ADD_TO_CHANNEL, found)
+            db.executemany(_SET_NEWEST, dict(sorted(each[:2] for each in found)).items())
 
 
 class VotesView:
@@ -134,6 +171,12 @@ class VotesView:
                 votes.append((target, author, row.sequence, vote.value, expression))
         if votes:
             db.executemany(_SET_VOTE, votes)
+
+
+def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
+    match row.content:
+        case {"channel": str(text), "subscribed": bool(is_on)} if name := normalize_channel(text):
+            db.execute(_SET_SUBSCRIPTION, (feed_mark(row.feed), name, row.sequence, is_on))
 
 
 def _may_name_channels(content: JsonValue) -> bool:

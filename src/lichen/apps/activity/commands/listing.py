@@ -43,7 +43,7 @@ LIMIT_DEFAULT = 30
     "--mark-read", "is_marking", is_flag=True, help=_("Then mark all as read, or all of --kind.")
 )
 @click.option("--follow-thread", FOLLOWED, metavar="ID", help=_("List new replies in this thread."))
-@click.option("--mute-thread", MUTED, metavar="ID", help=_("List nothing from this thread."))
+@click.option("--mute-thread", MUTED, metavar="ID", help=_("Hide this thread, also on Home."))
 @click.option(
     "--reset-thread", DEFAULT, metavar="ID", help=_("Neither follow nor mute this thread.")
 )
@@ -55,7 +55,7 @@ async def activity_command(
 ) -> None:
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
-    Replies are those in threads that you wrote in or follow. Blocked people and private messages
+    Replies are those in threads that you wrote in or follow. Hidden people and private messages
     are left out. With --json there is a line for each item.
     """
     given = {state: options.pop(state) for state in (FOLLOWED, MUTED, DEFAULT)}

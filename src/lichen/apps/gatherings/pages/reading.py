@@ -10,6 +10,7 @@ from lichen.apps.gatherings.reading import (
     LISTS,
     Gathering,
     attendees_of,
+    cause_of,
     folded,
     list_gatherings,
     open_gathering,
@@ -20,7 +21,7 @@ from lichen.feed.message import MsgId
 from lichen.node.attachments.attaching import label_of
 from lichen.node.page import Answer, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
-from lichen.people.circle import BLOCKS
+from lichen.people.circle import BLOCKS, circle_of
 from lichen.words import Words
 
 PAGE_ROWS = 30
@@ -56,6 +57,8 @@ async def show_one(visit: Visit) -> Answer:
     one = await gathering_at(visit)
     attendees = (await asyncio.to_thread(attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
+    cause = cause_of(circle_of(peer, peer.id), one)
+    named = cause.named if cause else ()
     return Shown(
         "gatherings/one.html",
         {
@@ -66,8 +69,9 @@ async def show_one(visit: Visit) -> Answer:
             "attendees": attendees,
             "is_due": any(each.id == one.id for each in due),
             "is_blocked": peer.relation(one.host) == BLOCKS,
+            "cause": cause,
             "version": digest_of([one]),
-            "faces": await peer.faces([one.host, *one.editors, *attendees]),
+            "faces": await peer.faces([one.host, *one.editors, *attendees, *named]),
         },
     )
 

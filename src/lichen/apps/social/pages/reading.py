@@ -1,55 +1,88 @@
-"""Pages to read: home, a thread, a channel, a message as it is."""
+"""Pages to read: home, a thread, channels, a message as it is."""
 
 import asyncio
+from collections.abc import Callable
+from functools import partial
+from urllib.parse import quote
 
+from lichen.apps.social.home import subscribe
 from lichen.apps.social.pages.reacting import reactions_on, show_reactions
 from lichen.apps.social.pages.shared import folded, message_at, number_in, viewer_of
 from lichen.apps.social.pages.writing import composer_of
-from lichen.apps.social.reading import cards, threads, timeline
+from lichen.apps.social.reading import cards, channels, threads, timeline
 from lichen.apps.social.reading.entries import Entry, Hidden, Item
+from lichen.apps.social.reading.hidden import causes_of, named_by
 from lichen.apps.social.reading.reactions import reactions
+from lichen.apps.social.reading.reasons import ALL, FILTERS
 from lichen.feed.canonical import JsonValue, encode_indented, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
-from lichen.people.circle import circle_of
+from lichen.people.circle import Circle, circle_of
+from lichen.people.suggesting import whom_to_follow
 
 WELCOMED = "welcomed"
+SUGGESTED = 3
+"""People whom Home suggests."""
 UNCHECKED_ASKED_MAX = 300
 """Messages of whose signatures one open page asks: more than any shows."""
 
 
 async def show_home(visit: Visit) -> Answer:
-    """Show the threads of the people I follow, newest activity first."""
+    """Show the threads of the people I follow and of my channels, newest activity first."""
     store, own = visit.peer, viewer_of(visit)
     if not store.note(WELCOMED) and not store.log.received(own):
         return Moved("/welcome")
     await folded(visit)
-    before = number_in(visit, "before")
-    page = cards.fitted(await asyncio.to_thread(timeline.home_page, store, own, before=before))
+    show, near = _filter_in(visit), visit.peer.neighbours()
     circle = await asyncio.to_thread(circle_of, store, own)
-    near = visit.peer.neighbours()
+    suggested = await asyncio.to_thread(whom_to_follow, store, circle, SUGGESTED)
+    named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
+    read = partial(timeline.home_page, store, own, show=show)
     return Shown(
         "social/home.html",
         {
-            "page": page,
-            "is_first": before is None,
-            "likes": await reactions_on(visit, page),
+            **await _cards(visit, circle, read, named),
+            "show": show,
+            "suggested": suggested,
             "has_people": bool(circle.follows),
-            "faces": await visit.peer.faces({*cards.people_of(page), *near}),
             "near": near,
             "near_version": digest_of(near),
         },
     )
 
 
+def _filter_in(visit: Visit) -> str:
+    return show if (show := visit.query.get("show", "")) in FILTERS else ALL
+
+
+async def _cards(
+    visit: Visit, circle: Circle, read: Callable[..., cards.Timeline], named: set[FeedId]
+) -> dict[str, object]:
+    """Return the data of a page of cards; with ``?hidden`` it has all, and their causes."""
+    before, shows_hidden = number_in(visit, "before"), "hidden" in visit.query
+    seen = circle.showing_all() if shows_hidden else circle
+    page = cards.fitted(await asyncio.to_thread(read, before=before, circle=seen))
+    causes = cards.causes_on(circle, page) if shows_hidden else {}
+    return {
+        "page": page,
+        "before": before,
+        "is_first": before is None,
+        "likes": await reactions_on(visit, page),
+        "causes": causes,
+        "shows_hidden": shows_hidden,
+        "may_hide": bool(circle.hidden or circle.choices.words or circle.choices.threads),
+        "faces": await visit.peer.faces(named | cards.people_of(page) | named_by(causes.values())),
+    }
+
+
 async def watch_fresh(visit: Visit) -> JsonValue:
     """Tell in how many threads of home there is something new; null for none."""
     after = number_in(visit, "after") or 0
-    store = visit.peer
-    count = await asyncio.to_thread(timeline.count_fresh, store, viewer_of(visit), after)
+    store, show = visit.peer, _filter_in(visit)
+    count = await asyncio.to_thread(timeline.count_fresh, store, viewer_of(visit), after, show=show)
     return _new_words(visit, count, timeline.FRESH_MAX)
 
 
@@ -128,6 +161,8 @@ async def show_thread(visit: Visit) -> Answer:
     items: list[Item] = [page.root, *page.items]
     feeds = {feed for item in items for feed in feeds_in(item)}
     feeds.update(each.feed for each in page.participants)
+    causes = causes_of(circle_of(peer, own), items) if "hidden" in visit.query else {}
+    feeds |= named_by([*causes.values(), *page.causes.values()])
     composer = composer_of(visit, page.thread)
     if composer.answered is not None:
         feeds.add(composer.answered.feed)
@@ -139,6 +174,7 @@ async def show_thread(visit: Visit) -> Answer:
             "faces": await visit.peer.faces(feeds),
             "likes": await asyncio.to_thread(reactions, peer, own, keys),
             "composer": composer,
+            "causes": causes,
             "shows_hidden": "hidden" in visit.query,
         },
     )
@@ -165,21 +201,37 @@ async def show_channel(visit: Visit) -> Answer:
     if name is None:
         raise ApiError("not-found", visit.words.gettext("This cannot be the name of a channel."))
     await folded(visit)
-    before = number_in(visit, "before")
-    page = await asyncio.to_thread(
-        timeline.channel_page, visit.peer, viewer_of(visit), name, before=before
-    )
-    page = cards.fitted(page)
+    peer, own = visit.peer, viewer_of(visit)
+    circle = await asyncio.to_thread(circle_of, peer, own)
     return Shown(
         "social/channel.html",
         {
+            **await _cards(visit, circle, partial(timeline.channel_page, peer, own, name), set()),
             "channel": name,
-            "likes": await reactions_on(visit, page),
-            "page": page,
-            "is_first": before is None,
-            "faces": await visit.peer.faces(cards.people_of(page)),
+            "is_subscribed": name in await asyncio.to_thread(channels.subscriptions_of, peer, own),
         },
     )
+
+
+async def show_channels(visit: Visit, fault: ApiError | None = None) -> Answer:
+    """Show the channels that I subscribe to, and the others."""
+    await folded(visit)
+    before = number_in(visit, "before")
+    circle = await asyncio.to_thread(circle_of, visit.peer, viewer_of(visit))
+    page = await asyncio.to_thread(channels.list_channels, visit.peer, circle, before)
+    typed = visit.form.get("channel", "")
+    data = {"page": page, "is_first": not before, "fault": fault, "typed": typed}
+    return Shown("social/channels.html", data, 400 if fault else 200)
+
+
+async def choose_channel(visit: Visit) -> Answer:
+    """Subscribe to a channel, or no longer."""
+    try:
+        made = await subscribe(visit.peer, {**visit.query, **visit.form})
+    except ApiError as fault:
+        return await show_channels(visit, fault)
+    name = quote(str(made.content["channel"]), safe="")
+    return Moved(f"/channel/{name}" if "stay" in visit.query else "/channels")
 
 
 async def show_message(visit: Visit) -> Answer:

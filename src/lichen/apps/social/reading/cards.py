@@ -1,7 +1,7 @@
 """Cards: threads as a timeline shows them, for one viewer.
 
-A card has the root, the last replies in reading order, and counts; what blocked feeds wrote is left
-out and counted apart.
+A card has the root, the last replies in reading order, and counts; what is hidden is left out
+and counted apart.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -10,16 +10,19 @@ from itertools import islice
 import msgspec
 
 from lichen.apps.social.reading.entries import Entry, Gap, order_of, read_entry
+from lichen.apps.social.reading.hidden import causes_of, named_by
+from lichen.apps.social.reading.reasons import Reason as Reason  # noqa: PLC0414 (released here)
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import Circle, as_hex
+from lichen.people.hiding.rules import NAMED_MAX, Cause
 from lichen.store.log import Stored, message_mark
 from lichen.store.records import Records
 
 CARDS_MAX = 100
 """Cards of one page."""
-PAGE_BYTES_MAX = 80_000
+PAGE_BYTES_MAX = 74_000
 """Estimated bytes of HTML for the cards of a web page; with its frame it stays under 100 kB."""
 MESSAGE_MARKUP_BYTES = 1_700
 """Bytes of HTML that a message takes beyond its signed size: author, time and buttons."""
@@ -29,23 +32,18 @@ REPLIES_SORTED_MAX = 60
 """Newest replies among which the last in reading order are looked for: whole threads, mostly."""
 CARD_ROWS_MAX = 1_000
 """Newest posts of a thread that its card looks at; beyond, only their number is asked for."""
+THREADS_LOOKED_AT_MAX = 400
+"""Threads looked at for one page: a muted word may hide nearly all."""
 
 Found = tuple[bytes, int]
 """The mark of a thread, and the newest message that lifts it."""
 
 
-class Reason(msgspec.Struct, frozen=True):
-    """Why a card is there: ``wrote``, ``replied`` (``feeds``, newest first) or ``channel``."""
-
-    kind: str
-    feeds: tuple[FeedId, ...]
-
-
 class Card(msgspec.Struct, frozen=True):
     """A thread on a timeline. ``newest_no`` is the message that put it where it stands.
 
-    Counts are of posts: ``reply_count`` without those of blocked feeds, which are
-    ``hidden_count``; ``unread_count`` without the viewer's own, the root included.
+    Counts are of posts: ``reply_count`` without the hidden ones, which are ``hidden_count``
+    for ``causes``; ``unread_count`` without the viewer's own, the root included.
     ``thread_no`` is the newest post of all: what to mark the thread read to.
     """
 
@@ -59,6 +57,7 @@ class Card(msgspec.Struct, frozen=True):
     read_to_no: int
     newest_no: int
     thread_no: int
+    causes: tuple[Cause, ...] = ()
 
 
 class Timeline(msgspec.Struct, frozen=True):
@@ -104,9 +103,14 @@ def make_page(
     """Make cards of the first visible threads, and say where the next page goes on."""
     limit = max(1, min(limit, CARDS_MAX))
     chosen: list[Sketch] = []
+    looked_at, older_before = 0, None
     # One more than is shown tells whether there is a next page.
     while len(chosen) <= limit and (some := list(islice(found, limit + 1 - len(chosen)))):
         chosen += _sketches(store, circle, some)
+        looked_at += len(some)
+        if looked_at >= THREADS_LOOKED_AT_MAX:
+            older_before = some[-1][1]
+            break
     sketches = chosen[:limit]
     numbers = [row.received_no for sketch in sketches for row in sketch.replies]
     numbers += [sketch.root for sketch in sketches if isinstance(sketch.root, int)]
@@ -118,13 +122,24 @@ def make_page(
     )
     return Timeline(
         cards,
-        older_before=cards[-1].newest_no if len(chosen) > limit else None,
+        older_before=sketches[-1].newest_no if len(chosen) > limit else older_before,
         newest_no=cards[0].newest_no if cards else 0,
     )
 
 
+def muted_among(store: Records, circle: Circle, marks: Sequence[bytes]) -> set[bytes]:
+    """Return those of some threads that are muted, or begin with a muted word."""
+    muted = set(circle.muted_marks.intersection(marks))
+    if circle.choices.words:
+        roots = map(read_entry, store.log.with_marks(marks).values())
+        muted.update(map(message_mark, causes_of(circle, roots)))
+    return muted
+
+
 def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterator[Sketch]:
-    """Look at the posts of threads; leave out the threads that a blocked feed began."""
+    """Look at the posts of threads; leave out the threads that are hidden."""
+    muted = muted_among(store, circle, [mark for mark, _ in found])
+    found = [each for each in found if each[0] not in muted]
     rows: dict[bytes, list[Row]] = {mark: [] for mark, _ in found}
     for mark, number, whose, role in store.views.read(
         "SELECT thread, received_no, feed, role FROM json_each(?) t"
@@ -148,9 +163,9 @@ def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterato
         row, other = begun.get(mark), others.get(mark)
         root_feed = row.feed if row else other.feed if other else None
         root = row.received_no if row else other or _root_named(store, mark, newest_no)
-        if root is None or root_feed in circle.blocks:
+        if root is None or root_feed in circle.hidden:
             continue
-        visible = (r for r in rows[mark] if not r.is_root and r.feed not in circle.blocks)
+        visible = (r for r in rows[mark] if not r.is_root and r.feed not in circle.hidden)
         yield Sketch(
             mark,
             newest_no,
@@ -179,7 +194,11 @@ def _card(
     rows = sketch.rows
     thread = root.key if isinstance(root, Stored) else root
     read_to_no = store.read_to(thread)
-    hidden = sum(row.feed in circle.blocks for row in rows)
+    # A reply may have been cut off the log since.
+    last = [stored for row in sketch.replies if (stored := messages.get(row.received_no))]
+    worded = causes_of(circle, map(read_entry, last)) if circle.choices.words else {}
+    causes = [circle.cause_of(row.feed) for row in rows if row.feed in circle.hidden]
+    hidden = len(causes) + len(worded)
     replies = sum(not row.is_root for row in rows)
     if len(rows) == CARD_ROWS_MAX:
         replies = _count_replies(store, sketch)
@@ -187,28 +206,24 @@ def _card(
         thread=thread,
         root=read_entry(root) if isinstance(root, Stored) else Gap(root),
         reason=why(circle, sketch),
-        replies=_last_replies(sketch, messages),
+        replies=_last_replies({each.key: each for each in last if each.key not in worded}),
         reply_count=replies - hidden,
         hidden_count=hidden,
         unread_count=sum(
             row.received_no > read_to_no
             and row.feed != circle.viewer
-            and row.feed not in circle.blocks
+            and row.feed not in circle.hidden
             for row in rows
         ),
         read_to_no=read_to_no,
         newest_no=sketch.newest_no,
         thread_no=rows[0].received_no if rows else sketch.newest_no,
+        causes=tuple(dict.fromkeys([*filter(None, causes), *worded.values()]))[:NAMED_MAX],
     )
 
 
-def _last_replies(sketch: Sketch, messages: Mapping[int, Stored]) -> tuple[Entry, ...]:
+def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     """Read the replies that are shown: the last in reading order."""
-    candidates = {
-        stored.key: stored
-        for row in sketch.replies
-        if (stored := messages.get(row.received_no))  # it may have been cut off the log since
-    }
     if len(candidates) < 2:
         return tuple(map(read_entry, candidates.values()))
     in_order = sort_thread(map(order_of, candidates.values()))
@@ -237,11 +252,21 @@ def fitted(timeline: Timeline) -> Timeline:
     return timeline
 
 
+def causes_on(circle: Circle, timeline: Timeline) -> dict[MsgId, Cause]:
+    """Return what a circle would hide of a page that shows everything."""
+    causes: dict[MsgId, Cause] = {}
+    for card in timeline.cards:
+        if muted := circle.cause_of(None, thread=card.thread):
+            causes[card.thread] = muted
+        causes |= causes_of(circle, (card.root, *card.replies))
+    return causes
+
+
 def people_of(timeline: Timeline) -> frozenset[FeedId]:
     """Return every feed that a page of cards names: authors, repliers, those mentioned."""
     people: set[FeedId] = set()
     for card in timeline.cards:
-        people.update(card.reason.feeds)
+        people.update(card.reason.feeds, card.reason.by, named_by(card.causes))
         people.update(
             feed
             for entry in (card.root, *card.replies)

@@ -1,4 +1,4 @@
-"""The newest public posts of a person, a channel or a thread, without those of blocked feeds."""
+"""The newest public posts of a person, a channel or a thread, without those of hidden feeds."""
 
 from collections.abc import Sequence
 
@@ -21,7 +21,7 @@ def posts_in_channel(store: Records, circle: Circle, channel: str, limit: int) -
     rows = store.views.read(
         "SELECT received_no FROM social_channels WHERE channel = ?"
         " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-        (channel, circle.blocks_marked, limit),
+        (channel, circle.hidden_marked, limit),
     )
     return _messages(store, rows)
 
@@ -31,7 +31,7 @@ def posts_in_thread(store: Records, circle: Circle, thread: MsgId, limit: int) -
     rows = store.views.read(
         "SELECT received_no FROM social_threads WHERE thread = ? AND is_post = 1"
         " AND feed NOT IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?",
-        (message_mark(thread), circle.blocks_marked, limit),
+        (message_mark(thread), circle.hidden_marked, limit),
     )
     return _messages(store, rows)
 

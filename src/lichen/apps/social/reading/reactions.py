@@ -34,7 +34,7 @@ def reactions(
 ) -> dict[MsgId, tuple[Reaction, ...]]:
     """Return how messages are liked, the most frequent expression first, in one question.
 
-    Only votes above 0 count, the latest of each author, and none of a blocked feed.
+    Only votes above 0 count, the latest of each author, and none of a hidden feed.
     """
     circle = circle or circle_of(store, viewer)
     found: dict[MsgId, dict[str, list[FeedId]]] = {}
@@ -43,7 +43,7 @@ def reactions(
         "SELECT target, author, expression FROM social_votes"
         " WHERE target IN (SELECT unhex(value) FROM json_each(?)) AND value > 0"
         " AND author NOT IN (SELECT value FROM json_each(?)) LIMIT ?",
-        (as_hex(marks), circle.blocks_marked, VOTES_MAX),
+        (as_hex(marks), circle.hidden_marked, VOTES_MAX),
     ):
         author = store.log.feed_of(mark) if isinstance(mark, int) else None
         if author is not None and isinstance(target, bytes):

@@ -1,23 +1,25 @@
 """Reading threads from the views, for one viewer: the person whose peer this is."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 import msgspec
 
 from lichen.apps.social.content import Place
 from lichen.apps.social.reading.entries import Entry, Gap, Hidden, Item, read_entry
+from lichen.apps.social.reading.hidden import causes_of, fold_hidden
 from lichen.apps.social.rules import first_words, heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import Circle, as_hex, as_marks, circle_of
+from lichen.people.hiding.rules import Cause
 from lichen.store.log import Stored, feed_mark, message_mark
 from lichen.store.records import Records
 
 THREAD_MESSAGES_MAX = 5000
 """Replies of a thread that are put in order, the newest if there are more: a second's work."""
 HIDDEN_MESSAGES_MAX = 500
-"""Replies of blocked feeds that are put in order, so that their places can be shown."""
+"""Replies of hidden feeds that are put in order, so that their places can be shown."""
 GAPS_LOOKED_UP_MAX = 5000
 """Messages referred to that are looked for in the log: a tenth of a second's work."""
 GAPS_OF_REPLY_MAX = 16
@@ -52,6 +54,7 @@ class ThreadPage(msgspec.Struct, frozen=True):
     more than can be put in order, and the oldest replies are left out. ``outer``: the thread that
     this one is a side thread of. ``side_threads``: replies with threads of their own, and how many
     messages these have. ``has_unread_later``: something after this window is unread.
+    ``causes``: why messages are hidden, by their author.
     """
 
     thread: MsgId
@@ -72,6 +75,11 @@ class ThreadPage(msgspec.Struct, frozen=True):
     newest_no: int
     read_to_no: int
     has_unread_later: bool = False
+    causes: dict[FeedId, Cause] = {}
+
+    def causes_for(self, hidden: Hidden) -> list[Cause]:
+        """Return why the messages of a fold are hidden."""
+        return [self.causes[feed] for feed in hidden.feeds]
 
 
 def open_thread(
@@ -94,27 +102,30 @@ def open_thread(
     """
     circle = circle or circle_of(store, viewer)
     limit = max(1, min(limit, WINDOW_MAX))
-    blocks: frozenset[FeedId] = frozenset() if shows_hidden else circle.blocks
+    circle = circle.showing_all() if shows_hidden else circle
     thread, root = _root_of(store, key, is_side=is_side)
-    replies, hidden_count, reply_count = _read_replies(store, thread, blocks)
+    replies, hidden_count, reply_count = _read_replies(store, thread, circle.hidden)
     ordered = _in_order([*replies, root] if root else replies)
-    items = list(_fold_hidden(with_gaps(store, thread, ordered, blocks), thread, blocks))
+    hidden = causes_of(circle, ordered)
+    hidden_count += sum(each.key in hidden and each.feed not in circle.hidden for each in replies)
+    places = with_gaps(store, thread, ordered, circle.hidden)
+    items = list(fold_hidden((each for each in places if each.key != thread), hidden))
     read_to_no = store.read_to(thread)
     unread = None if since_no is None else _first_new(items, viewer, max(since_no, read_to_no))
     start = _window_start(items, key, limit, after, unread)
-    shown = [entry for entry in ordered if entry.feed not in blocks]
+    shown = [entry for entry in ordered if entry.key not in hidden]
     return ThreadPage(
         thread=thread,
         asked=key,
-        title=title_of(root) if root and root.feed not in blocks else "",
-        root=_root_item(thread, root, blocks),
+        title=title_of(root) if root and thread not in hidden else "",
+        root=_root_item(thread, root, hidden),
         items=tuple(items[start : start + limit]),
         first=start,
         length=len(items),
         earlier_after=max(0, start - limit) if start > 0 else None,
         later_after=start + limit if start + limit < len(items) else None,
-        total=reply_count - hidden_count + (root is not None and root.feed not in blocks),
-        hidden_count=hidden_count + (root is not None and root.feed in blocks),
+        total=reply_count - hidden_count + (root is not None and thread not in hidden),
+        hidden_count=hidden_count + (thread in hidden),
         is_cut=reply_count > len(replies),
         participants=tuple(
             Participant(feed, count)
@@ -122,9 +133,12 @@ def open_thread(
         ),
         outer=_outer(root),
         side_threads=_side_threads(store, thread, ordered),
-        newest_no=max((entry.received_no for entry in shown), default=0),
+        newest_no=max(
+            (entry.received_no for entry in ordered if entry.feed not in circle.hidden), default=0
+        ),
         read_to_no=read_to_no,
         has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
+        causes={each.feed: hidden[each.key] for each in ordered if each.key in hidden},
     )
 
 
@@ -148,7 +162,7 @@ def count_replies_after(
     ((count,),) = store.views.read(
         "SELECT count(*) FROM (SELECT 1 FROM social_threads WHERE thread = ? AND is_post = 1"
         " AND received_no > ? AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?)",
-        (message_mark(thread), after_no, as_marks(circle.blocks | {viewer}), FRESH_MAX),
+        (message_mark(thread), after_no, as_marks(circle.hidden | {viewer}), FRESH_MAX),
     )
     assert isinstance(count, int), "a count is a number"
     return count
@@ -263,9 +277,9 @@ def _in_order(entries: Sequence[Entry]) -> list[Entry]:
 def _read_replies(
     store: Records, thread: MsgId, blocks: frozenset[FeedId]
 ) -> tuple[list[Entry], int, int]:
-    """Return the replies of a thread, how many blocked feeds wrote, and how many there are.
+    """Return the replies of a thread, how many hidden feeds wrote, and how many there are.
 
-    The newest ones are read if there are too many, and those of blocked feeds take nobody's place.
+    The newest ones are read if there are too many, and those of hidden feeds take nobody's place.
     """
     rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
     rows = _replies(store, thread, rows_max)
@@ -313,7 +327,7 @@ def _replies_of(
 
 
 def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, int]:
-    """Return how many replies are of blocked feeds, and how many there are."""
+    """Return how many replies are of hidden feeds, and how many there are."""
     ((hidden, total),) = store.views.read(
         "SELECT count(*) FILTER (WHERE feed IN (SELECT value FROM json_each(?))), count(*)"
         " FROM social_threads WHERE thread = ? AND role > 0",
@@ -322,25 +336,6 @@ def _count_replies(store: Records, thread: MsgId, blocked: str) -> tuple[int, in
     assert isinstance(hidden, int), "a count is a number"
     assert isinstance(total, int), "a count is a number"
     return hidden, total
-
-
-def _fold_hidden(
-    items: Iterable[Entry | Gap], thread: MsgId, blocks: frozenset[FeedId]
-) -> Iterator[Item]:
-    """Yield all but the root, with what blocked feeds wrote in a row as one."""
-    hidden: list[FeedId] = []
-    for item in items:
-        if item.key == thread:
-            continue
-        if isinstance(item, Entry) and item.feed in blocks:
-            hidden.append(item.feed)
-            continue
-        if hidden:
-            yield Hidden(len(hidden), tuple(dict.fromkeys(hidden)))
-            hidden = []
-        yield item
-    if hidden:
-        yield Hidden(len(hidden), tuple(dict.fromkeys(hidden)))
 
 
 def _first_new(items: Sequence[Item], viewer: FeedId, after_no: int) -> int | None:
@@ -364,10 +359,10 @@ def _window_start(
     return last if unread is None else max(0, min(unread - min(READ_SHOWN, limit - 1), last))
 
 
-def _root_item(thread: MsgId, root: Entry | None, blocks: frozenset[FeedId]) -> Item:
+def _root_item(thread: MsgId, root: Entry | None, hidden: Collection[MsgId]) -> Item:
     if root is None:
         return Gap(thread)
-    return Hidden(1, (root.feed,)) if root.feed in blocks else root
+    return Hidden(1, (root.feed,)) if thread in hidden else root
 
 
 def _outer(root: Entry | None) -> MsgId | None:

@@ -6,34 +6,32 @@ on one page only: a page takes a thread if nothing that lifts it came after the 
 threads are threads of their own here. A channel's page is the same with the posts in that channel,
 a profile's page has the threads that somebody began.
 
-A page goes on before a ``received_no``, so what arrives meanwhile shifts nothing. What is looked at
-grows step by step, first of all posts and then of those who count alone, so silence costs little.
+Posts in subscribed channels lift a thread on Home, too. Messages of the types that apps ask for
+(``Kind.on_home``) begin a thread as posts do.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from functools import partial
 from itertools import islice
+from weakref import WeakKeyDictionary
 
-import msgspec
-
-from lichen.apps.social.reading.cards import Found, Reason, Sketch, Timeline, make_page
+from lichen.apps.social.reading.cards import Sketch, Timeline, make_page, muted_among
+from lichen.apps.social.reading.channels import subscriptions_of
+from lichen.apps.social.reading.lifting import Lifters, threads_begun, threads_lifted
+from lichen.apps.social.reading.reasons import ALL, CHANNELS, NEARBY, Reason
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
-from lichen.people.circle import Circle, as_hex, as_numbers, circle_of
+from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
+from lichen.people.suggesting import introducers_of
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 
 REPLIERS_NAMED = 3
 """Feeds that the line above a card names."""
-ROWS_FIRST = 60
-"""Newest posts looked at first: in them are a page's threads, mostly."""
-ROWS_PER_FEED = 4
-"""While no more than so many for each feed that counts were looked at, all posts are."""
-GROWTH = 4
-"""Each step looks at so many times as much as the one before."""
-CHUNK_ROWS = 200
-"""Posts of a channel, or threads of a feed, looked at in one go."""
 FRESH_MAX = 100
 """Fresh threads that are counted; a page says 99+."""
+
+_nearby: WeakKeyDictionary[Records, tuple[object, frozenset[int]]] = WeakKeyDictionary()
+"""The marks of the friends of friends, and from what they were found."""
 
 
 def home_page(
@@ -43,11 +41,13 @@ def home_page(
     before: int | None = None,
     limit: int = 12,
     circle: Circle | None = None,
+    show: str = ALL,
 ) -> Timeline:
-    """Return the threads in which the viewer or somebody followed posted, latest activity first."""
+    """Return the threads of Home for one of ``FILTERS``, latest activity first."""
     circle = circle or circle_of(store, viewer)
-    found = _threads_of(store, circle, before)
-    return make_page(store, circle, found, limit, _why_home)
+    lifters = _lifters(store, circle, show)
+    found = threads_lifted(store, lifters, before)
+    return make_page(store, circle, found, limit, partial(_why_home, store, lifters))
 
 
 def channel_page(
@@ -59,10 +59,11 @@ def channel_page(
     limit: int = 12,
     circle: Circle | None = None,
 ) -> Timeline:
-    """Return the threads with posts in a channel, by anybody not blocked, latest post first."""
+    """Return the threads with posts in a channel, by anybody not hidden, latest post first."""
     circle = circle or circle_of(store, viewer)
     name = normalize_channel(channel)
-    found = iter(()) if name is None else _threads_in(store, name, circle, before)
+    lifters = Lifters(frozenset(), (name,) if name else (), circle.hidden_marked)
+    found = threads_lifted(store, lifters, before)
     return make_page(store, circle, found, limit, _why_channel)
 
 
@@ -75,161 +76,71 @@ def profile_page(
     limit: int = 12,
     circle: Circle | None = None,
 ) -> Timeline:
-    """Return the threads that a feed began, newest first; also of a feed that is blocked."""
+    """Return the threads that a feed began, newest first; also of a feed that is hidden."""
     circle = circle or circle_of(store, viewer)
-    if feed in circle.blocks:
-        circle = msgspec.structs.replace(circle, blocks=circle.blocks - {feed})
-    return make_page(store, circle, _threads_begun(store, feed, before), limit, _why_profile)
+    found = threads_begun(store, feed, before)
+    return make_page(store, circle.showing(feed), found, limit, _why_profile)
 
 
-def count_fresh(store: Records, viewer: FeedId, after: int, *, circle: Circle | None = None) -> int:
-    """Return in how many threads of the home page somebody followed posted after ``after``.
+def count_fresh(
+    store: Records, viewer: FeedId, after: int, *, circle: Circle | None = None, show: str = ALL
+) -> int:
+    """Return how many threads of the home page were lifted after ``after``.
 
     The viewer's own posts do not count. Stops at ``FRESH_MAX``.
     """
     circle = circle or circle_of(store, viewer)
-    posts = (post for part in _parts(store, circle.follows_marks, None, after) for post in part)
-    fresh = list(islice(dict.fromkeys(thread for thread, _ in posts), FRESH_MAX))
+    lifters, besides = _lifters(store, circle, show), as_marks(circle.hidden | {viewer})
+    others = Lifters(lifters.feeds - {feed_mark(viewer)}, lifters.channels, besides)
+    fresh = [thread for thread, _ in islice(threads_lifted(store, others, None, after), FRESH_MAX)]
     roots = store.log.with_marks(fresh)
-    return len(fresh) - sum(root.feed in circle.blocks for root in roots.values())
+    hidden = {mark for mark, root in roots.items() if root.feed in circle.hidden}
+    return len(fresh) - len(hidden | muted_among(store, circle, fresh))
 
 
-# Which threads, newest first
+def _lifters(store: Records, circle: Circle, show: str) -> Lifters:
+    feeds: frozenset[int] = frozenset()
+    if show == NEARBY:
+        feeds = _nearby_marks(store, circle)
+    elif show != CHANNELS:
+        feeds = circle.mine_marks.difference(map(feed_mark, circle.follows & circle.hidden))
+    channels = subscriptions_of(store, circle.viewer) if show in {ALL, CHANNELS} else ()
+    return Lifters(feeds, channels, circle.hidden_marked)
 
 
-def _threads_of(store: Records, circle: Circle, before: int | None) -> Iterator[Found]:
-    """Yield the threads in which those who count posted, each at its newest such post."""
-    seen: set[bytes] = set()
-    for found in _parts(store, circle.mine_marks, before):
-        fresh = {thread: number for thread, number in found if thread not in seen}
-        if before is not None and fresh:
-            for thread in _lifted_later(store, circle, fresh, before):
-                del fresh[thread]
-        yield from fresh.items()
-        seen.update(thread for thread, _ in found)
-
-
-def _parts(
-    store: Records, feeds: frozenset[int], before: int | None, after: int = 0
-) -> Iterator[list[Found]]:
-    """Yield the threads of posts by these feeds, each at its newest, by parts of the log.
-
-    First all posts are looked at, some more each time; then those of each feed.
-    """
-    end = top = store.log.last_no + 1 if before is None else before
-    rows, looked_at = ROWS_FIRST, 0
-    while looked_at < max(ROWS_FIRST, ROWS_PER_FEED * len(feeds)):
-        posts = store.views.read(
-            "SELECT thread, received_no, feed FROM social_threads"
-            " INDEXED BY social_threads_newest"
-            " WHERE is_post = 1 AND role < 2 AND received_no > ? AND received_no < ?"
-            " ORDER BY received_no DESC LIMIT ?",
-            (after, end, rows),
-        )
-        newest: dict[bytes, int] = {}
-        for thread, number, feed in posts:
-            if feed in feeds:
-                newest.setdefault(*_found((thread, number)))
-        yield list(newest.items())
-        if len(posts) < rows:
-            return
-        # No message has two rows here: it is a side thread's besides, but of one thread alone.
-        end = _found(posts[-1][:2])[1]
-        looked_at, rows = looked_at + rows, rows * GROWTH
-    span = GROWTH * (top - end)
-    while end > after + 1:
-        yield list(_posts(store, feeds, max(after + 1, end - span), end))
-        end, span = end - span, span * GROWTH
-
-
-def _lifted_later(
-    store: Records, circle: Circle, threads: Collection[bytes], before: int
-) -> list[bytes]:
-    """Return those threads that stand on an earlier page."""
-    rows = store.views.read(
-        "SELECT t.value FROM json_each(?) t WHERE EXISTS ("
-        " SELECT 1 FROM social_threads WHERE thread = unhex(t.value) AND received_no >= ?"
-        " AND is_post = 1 AND role < 2 AND feed IN (SELECT value FROM json_each(?)))",
-        (as_hex(threads), before, circle.mine_marked),
-    )
-    return [bytes.fromhex(str(thread)) for (thread,) in rows]
-
-
-def _posts(store: Records, feeds: Collection[int], first: int, end: int) -> Iterator[Found]:
-    """Return the threads that such feeds posted in, in a span, each at the newest such post."""
-    rows = store.views.read(
-        "SELECT thread, max(received_no) AS newest FROM json_each(?) f"
-        " CROSS JOIN social_threads INDEXED BY social_threads_by_feed ON feed = f.value"
-        " WHERE is_post = 1 AND role < 2 AND received_no >= ? AND received_no < ?"
-        " GROUP BY thread ORDER BY newest DESC",
-        (as_numbers(feeds), first, end),
-    )
-    return map(_found, rows)
-
-
-def _threads_in(
-    store: Records, channel: str, circle: Circle, before: int | None
-) -> Iterator[Found]:
-    """Yield the threads of posts in a channel, each at its newest."""
-    blocked = circle.blocks_marked
-    end = store.log.last_no + 1 if before is None else before
-    seen: set[bytes] = set()
-    while True:
+def _nearby_marks(store: Records, circle: Circle) -> frozenset[int]:
+    """Return the marks of those whom the followed follow, and the viewer does not."""
+    basis = (circle, store.views.changes("contacts"))
+    kept = _nearby.get(store)
+    if kept is None or kept[0] != basis:
         rows = store.views.read(
-            "SELECT thread, received_no FROM social_channels WHERE channel = ?"
-            " AND received_no < ? AND feed NOT IN (SELECT value FROM json_each(?))"
-            " ORDER BY received_no DESC LIMIT ?",
-            (channel, end, blocked, CHUNK_ROWS),
+            "SELECT DISTINCT target FROM json_each(?) f"
+            " CROSS JOIN contacts ON source = f.value AND contacts.value = 1",
+            (circle.follows_marked,),
         )
-        for thread, number in map(_found, rows):
-            if thread not in seen:
-                seen.add(thread)
-                is_later = before is not None and store.views.read(
-                    "SELECT 1 FROM social_channels INDEXED BY social_channels_by_thread"
-                    " WHERE channel = ? AND thread = ? AND received_no >= ?"
-                    " AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT 1",
-                    (channel, thread, before, blocked),
-                )
-                if not is_later:
-                    yield thread, number
-        if len(rows) < CHUNK_ROWS:
-            return
-        end = _found(rows[-1])[1]
+        feeds = feeds_in(rows) - circle.mine - circle.hidden
+        kept = _nearby[store] = (basis, frozenset(map(feed_mark, feeds)))
+    return kept[1]
 
 
-def _threads_begun(store: Records, feed: FeedId, before: int | None) -> Iterator[Found]:
-    """Yield the threads that a feed began."""
-    end = store.log.last_no + 1 if before is None else before
-    while True:
-        rows = store.views.read(
-            "SELECT thread, received_no FROM social_threads INDEXED BY social_threads_begun"
-            " WHERE feed = ? AND is_post = 1 AND role = 0 AND received_no < ?"
-            " ORDER BY received_no DESC LIMIT ?",
-            (feed_mark(feed), end, CHUNK_ROWS),
-        )
-        yield from map(_found, rows)
-        if len(rows) < CHUNK_ROWS:
-            return
-        end = _found(rows[-1])[1]
-
-
-def _found(row: Sequence[object]) -> Found:
-    thread, number = row
-    assert isinstance(thread, bytes), "the column holds marks"
-    assert isinstance(number, int), "the column holds integers"
-    return thread, number
-
-
-# Why a card is there
-
-
-def _why_home(circle: Circle, sketch: Sketch) -> Reason:
-    repliers = dict.fromkeys(
-        row.feed for row in sketch.rows if not row.is_root and row.feed in circle.mine
-    )
-    if repliers:
-        return Reason("replied", tuple(repliers)[:REPLIERS_NAMED])
-    return _why_profile(circle, sketch)
+def _why_home(store: Records, lifters: Lifters, circle: Circle, sketch: Sketch) -> Reason:
+    replied = dict.fromkeys(row.feed for row in sketch.rows if not row.is_root)
+    for kind, authors in (("replied", [*replied]), ("wrote", [sketch.root_feed])):
+        counting = (feed for feed in authors if feed and feed_mark(feed) in lifters.feeds)
+        feeds = tuple(islice(counting, REPLIERS_NAMED))
+        if feeds and feeds[0] in circle.mine:
+            return Reason(kind, feeds)
+        if feeds:
+            by = introducers_of(store, circle, feeds[:1]).get(feeds[0], ())
+            return Reason(kind, feeds[:1], by=by[:REPLIERS_NAMED])
+    for (channel,) in store.views.read(
+        "SELECT channel FROM social_channels"
+        " WHERE channel IN (SELECT value FROM json_each(?)) AND received_no = ? LIMIT 1",
+        (as_list(lifters.channels), sketch.newest_no),
+    ):
+        return Reason("channel", (), str(channel))
+    # It was lifted by a reply that is older than those that a card looks at.
+    return Reason("replied", tuple(each.feed for each in store.log.at_numbers([sketch.newest_no])))
 
 
 def _why_profile(circle: Circle, sketch: Sketch) -> Reason:

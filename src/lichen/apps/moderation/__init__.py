@@ -1,0 +1,1 @@
+"""Moderation: mutes, blocks, block lists of others, and what they hide."""

@@ -1,0 +1,86 @@
+"""Home and channels for local programs, and subscribing as Patchwork and Manyverse do."""
+
+import asyncio
+
+from lichen.apps.social.publishing import Options, Published, acting, folded, publish
+from lichen.apps.social.reading import cards, channels, timeline
+from lichen.apps.social.reading.entries import Entry
+from lichen.apps.social.reading.reasons import ALL, FILTERS
+from lichen.feed.canonical import JsonValue, parse_json
+from lichen.feed.refs import normalize_channel
+from lichen.node.app import Call, Method, answer, to_json
+from lichen.node.errors import ApiError
+from lichen.node.net.runs import encode_for_program
+from lichen.node.peer import Peer
+from lichen.people.circle import circle_of
+from lichen.words import N_
+
+LIMIT_DEFAULT = 12
+
+
+async def home(call: Call) -> JsonValue:
+    """Return a page of Home: ``{show, hidden, limit, before}``; see docs/using.md."""
+    peer, options = call.peer, call.options()
+    show = options.get("show") or ALL
+    if show not in FILTERS:
+        raise ApiError("usage", N_("The kind is one of: {kinds}.", kinds=", ".join(FILTERS)))
+    await folded(peer, "contacts")
+    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    page = await asyncio.to_thread(
+        timeline.home_page,
+        peer,
+        peer.id,
+        before=_number(options, "before"),
+        limit=_number(options, "limit") or LIMIT_DEFAULT,
+        circle=circle.showing_all() if options.get("hidden") else circle,
+        show=str(show),
+    )
+    causes = cards.causes_on(circle, page)
+    threads: list[JsonValue] = [
+        {
+            "thread": card.thread,
+            "root": parse_json(encode_for_program(peer.log, card.root.stored))
+            if isinstance(card.root, Entry)
+            else None,
+            "reason": to_json(card.reason),
+            "replies": card.reply_count,
+            "hidden": to_json(causes.get(card.thread)),
+        }
+        for card in page.cards
+    ]
+    return {"threads": threads, "olderBefore": page.older_before}
+
+
+async def list_channels(call: Call) -> JsonValue:
+    """Return ``{subscribed, others, olderBefore}``; ``{before}`` continues the list."""
+    peer, before = call.peer, _number(call.options(), "before")
+    await folded(peer)
+    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    return to_json(await asyncio.to_thread(channels.list_channels, peer, circle, before))
+
+
+async def subscribe(peer: Peer, options: Options) -> Published:
+    """Subscribe to a channel in public, or no longer: ``{channel, subscribed, dryRun}``."""
+    typed, is_wanted = options.get("channel"), bool(options.get("subscribed", True))
+    name = normalize_channel(typed) if isinstance(typed, str) else None
+    if name is None:
+        raise ApiError("usage", N_("This cannot be the name of a channel."))
+    content: dict[str, JsonValue] = {"type": "channel", "channel": name, "subscribed": is_wanted}
+    async with peer.alone("social.channel"):
+        await folded(peer)
+        is_already = (name in channels.subscriptions_of(peer, peer.id)) == is_wanted
+        return await publish(peer, content, options, is_already=is_already)
+
+
+def _number(options: Options, name: str) -> int | None:
+    number = options.get(name)
+    if number is None or (isinstance(number, int) and 0 <= number < 2**53):
+        return number
+    raise ApiError("usage", N_("{name} is a whole number, 0 or more.", name=name))
+
+
+HOME_METHODS: dict[str, Method] = {
+    "social.home": answer(home),
+    "social.channels": answer(list_channels),
+    "social.subscribe": acting(subscribe),
+}

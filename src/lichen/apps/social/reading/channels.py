@@ -1,0 +1,71 @@
+"""Channels: which there are, and to which somebody subscribes."""
+
+from collections.abc import Sequence
+
+import msgspec
+import orjson
+
+from lichen.feed.message import FeedId
+from lichen.people.circle import Circle
+from lichen.store.log import feed_mark
+from lichen.store.records import Records
+
+PAGE_CHANNELS = 50
+"""Channels of one page; a few more if the last post is in several."""
+POSTS_COUNTED_MAX = 100
+"""Posts of a channel that are counted; a list says 99+."""
+
+
+class Channel(msgspec.Struct, frozen=True, rename="camel"):
+    """A channel in a list. ``posts``: how many are not by hidden people."""
+
+    name: str
+    posts: int
+    is_subscribed: bool
+
+
+class Channels(msgspec.Struct, frozen=True, rename="camel"):
+    """A page of channels. Only the first has the subscribed ones."""
+
+    subscribed: list[Channel]
+    others: list[Channel]
+    older_before: int | None
+
+
+def subscriptions_of(store: Records, feed: FeedId) -> tuple[str, ...]:
+    """Return the channels to which somebody subscribes, by name."""
+    rows = store.views.read(
+        "SELECT channel FROM social_subscriptions WHERE feed = ? AND is_subscribed ORDER BY 1",
+        (feed_mark(feed),),
+    )
+    return tuple(str(channel) for (channel,) in rows)
+
+
+def list_channels(store: Records, circle: Circle, before: int | None = None) -> Channels:
+    """Return the viewer's channels, and the others by their newest post."""
+    own = subscriptions_of(store, circle.viewer)
+    rows = store.views.read(
+        "SELECT channel, newest_no FROM social_channel_names WHERE newest_no < ?1"
+        " AND newest_no >= ifnull((SELECT newest_no FROM social_channel_names WHERE newest_no < ?1"
+        "  ORDER BY newest_no DESC LIMIT 1 OFFSET ?2), 0) ORDER BY newest_no DESC",
+        (before or store.log.last_no + 1, PAGE_CHANNELS - 1),
+    )
+    newest = dict(msgspec.convert(rows, list[tuple[str, int]]))
+    names = [
+        name for name in newest if name not in own and not circle.cause_of(None, {"channel": name})
+    ]
+    return Channels(
+        [] if before else _counted(store, circle, own, True),
+        [each for each in _counted(store, circle, names, False) if each.posts],
+        min(newest.values()) if len(newest) >= PAGE_CHANNELS else None,
+    )
+
+
+def _counted(store: Records, circle: Circle, names: Sequence[str], is_own: bool) -> list[Channel]:
+    rows = store.views.read(
+        "SELECT n.value, (SELECT count(*) FROM (SELECT 1 FROM social_channels"
+        " WHERE channel = n.value AND feed NOT IN (SELECT value FROM json_each(?)) LIMIT ?))"
+        " FROM json_each(?) n ORDER BY n.key",
+        (circle.hidden_marked, POSTS_COUNTED_MAX, orjson.dumps(names).decode()),
+    )
+    return [Channel(*row, is_own) for row in msgspec.convert(rows, list[tuple[str, int]])]

@@ -1,0 +1,1 @@
+"""Muting and blocking, for every app that offers it. ``people.hiding`` decides what they hide."""

@@ -1,0 +1,83 @@
+"""The filters of Home, its reasons, the types of other apps, and channels."""
+
+import random
+from typing import Any
+
+import pytest
+
+from lichen.apps.social.reading import cards, channels, lifting
+from lichen.apps.social.reading.timeline import count_fresh
+from lichen.node.paths import segment_of
+
+
+async def threads_of(house: Any, **options: Any) -> list[str]:
+    found: list[str] = []
+    while True:
+        page = await house.call("social.home", options)
+        found += [each["thread"] for each in page["threads"]]
+        options["before"] = page["olderBefore"]
+        if options["before"] is None:
+            return found
+
+
+def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert, carl = map(writer, (1, 2, 3))
+        await house.call("social.follow", anna.id)
+        anna.write(type="contact", contact=bert.id, following=True)
+        anna.write(type="unknown", title="No card")
+        party = anna.write(type="gathering", title="Oven party")
+        near = bert.write(type="post", text="Two steps")
+        tagged = carl.write(type="post", text="Rye", channel="Bread")
+        await house.receive(anna, bert, carl)
+        for _ in range(2):
+            await house.post("/channels", {"channel": "#Bread"})
+        subscription = {"type": "channel", "channel": "bread", "subscribed": True}
+        assert house.own_messages()[1:] == [subscription]
+        for show, keys, said in (
+            ("all", [tagged, party], "Whom to follow"),
+            ("following", [party], "You follow the author"),
+            ("nearby", [near], "The author is followed by"),
+            ("channels", [tagged], "You subscribe to"),
+        ):
+            assert await threads_of(house, show=show) == keys
+            assert said in (await house.get(f"/?show={show}")).text
+            assert count_fresh(house.service.peer_for("social"), house.own, 0, show=show) == len(
+                keys
+            )
+        assert "Oven party" in (await house.get(f"/people/{segment_of(anna.id)}")).text
+        assert (await house.post("/channels", {"channel": "#"})).status_code == 400
+        await house.post("/channels?channel=bread", {"subscribed": ""})
+        assert await threads_of(house) == [party]
+
+    visit(scene)
+
+
+def test_pages_hold_each_thread_and_channel_once(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lifting, "CHUNK_ROWS", 3)
+    monkeypatch.setattr(cards, "THREADS_LOOKED_AT_MAX", 3)
+    monkeypatch.setattr(channels, "PAGE_CHANNELS", 2)
+
+    async def scene(house: Any) -> None:
+        early, stranger, late = map(writer, (1, 2, 3))
+        chance = random.Random(1)
+        roots = [late.write(type="gathering", title="x") for _ in range(4)]
+        roots += [early.write(type="post", text=text) for text in ["x"] * 6 + ["finale"] * 9]
+        for channel in "abcde" * 8:
+            author = chance.choice([early, stranger])
+            author.write(type="post", text="y", root=chance.choice(roots), channel=channel)
+        await house.receive(early, stranger, late)
+        for each, channel in ((early, "a"), (late, "b")):
+            await house.call("social.follow", each.id)
+            await house.call("social.subscribe", {"channel": channel})
+        await house.call("moderation.mute", {"word": "finale"})
+        assert sorted(await threads_of(house, limit=2)) == sorted(roots[:10])
+        pages = [await house.call("social.channels")]
+        while before := pages[-1]["olderBefore"]:
+            pages.append(await house.call("social.channels", {"before": before}))
+        listed = [each for page in pages for each in page["subscribed"] + page["others"]]
+        assert sorted((each["name"], each["posts"]) for each in listed) == [(n, 8) for n in "abcde"]
+
+    visit(scene)
