@@ -1,7 +1,7 @@
 """Moderation in a browser: all that is hidden, one person, and somebody's block list."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
 from lichen.apps.moderation import deciding, reading
@@ -99,9 +99,11 @@ async def decide(path: str, show: Show, visit: Visit) -> Answer:
     return Moved(f"{path.format_map(visit.path)}?saved")
 
 
-def _shown(visit: Visit, template: str, data: dict[str, object], fault: ApiError | None) -> Shown:
+def _shown(
+    visit: Visit, template: str, data: Mapping[str, object], fault: ApiError | None
+) -> Shown:
     state = {"fault": fault, "typed": visit.form, "is_saved": "saved" in visit.query}
-    return Shown(template, data | state, 400 if fault else 200)
+    return Shown(template, {**data, **state}, 400 if fault else 200)
 
 
 def _feed_at(visit: Visit) -> FeedId:

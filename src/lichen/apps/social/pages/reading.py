@@ -21,11 +21,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
 from lichen.people.circle import Circle, circle_of
-from lichen.people.suggesting import whom_to_follow
 
 WELCOMED = "welcomed"
-SUGGESTED = 3
-"""People whom Home suggests."""
 UNCHECKED_ASKED_MAX = 300
 """Messages of whose signatures one open page asks: more than any shows."""
 
@@ -38,7 +35,7 @@ async def show_home(visit: Visit) -> Answer:
     await folded(visit)
     show, near = _filter_in(visit), visit.peer.neighbours()
     circle = await asyncio.to_thread(circle_of, store, own)
-    suggested = await asyncio.to_thread(whom_to_follow, store, circle, SUGGESTED)
+    suggested = await asyncio.to_thread(timeline.suggested, store, circle)
     named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
     read = partial(timeline.home_page, store, own, show=show)
     return Shown(

@@ -21,7 +21,7 @@ from lichen.apps.social.reading.reasons import ALL, CHANNELS, NEARBY, Reason
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
 from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
-from lichen.people.suggesting import introducers_of
+from lichen.people.suggesting import Suggestion, introducers_of, whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 
@@ -29,7 +29,11 @@ REPLIERS_NAMED = 3
 """Feeds that the line above a card names."""
 FRESH_MAX = 100
 """Fresh threads that are counted; a page says 99+."""
+SUGGESTED = 3
+"""People whom Home suggests."""
 
+_suggested: WeakKeyDictionary[Records, tuple[object, list[Suggestion]]] = WeakKeyDictionary()
+"""Whom Home suggests, and from what they were found."""
 _nearby: WeakKeyDictionary[Records, tuple[object, frozenset[int]]] = WeakKeyDictionary()
 """The marks of the friends of friends, and from what they were found."""
 
@@ -96,6 +100,15 @@ def count_fresh(
     roots = store.log.with_marks(fresh)
     hidden = {mark for mark, root in roots.items() if root.feed in circle.hidden}
     return len(fresh) - len(hidden | muted_among(store, circle, fresh))
+
+
+def suggested(store: Records, circle: Circle) -> list[Suggestion]:
+    """Return whom Home suggests to follow."""
+    basis = (circle, store.views.changes("contacts"))
+    kept = _suggested.get(store)
+    if kept is None or kept[0] != basis:
+        kept = _suggested[store] = (basis, whom_to_follow(store, circle, SUGGESTED))
+    return kept[1]
 
 
 def _lifters(store: Records, circle: Circle, show: str) -> Lifters:
