@@ -21,6 +21,7 @@ APP = App(
             title_of,
             "gatherings/kind.html",
             later("lichen.apps.gatherings.pages.shared:path_of"),
+            on_home=True,
         ),
     ),
 )
