@@ -28,6 +28,10 @@ $(READY): requirements-dev.lock pyproject.toml
 run: setup ## start a peer and open its web app (its data: LICHEN_HOME, else your data folder)
 	$(BIN)/lichen start --open
 
+.PHONY: demo
+demo: setup ## try Lichen: eight peers on this computer, in a temporary folder
+	$(BIN)/lichen demo --open
+
 # The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
 HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
 
@@ -124,8 +128,8 @@ bench: setup js $(INSTALLED)/ready ## measure, rivals in the same run; prints ev
 	$(BIN)/python bench/boxes.py
 
 .PHONY: bench-web
-bench-web: setup js $(INSTALLED)/ready ## measure the web app: pages, live updates in two browsers, start and idle
-	$(BIN)/python bench/web.py
+bench-web: setup js chromium $(INSTALLED)/ready ## measure the web app: pages, live updates in two browsers, start and idle
+	$(BIN)/python bench/web.py $(PARTS)
 
 .PHONY: bench-attachments
 bench-attachments: setup js chromium ## measure files: over the network, and until a picture is seen

@@ -1,8 +1,8 @@
 """Live updates: from a press of the button in one browser until the other browser shows it.
 
-Two peers that follow each other, each with its own Chromium. One publishes by the form, the other
-has home open; both times are of the browsers' clocks, which are the machine's. And twenty open
-pages on which nothing happens: what they cost the peer.
+Two peers, each with its own Chromium. One publishes by the form, the other has home open; both
+times are of the browsers' clocks, which are the machine's. Also the largest contentful paint of
+pages, and what twenty open pages on which nothing happens cost the peer.
 """
 
 import shutil
@@ -14,19 +14,20 @@ from urllib.parse import urlencode, urlsplit
 
 from figures import Row, cpu_s, memory_mib, percentile
 from lichen_peer import LichenPeer
-from pages import WITH_WEB
+from pages import WITH_WEB, Village
 from peers import wait_until
 from playwright.sync_api import Page, Playwright, sync_playwright
 from visitor import Visitor
 
-ROUNDS = 35
-WARM_UP = 5
+ROUNDS = 17
+WARM_UP = 2
+PAINTS = 7
 PAUSES_MS = (310, 520, 430, 610, 370)
 """Between a page that is loaded and the press: the line of live updates is open by then."""
 SEEN_MS_MAX = 20_000
 OPEN_PAGES = 20
 CALM_S = 3.0
-IDLE_S = 25.0
+IDLE_S = 10.0
 HOME_WATCHES = ("web.state", "social.fresh?after=0", "social.near", "web.sync")
 FLAGS = (
     "--no-sandbox",
@@ -51,19 +52,49 @@ addEventListener("DOMContentLoaded", () => {
   }).observe(fresh, { attributes: true, attributeFilter: ["hidden"] });
 });
 """
+NOTE_PAINT = """
+new PerformanceObserver((list) => {
+  window.painted = list.getEntries().at(-1).startTime;
+}).observe({ type: "largest-contentful-paint", buffered: true });
+"""
+PAINT_CALM_MS = 300
+"""After the first paint of a loaded page, so long is waited for a larger one."""
+
+
+def measure_paint(village: Village, _folder: Path) -> list[Row]:
+    """Return the time from the start of a navigation to its largest contentful paint."""
+    plans = {
+        "home": ["/"] * PAINTS,
+        "activity": ["/activity"] * PAINTS,
+        "profiles": village.profiles()[:PAINTS],
+    }
+    rows = []
+    with sync_playwright() as playwright:
+        page = _open_browser(playwright, village.peer, NOTE_PAINT)
+        for name, paths in plans.items():
+            times = [_time_paint(page, path) for path in paths]
+            figures = {"median_ms": statistics.median(times), "max_ms": max(times)}
+            rows.append(Row("largest paint in Chromium", name, figures, "target: max_ms <= 500"))
+    return rows
+
+
+def _time_paint(page: Page, path: str) -> float:
+    page.goto(_origin(page) + path)
+    wait_until(lambda: page.evaluate("window.painted"))
+    page.wait_for_timeout(PAINT_CALM_MS)
+    return float(page.evaluate("window.painted"))
 
 
 def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
     """Return how long what one publishes takes to be seen by the other, who is ``reader``."""
     folder.mkdir(parents=True, exist_ok=True)
-    writer = LichenPeer(folder / "writer", hops=1, serving=WITH_WEB).start()
+    writer = LichenPeer(folder / "writer", hops=0, serving=WITH_WEB).start()
     try:
         writer.call("social.undoTime", {"seconds": 0})  # the figure counts from signing
         writer.follow(reader.feed)
         reader.follow(writer.feed)
         writer.connect(reader.address)
         wait_until(lambda: reader.received(writer.feed) == 1)
-        wait_until(lambda: writer.received(reader.feed) == reader.received(reader.feed))
         with sync_playwright() as playwright:
             writing = _open_browser(playwright, writer, NOTE_SUBMIT)
             reading = _open_browser(playwright, reader, NOTE_SEEN)

@@ -1,51 +1,49 @@
 """How fast the pages of a full peer are: time of the server over one keep-alive connection.
 
-The viewer follows a hundred people of a made-up network. Home is walked from the newest page to the
-300th: each is seen for the first time, so that every post has to be rendered. Then the newest
-hundred are walked again and again, as their posts are kept rendered. ``cpu_ms`` is what a page
-costs the process, whatever else the machine does.
+The viewer is the main author of a made-up network, so Activity is full, and follows at least a
+hundred people. Home and Activity are walked from the newest page on: each is seen for the first
+time, so that every post has to be rendered. Then the newest are walked again, as their posts are
+kept rendered. ``cpu_ms`` is what a page costs the process, whatever else the machine does.
 
 The rival is ssb-viewer, the one web app for JavaScript peers that npm still installs and that makes
 its pages on the server. Its page for a person lists messages, not threads, and has no second page.
 """
 
 import gzip
+import html
 import re
+import shutil
 import statistics
+import time
 from collections.abc import Iterable, Iterator
-from itertools import accumulate, islice
+from itertools import accumulate, cycle, islice
 from pathlib import Path
 
 import msgspec
 import orjson
 from figures import Row, cpu_s, percentile
 from lichen_peer import LichenPeer
-from peers import JsPeer, Peer, wait_until
+from peers import JsPeer
 from visitor import Visited, Visitor
 
+from lichen.cli.commands.identity import OVERRIDE_WORDS
 from lichen.feed.message import FeedId
 from lichen.lab.corpus import generate_corpus
+from lichen.lab.corpus.texts import CHANNELS, ENGLISH, SCRIPTS
 from lichen.node.paths import segment_of
+from lichen.people.abouts import encode_follow
 
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 AUTHORS = 150
 FOLLOWED = 100
 SEED = 2020
-HOME_PAGES = 300
-HOME_PAGES_AGAIN = 100
-ROUNDS = 3
-NEWEST_TIMES = 300
-THREADS = 300
-OTHERS_TIMES = 100
+REQUESTS_MAX = 300
+ROW_S_MAX = 10.0
+"""A slow page is asked for less often; the column ``requests`` shows it."""
+PAGES_AGAIN = 100
+OTHERS_TIMES = 20
 FOLD_S_MAX = 120
 TARGET = "target: p99_ms <= 30, max_kb <= 100"
-HOME_FIRST = "home, posts rendered for the first time"
-HOME = "home, posts kept rendered"
-NEWEST = "home, newest page"
-TYPED = "search as you type"
-TYPED_QUESTIONS = 40
-RIVAL_FIRST = "ssb-viewer, first visit"
-RIVAL = "ssb-viewer"
 RIVAL_NOTE = "the newest 150 messages of the followed, one below the other"
 OTHERS = (
     "/people",
@@ -58,9 +56,8 @@ OTHERS = (
     "/status",
 )
 
-_OLDER = re.compile(rb'href="(/\?before=[0-9]+)"')
-_TWO_WORDS = re.compile(rb"<p>([A-Za-z]{3,} [a-z]{3,})")
-_THREAD = re.compile(rb'<footer class="thread-foot"><a href="(/thread/[^"]+)"')
+_OLDER = re.compile(rb'href="([^"]+)" rel="next"')
+_THREAD = re.compile(rb'<footer class="thread-foot"><a href="(/thread/[^"#]+)')
 
 
 class Village(msgspec.Struct, frozen=True):
@@ -71,6 +68,10 @@ class Village(msgspec.Struct, frozen=True):
     followed: list[str]
     messages: int
 
+    def profiles(self) -> list[str]:
+        """Return the paths of the profiles of those who are followed."""
+        return [f"/people/{segment_of(FeedId(feed))}" for feed in self.followed]
+
 
 def settle(home: Path, messages: int) -> Village:
     """Start a peer, fill it, and wait until everything can be shown."""
@@ -79,104 +80,118 @@ def settle(home: Path, messages: int) -> Village:
     corpus = folder / "corpus.jsonl.gz"
     lines = gzip.decompress(corpus.read_bytes()).splitlines()
     authors = list(dict.fromkeys(orjson.loads(line)["value"]["author"] for line in lines))
+    home.mkdir()
+    shutil.copy(folder / "secret", home)
     peer = LichenPeer(home, serving=WITH_WEB).start()
-    village = Village(peer, corpus, authors[:FOLLOWED], messages)
     try:
-        _fill(peer, village)
-        wait_until(lambda: _is_folded(peer), FOLD_S_MAX)
+        peer.load(corpus)
+        peer.wait_until_ready(FOLD_S_MAX)
+        peer.command("allow-publishing", OVERRIDE_WORDS)
+        others = [feed for feed in authors if feed != peer.feed]
+        peer.publish_many([encode_follow(feed) for feed in others[:FOLLOWED]])
+        peer.wait_until_ready(FOLD_S_MAX)
+        edges = peer.call("friends.graph")[peer.feed]
     except BaseException:
         peer.kill()
         raise
-    return village
+    return Village(peer, corpus, [feed for feed in others if edges.get(feed) == 1], messages)
 
 
-def _fill(peer: Peer, village: Village) -> None:
-    for author in village.followed:
-        peer.follow(author)
-    peer.load(village.corpus)
-
-
-def _is_folded(peer: LichenPeer) -> bool:
-    views = peer.call("status")["views"]
-    return all(view["folded"] == view["total"] for view in views)
-
-
-def measure(village: Village, folder: Path) -> list[Row]:
-    """Return the figures of every kind of page, and of the home page of a JavaScript peer."""
-    bench = f"pages of a peer with {village.messages:,} messages, {FOLLOWED} feeds followed"
-    figures = _measure_rival(village, folder)
-    rival_ms = figures[RIVAL]["p50_ms"]
+def measure(village: Village, _folder: Path) -> list[Row]:
+    """Return the figures of every kind of page."""
+    bench = f"pages with {village.messages:,} messages, {len(village.followed)} feeds followed"
     with Visitor(village.peer.open_web()) as visitor:
-        figures = _measure_own(village, visitor) | figures
-    figures[NEWEST]["ratio"] = rival_ms / figures[NEWEST]["p50_ms"]
-    notes = {HOME_FIRST: TARGET, HOME: TARGET, NEWEST: TARGET, RIVAL: RIVAL_NOTE}
-    notes[TYPED] = "target: p99_ms <= 50"
-    return [Row(bench, name, found, notes.get(name, "")) for name, found in figures.items()]
+        return [
+            Row(bench, name, _figures(village.peer.pid, visits), note)
+            for name, visits, note in _plans(village, visitor)
+        ]
 
 
-def _measure_own(village: Village, visitor: Visitor) -> dict[str, dict[str, float]]:
-    pid = village.peer.pid
-    walked: dict[str, Visited] = {}
-    figures = {HOME_FIRST: _figures(pid, _walk_home(visitor, walked))}
-    newest = list(walked)[:HOME_PAGES_AGAIN]
-    for path in newest:
+def _plans(village: Village, visitor: Visitor) -> Iterator[tuple[str, Iterable[Visited], str]]:
+    """Yield name, visits and target of each row. A row's visits are made before the next one."""
+    profiles = village.profiles()
+    # This compiles the templates, once for a process.
+    yield "first requests after the start", map(visitor.get, ("/", "/activity", profiles[0])), ""
+    home: dict[str, Visited] = {}
+    yield "home, posts rendered for the first time", _walk(visitor, "/", home), TARGET
+    yield "home, posts kept rendered", _again(visitor, list(home)[-PAGES_AGAIN:]), TARGET
+    yield "home, newest page", _again(visitor, ["/"]), TARGET
+    yield "activity, page by page", _walk(visitor, "/activity", {}), TARGET
+    yield "activity, newest page", _again(visitor, ["/activity"]), TARGET
+    yield "profiles, for the first time", map(visitor.get, profiles), TARGET
+    yield "profiles", _again(visitor, profiles), TARGET
+    found = (path.decode() for page in home.values() for path in _THREAD.findall(page.body))
+    yield "threads, for the first time", map(visitor.get, dict.fromkeys(found)), ""
+    for path in OTHERS:
         visitor.get(path)
-    found = (path.decode() for page in walked.values() for path in _THREAD.findall(page.body))
-    threads = list(dict.fromkeys(found))[:THREADS]
-    profiles = [f"/people/{segment_of(FeedId(feed))}" for feed in village.followed]
-    plans = {
-        HOME: newest * ROUNDS,
-        NEWEST: ["/"] * NEWEST_TIMES,
-        "threads, for the first time": threads,
-        "threads": threads,
-        "profiles": profiles * ROUNDS,
-    }
-    plans |= {path: [path] * OTHERS_TIMES for path in OTHERS}
-    for name, paths in plans.items():
-        figures[name] = _figures(pid, map(visitor.get, paths))
-    figures[TYPED] = _figures(pid, _type_questions(visitor, walked.values()))
-    return figures
+        yield path, map(visitor.get, [path] * OTHERS_TIMES), ""
 
 
-def _type_questions(visitor: Visitor, pages: Iterable[Visited]) -> Iterator[Visited]:
-    """Yield the results after each letter of the first two words of posts."""
-    found = (words.decode() for page in pages for words in _TWO_WORDS.findall(page.body))
-    for question in islice(found, TYPED_QUESTIONS):
-        for typed in accumulate(question):
-            yield visitor.get("/search", {"q": typed})
+def _again(visitor: Visitor, paths: Iterable[str]) -> Iterator[Visited]:
+    return map(visitor.get, cycle(paths))
 
 
-def _walk_home(visitor: Visitor, walked: dict[str, Visited]) -> Iterator[Visited]:
-    """Yield the pages of home, from the newest on; each is put into ``walked`` by its path."""
-    path = "/"
-    for _ in range(HOME_PAGES):
+def _walk(visitor: Visitor, path: str, walked: dict[str, Visited]) -> Iterator[Visited]:
+    """Yield the pages of a list, from the newest on; each is put into ``walked`` by its path."""
+    while True:
         page = walked[path] = visitor.get(path)
         yield page
         older = _OLDER.search(page.body)
         if older is None:
             return
-        path = older[1].decode()
+        path = html.unescape(older[1].decode())
 
 
-def _measure_rival(village: Village, folder: Path) -> dict[str, dict[str, float]]:
-    """Return the figures of ssb-viewer's page for somebody who follows the same people."""
+def measure_typing(village: Village, _folder: Path) -> list[Row]:
+    """Return the time for each key that is typed into the search field, and into a composer."""
+    words = [*ENGLISH[::3], *(script[0] for script in SCRIPTS)]
+    questions = [" ".join(pair) for pair in zip(words, reversed(words), strict=True)]
+    names = village.peer.call("social.names", {"ids": village.followed}).values()
+    marked = [*(f"#{each}" for each in CHANNELS), ":leaf", *(f"@{name[:4]}" for name in names)]
+    plans = (("search", "/search", "q", questions), ("@ # :", "/suggest", "typed", marked))
+    rows = []
+    with Visitor(village.peer.open_web()) as visitor:
+        visitor.get("/search")
+        for name, path, field, texts in plans:
+            typed = (beginning for text in texts for beginning in accumulate(text))
+            visits = (visitor.post(path, **{field: each}) for each in typed)
+            found = _figures(village.peer.pid, visits)
+            rows.append(Row("as you type", name, found, "target: p99_ms <= 50"))
+    return rows
+
+
+def measure_rival(village: Village, folder: Path) -> list[Row]:
+    """Return home beside ssb-viewer's page for somebody who follows the same people."""
+    with Visitor(village.peer.open_web()) as visitor:
+        visitor.get("/")
+        ours = _figures(village.peer.pid, _again(visitor, ["/"]))
     peer = JsPeer("viewer", folder).start()
     try:
-        _fill(peer, village)
+        for author in village.followed:
+            peer.follow(author)
+        peer.load(village.corpus)
         with Visitor(peer.web) as visitor:
             path = f"/user-feed/{peer.feed}"
-            return {
-                RIVAL_FIRST: _figures(peer.pid, map(visitor.get, [path])),
-                RIVAL: _figures(peer.pid, map(visitor.get, [path] * NEWEST_TIMES)),
-            }
+            visitor.get(path)  # waits for its indexes
+            theirs = _figures(peer.pid, _again(visitor, [path]))
     finally:
         peer.kill()
+    ours["ratio"] = theirs["p50_ms"] / ours["p50_ms"]
+    bench = f"newest page of home with {village.messages:,} messages"
+    return [
+        Row(bench, "lichen", ours, "target: ratio >= 5"),
+        Row(bench, "ssb-viewer", theirs, RIVAL_NOTE),
+    ]
 
 
 def _figures(pid: int, visits: Iterable[Visited]) -> dict[str, float]:
     """Make visits, one after the other, and return what they cost."""
     before = cpu_s(pid)
-    pages = list(visits)
+    pages, end = [], time.monotonic() + ROW_S_MAX
+    for page in islice(visits, REQUESTS_MAX):
+        pages.append(page)
+        if time.monotonic() > end:
+            break
     used_ms = (cpu_s(pid) - before) * 1000
     times = [page.ms for page in pages]
     sizes = [len(page.body) / 1000 for page in pages]

@@ -7,7 +7,7 @@ from urllib.parse import urlencode, urlsplit
 
 import msgspec
 
-VISIT_S_MAX = 30
+VISIT_S_MAX = 120
 
 
 class Visited(msgspec.Struct, frozen=True):
@@ -26,7 +26,7 @@ class Visitor:
         assert parts.hostname is not None, "the link is whole"
         self._connection = http.client.HTTPConnection(parts.hostname, parts.port, VISIT_S_MAX)
         self._headers = {"accept-language": "en"}
-        self._origin = f"http://{parts.netloc}"
+        self._origin = f"{parts.scheme}://{parts.netloc}"
         self._ask(parts.path or "/")
 
     def __enter__(self) -> Self:
@@ -35,8 +35,15 @@ class Visitor:
     def __exit__(self, *_error: object) -> None:
         self._connection.close()
 
-    def get(self, path: str, form: dict[str, str] | None = None) -> Visited:
-        """Ask for a page that is there, with a form if one is given."""
+    def get(self, path: str) -> Visited:
+        """Ask for a page that is there."""
+        return self._time(path, None)
+
+    def post(self, path: str, **fields: str) -> Visited:
+        """Send a form that is answered with a page."""
+        return self._time(path, urlencode(fields))
+
+    def _time(self, path: str, form: str | None) -> Visited:
         began = time.perf_counter()
         status, body = self._ask(path, form)
         ms = (time.perf_counter() - began) * 1000
@@ -44,17 +51,17 @@ class Visitor:
             raise ValueError(f"{path} answered {status}")
         return Visited(body, ms)
 
-    def listen(self, path: str) -> None:
+    def listen(self, path: str) -> http.client.HTTPResponse:
         """Ask for an answer that has no end, and leave it open."""
         self._connection.request("GET", path, headers=self._headers)
-        self._connection.getresponse().read(1)
+        return self._connection.getresponse()
 
-    def _ask(self, path: str, form: dict[str, str] | None = None) -> tuple[int, bytes]:
+    def _ask(self, path: str, form: str | None = None) -> tuple[int, bytes]:
         if form is None:
             self._connection.request("GET", path, headers=self._headers)
         else:
-            more = {"origin": self._origin, "content-type": "application/x-www-form-urlencoded"}
-            self._connection.request("POST", path, urlencode(form), self._headers | more)
+            sent = {"origin": self._origin, "content-type": "application/x-www-form-urlencoded"}
+            self._connection.request("POST", path, form, self._headers | sent)
         answer = self._connection.getresponse()
         body = answer.read()
         if cookie := answer.headers.get("set-cookie"):

@@ -18,7 +18,13 @@ from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.reader import _BY_KEY, _COLUMNS
 
 SOURCE = Path(lichen.__file__).parent
-VIEW_ROOMS = ("apps", "store/views/queries.py", "store/views/order.py", "store/views/groups.py")
+VIEW_ROOMS: tuple[str, ...] = (
+    "apps",
+    "store/views/queries.py",
+    "store/views/order.py",
+    "store/views/groups.py",
+)
+VIEW_ROOMS += ("store/revisions",)
 LOG_ROOMS = ("store/log/reader.py",)
 FILLINGS = {
     "_direction(page)": "DESC",

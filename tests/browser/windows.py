@@ -43,6 +43,7 @@ class WebPeer(LichenPeer):
     """A Lichen peer that a person visits with a browser. It keeps its web port when restarted."""
 
     program: tuple[str, ...] = ("-m", "lichen")
+    undo_s = 0
 
     def __init__(self, home: Path, **settings: Any) -> None:
         super().__init__(home, **{"serving": ("--host", "127.0.0.1", "--no-lan")} | settings)
@@ -66,6 +67,7 @@ class WebPeer(LichenPeer):
 
     def link(self) -> str:
         """Return a link that lets one browser in."""
+        self.call("social.undoTime", {"seconds": self.undo_s})
         return str(self.call("web.open")["url"])
 
 

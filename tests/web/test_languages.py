@@ -96,6 +96,11 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     await house.call("social.setName", {"id": carl.id, "name": "Ж2"})
     await house.call("social.post", {"text": "Ж1"})
     house.service.store.local.save_draft("new", "Ж1 [Ж2](" + anna.id + ")", 1.7e12)
+    own = (await house.call("social.post", {"text": "Ж4"}))["message"]["key"]
+    await house.call("social.edit", {"id": own, "text": "Ж5"})
+    await house.call("tags.set", {"id": own, "tag": "Ж6"})
+    await house.call("bookmarks.set", {"id": own})
+    article = (await house.call("articles.publish", {"title": "Ж7", "text": "Ж8"}))["id"]
     threads = [root, reply, side, strange, sealed, careful, empty, lost, missing]
     people = [house.own, anna.id, bert.id, carl.id, writer(9).id]
     return [
@@ -104,10 +109,15 @@ async def furnish(house: Any, writer: Any) -> list[str]:
         "/people/x", "/blob/x", "/thread/x", f"/channel/{quote('ʒ')}", "/channel/zz", "/channel/.",
         "/people?name=zz", "/people?before=1", "/?before=1", "/channel/zz?before=1",
         "/search?q=%3F", "/gatherings", "/gatherings/new", "/gatherings/calendar",
+        "/settings/writing", "/write/held/x",
         *(f"/people?kind={kind}" for kind in ("follows", "followers", "nearby", "blocked")),
         *(f"/people/{segment_of(feed)}" for feed in people),
+        "/channels", "/moderation", "/?show=nearby", "/?show=channels", "/?hidden",
+        *(f"/moderation/{segment_of(anna.id)}{end}" for end in ("", "/list")),
         *(f"/people/{segment_of(feed)}/edit" for feed in people),
         *(f"/thread/{segment_of(key)}" for key in threads),
+        *(f"/message/{segment_of(own)}{page}" for page in ("", "/edit", "/delete", "/history")),
+        "/bookmarks", "/tags", "/articles", "/articles/write", f"/articles/{segment_of(article)}",
         *(f"/thread/{segment_of(key)}?hidden&side&after=1" for key in threads),
         *(f"/message/{segment_of(key)}" for key in threads),
     ]  # fmt: skip
@@ -127,7 +137,8 @@ FAULTY_FORMS = (
 )
 
 
-@pytest.mark.parametrize("language", list(LANGUAGES))
+# Arabic differs most; tests/words proves that all catalogues have the same placeholders.
+@pytest.mark.parametrize("language", ["ar", "pseudo"])
 def test_every_page_in_every_language(language: str, visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         paths = await furnish(house, writer)
@@ -176,7 +187,8 @@ def test_empty_pages_in_every_language(visit: Visit) -> None:
         await house.post("/welcome", {})
         for language in LANGUAGES:
             house.service.store.local.set_setting("language", language)
-            for path in ("/", "/welcome", "/people", "/network", "/write", "/search", "/status"):
+            paths = ("/", "/welcome", "/guide", "/people", "/network", "/write", "/search")
+            for path in (*paths, "/status"):
                 answer = await house.get(path)
                 assert answer.status_code == 200, path
                 if language == "pseudo":

@@ -42,7 +42,7 @@ def test_places_get_their_initial_before_others_get_a_later_letter() -> None:
 def test_the_test_language_is_offered_to_developers(monkeypatch: pytest.MonkeyPatch) -> None:
     flags = SimpleNamespace(dev_mode=False)
     monkeypatch.setattr("lichen.web.rendering.sys", SimpleNamespace(flags=flags))
-    assert list(offered_languages(words_for("en"))) == ["en", "de"]
+    assert offered_languages(words_for("en")).keys() & {"en", "de", "pseudo"} == {"en", "de"}
     assert "pseudo" in offered_languages(words_for("pseudo"))
     flags.dev_mode = True
     assert "pseudo" in offered_languages(words_for("en"))

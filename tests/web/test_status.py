@@ -14,13 +14,14 @@ TITLES = {
         "Message types and links", "Who follows and blocks whom", "Threads", "Channels",
         "Names and pictures of people", "Likes", "Search index", "Private messages",
         "Files in private messages", "Private groups", "Messages in private groups",
-        "Notes to yourself", "Gatherings",
+        "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
         "Kanäle", "Namen und Bilder von Leuten", "Gefällt mir", "Suchindex",
         "Private Nachrichten", "Dateien in privaten Nachrichten", "Private Gruppen",
         "Nachrichten in privaten Gruppen", "Notizen an dich selbst", "Treffen",
+        "Tags", "Änderungen und Löschungen",
     },
 }  # fmt: skip
 

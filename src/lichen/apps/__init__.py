@@ -12,6 +12,9 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.groups",
     "lichen.apps.activity",
     "lichen.apps.gatherings",
+    "lichen.apps.articles",
+    "lichen.apps.bookmarks",
+    "lichen.apps.moderation",
     # One line for each app that comes with Lichen.
 )
 

@@ -17,10 +17,12 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.page import Page, Watch
+from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
-from lichen.people.view import NamesView
+from lichen.people.view import NamesView, PrivateNamesView
+from lichen.store.log import Stored
+from lichen.store.revisions.view import RevisionsView
 from lichen.store.views import View, base_views
 from lichen.store.views.private import private_base_views
 from lichen.store.views.private_files import PrivateFilesView
@@ -196,12 +198,13 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
 
 def views_of(apps: "Sequence[App]") -> list[View]:
     """Return every view of a peer: those that all apps build on, and those of each app."""
-    return [*base_views(), NamesView(), *(view for app in apps for view in app.views)]
+    base = [*base_views(), NamesView(), RevisionsView()]
+    return [*base, *(view for app in apps for view in app.views)]
 
 
 def private_views_of(apps: "Sequence[App]") -> list[View]:
     """Return every view of decrypted messages: the one that all apps build on, and each app's."""
-    base = [*private_base_views(), PrivateFilesView()]
+    base = [*private_base_views(), PrivateFilesView(), PrivateNamesView()]
     return [*base, *(view for app in apps for view in app.private_views)]
 
 
@@ -232,6 +235,8 @@ class Kind(msgspec.Struct, frozen=True):
     """``APP/FILE.html``: shows ``entry`` within a thread; empty: the title alone."""
     path: Callable[[MsgId], str] | None = None
     """Give the path of the page about such a message; None: its thread."""
+    on_home: bool = False
+    """Such a message begins a card on Home and on profiles, unless it names a ``root``."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]
@@ -259,6 +264,10 @@ class App(msgspec.Struct, frozen=True):
     """Give the path of the app's page that shows a private message; None if it has none."""
     private_pages: tuple[str, ...] | None = None
     """Paths of the pages that may show private text; None: all, if it has private views."""
+    message_part: Callable[[Peer, Stored], Shown] | None = None
+    """Give a part of the page of a message; its template has ``entry`` and ``part``."""
+    newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
+    """Give at most so many public posts of a feed, a thread or a ``#channel``, for Atom."""
 
     def is_private(self, page: Page) -> bool:
         """Tell whether a page may show private text, so that no browser may keep it."""

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node import limits
 from lichen.node.errors import store_fault
+from lichen.node.facts import Facts
 from lichen.node.groups import Groups
 from lichen.node.private import PrivateMessages
 from lichen.people.faces import Face, faces
@@ -25,6 +26,8 @@ from lichen.store.desk import Desk
 from lichen.store.disk import make_folder
 from lichen.store.errors import StoreError
 from lichen.store.log import Log, Stored
+from lichen.store.revisions.current import CurrentLog
+from lichen.store.revisions.view import RevisionsView
 from lichen.store.views import base_views
 from lichen.store.views.limited import LimitedViews
 from lichen.store.views.queries import Views
@@ -34,7 +37,7 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 APPS_FOLDER = "apps"
-BASE_VIEWS = frozenset(view.name for view in [*base_views(), NamesView()])
+BASE_VIEWS = frozenset(view.name for view in [*base_views(), NamesView(), RevisionsView()])
 """What all apps build on: kinds and links of messages, who follows whom, names."""
 CANDIDATES_MAX = 20
 """Ids that are given for one beginning."""
@@ -51,12 +54,15 @@ class Standing(msgspec.Struct, frozen=True):
     lan_mode: str
     nearby: tuple[tuple[FeedId, str], ...]
     """Who was seen on the local network and is not connected, with the address."""
+    has_proxy: bool = False
+    has_met: bool = False
+    """Clocks were exchanged with some peer, in this run or an earlier one."""
 
 
 class Peer:
     """One running peer, for one app. Reading may be done from any thread."""
 
-    __slots__ = ("__weakref__", "_app", "_private", "_service", "_views")
+    __slots__ = ("__weakref__", "_app", "_log", "_private", "_service", "_views")
 
     def __init__(
         self,
@@ -68,7 +74,8 @@ class Peer:
         """Make the peer of an app; the views are the names of its own."""
         self._service = service
         self._app = app
-        self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views})
+        self._log = CurrentLog(service.store.log, service.store.views)
+        self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
         self._private = PrivateMessages(service, private_views)
 
     @property
@@ -80,8 +87,8 @@ class Peer:
 
     @property
     def log(self) -> Log:
-        """Return the log: every message, by id, feed and order of receipt."""
-        return self._service.store.log
+        """Return the log: every message, with its author's edits and deletions applied."""
+        return self._log
 
     @property
     def views(self) -> Views:
@@ -97,6 +104,14 @@ class Peer:
         relations: Mapping[FeedId, int] = self._service.shell.brain.graph.edges(self.id)
         return relations
 
+    def known_facts(self) -> Facts:
+        """Return the facts of the person, as ``Records`` asks for them."""
+        return self.private.facts
+
+    def home_types(self) -> list[str]:
+        """Return the types of all apps that begin a card on Home and on profiles."""
+        return [kind.type for app in self._service.apps for kind in app.kinds if kind.on_home]
+
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
         return self.desk.read_to(thread)
@@ -106,6 +121,7 @@ class Peer:
 
         ``views.behind`` tells what is not in yet.
         """
+        views = (*views, RevisionsView.name) if views else ()
         newest = asyncio.wrap_future(self._service.store.wait_newest(*views))
         with suppress(TimeoutError):
             await asyncio.wait_for(newest, limits.FOLD_S_MAX)
@@ -127,7 +143,8 @@ class Peer:
             messages = await self._service.publish(contents)
         except StoreError as error:
             raise store_fault(error) from error
-        return [stored for message in messages if (stored := self.log.get(message.key)) is not None]
+        log = self._service.store.log  # needs no view, whose damage would look like a failure
+        return [stored for message in messages if (stored := log.get(message.key)) is not None]
 
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
@@ -170,6 +187,21 @@ class Peer:
         """Return who is connected now, in the order in which they came; rooms are left out."""
         peers = self._service.shell.brain.snapshot().peers
         return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
+
+    def private_names(self) -> Mapping[str, str]:
+        """Return the names that the owner gave in private, by subject. Never publish one."""
+        return self.private.names()
+
+    def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
+        """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
+        return self._service.shell.brain.introductions()
+
+    def introductions_version(self) -> list[tuple[str, bool]]:
+        """Return what changes when the name or picture of such a stranger arrives."""
+        return [
+            (said.get("name", ""), self.blobs.size(BlobId(said.get("image", ""))) is None)
+            for said in self.introductions().values()
+        ]
 
     async def faces(self, feeds: Iterable[FeedId]) -> dict[FeedId, Face]:
         """Return names and pictures, the owner's too; a picture that is not here is left out.
@@ -225,6 +257,8 @@ class Peer:
             addresses=tuple(service.doors.addresses()) if service.doors else (),
             lan_mode=service.lan.mode,
             nearby=tuple((each.peer, each.address) for each in brain.staged),
+            has_proxy=service.route.proxy is not None,
+            has_met=service.store.local.has_clocks(),
         )
 
     async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:

@@ -208,6 +208,14 @@ class Store:
         """Leave it to the views whom the owner follows and blocks."""
         return
 
+    def known_facts(self) -> None:
+        """Know no facts of the person: a store has no key."""
+        return
+
+    def home_types(self) -> tuple[str, ...]:
+        """Know no types but posts: a store has no apps."""
+        return ()
+
     def bind_own(self, feed: FeedId) -> None:
         """Bind the directory to the own feed, for good. Raises ``WrongIdentity``."""
         if self._own is None:

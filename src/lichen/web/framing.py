@@ -11,10 +11,11 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.page import OwnVisit, Upload, Watch
+from lichen.node.page import OwnVisit, Shown, Upload, Watch
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
+from lichen.store.log import Stored
 from lichen.web import limits
 from lichen.web.copies import copies_words
 from lichen.web.data.tokens import feed_url
@@ -86,6 +87,7 @@ class Framing:
             contrast=self._choice(CONTRAST_SETTING),
             text_size=self._choice(TEXT_SIZE_SETTING),
             state=line_state(self._service, visit.words) | {"is_demo": is_demo},
+            message_parts=partial(message_parts, self._service),
             is_checked=self._service.store.log.is_checked,
             copies=partial(copies_words, visit),
             folding=partial(folding_state, self._service, visit.words),
@@ -136,6 +138,15 @@ def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if status.feeds_behind:
         return {"text": words.gettext("{near}, catching up").format(near=near), "mood": "wait"}
     return {"text": words.gettext("{near}, up to date").format(near=near), "mood": "on"}
+
+
+def message_parts(service: Service, stored: Stored) -> list[Shown]:
+    """Return what apps add to the page of a message."""
+    return [
+        app.message_part(service.peer_for(app.name), stored)
+        for app in service.apps
+        if app.message_part is not None
+    ]
 
 
 async def watch_state(visit: OwnVisit) -> JsonValue:

@@ -154,7 +154,7 @@ class Renderer:
             # A text of a stranger that stands in a sentence or a title of ours.
             "line": clean_line,
             "segment": segment_of,
-            "short_id": short_id,
+            "short_id": lambda ref: words.isolate(short_id(ref)),
             "label": label_of,
             "voice": self._voice,
             "long_voice": self._long_voice,

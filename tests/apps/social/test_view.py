@@ -108,12 +108,16 @@ def about(name: Any) -> dict[str, Any]:
 
 def test_latest_name_counts_and_empty_ones_do_not() -> None:
     rows = [row(1, about("old")), row(3, about("")), row(2, about("new"))]
-    assert folded(NamesView(), rows, lambda: 1) == [(FEEDS[1], "name", FEEDS[0], 2, "new", "new")]
+    assert folded(NamesView(), rows, lambda: 1) == [
+        (FEEDS[1], "name", FEEDS[0], 2, "new", "new", None)
+    ]
 
 
 def test_a_name_can_be_taken_back() -> None:
     rows = [row(2, about({"remove": True})), row(1, about("old"))]
-    assert folded(NamesView(), rows, lambda: 1) == [(FEEDS[1], "name", FEEDS[0], 2, None, None)]
+    assert folded(NamesView(), rows, lambda: 1) == [
+        (FEEDS[1], "name", FEEDS[0], 2, None, None, None)
+    ]
 
 
 def test_a_message_is_in_its_root_thread_and_in_the_one_it_forks_from() -> None:

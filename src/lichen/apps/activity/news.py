@@ -74,7 +74,7 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
         path = "/groups" if private[0].group else "/private"
         return News(count, summary, summary, path=path), inbox.newest_no
     last = items[0]
-    names = await asyncio.to_thread(names_of, peer, peer.id, [last.author])
+    names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
     said = telling.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
     if count == 1:

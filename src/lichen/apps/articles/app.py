@@ -1,16 +1,24 @@
 """The app of articles as the peer takes it: its methods, its pages, its type."""
 
 from lichen.apps.articles.content import TYPE, title_of
-from lichen.apps.articles.pages import PAGES, WATCHES, path_of
-from lichen.apps.articles.service import METHODS
 from lichen.node.app import App, Kind
+from lichen.node.later import later
 from lichen.words import N_
 
 APP = App(
     name="articles",
     package="lichen.apps.articles",
-    methods=METHODS,
-    pages=PAGES,
-    watches=WATCHES,
-    kinds=(Kind(TYPE, N_("Article"), title_of, "articles/kind.html", path_of),),
+    methods=later("lichen.apps.articles.service:METHODS"),
+    pages=later("lichen.apps.articles.pages:PAGES"),
+    watches=later("lichen.apps.articles.pages:WATCHES"),
+    kinds=(
+        Kind(
+            TYPE,
+            N_("Article"),
+            title_of,
+            "articles/kind.html",
+            later("lichen.apps.articles.pages:path_of"),
+            on_home=True,
+        ),
+    ),
 )

@@ -1,13 +1,12 @@
 """The moderation app as the peer takes it: its methods and its pages."""
 
-from lichen.apps.moderation.pages import PAGES
-from lichen.apps.moderation.service import METHODS
 from lichen.node.app import App
+from lichen.node.later import later
 
 APP = App(
     name="moderation",
     package="lichen.apps.moderation",
-    methods=METHODS,
-    pages=PAGES,
-    private_pages=tuple(page.path for page in PAGES),
+    methods=later("lichen.apps.moderation.service:METHODS"),
+    pages=later("lichen.apps.moderation.pages:PAGES"),
+    private_pages=later("lichen.apps.moderation.pages:PATHS"),
 )

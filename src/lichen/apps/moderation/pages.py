@@ -128,3 +128,4 @@ PAGES = tuple(
     )
     for page in (Page(path, show), Page(path, partial(decide, path, show), "POST"))
 )
+PATHS = tuple(page.path for page in PAGES)

@@ -3,6 +3,7 @@
 from collections import ChainMap
 from collections.abc import Mapping
 
+from lichen.apps.social.holding import UNDO_METHODS, hold_posts
 from lichen.apps.social.rules import first_words
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
@@ -23,11 +24,15 @@ APP = App(
     package="lichen.apps.social",
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
     private_views=(PrivateSearchView(),),
-    private_pages=("/search",),
+    private_pages=("/search", "/message/{message}"),
+    newest_posts=later("lichen.apps.social.reading.atom:newest_posts"),
+    work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),
         later("lichen.apps.social.listing:PEOPLE_METHODS"),
         later("lichen.apps.social.search.service:SEARCH_METHODS"),
+        later("lichen.apps.social.home:HOME_METHODS"),
+        UNDO_METHODS,
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),
@@ -41,6 +46,8 @@ APP = App(
         Kind("about", N_("Name and picture"), _title),
         Kind("contact", N_("Follow or block"), _title),
         Kind("vote", N_("Reaction"), _title),
+        Kind("edit", N_("Edit of a post"), lambda _: "", "social/revising/kind.html"),
+        Kind("drop-content-request", N_("Deletion"), lambda _: "", "social/revising/kind.html"),
     ),
 )
 SOCIAL_APP = APP

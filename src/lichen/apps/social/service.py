@@ -20,13 +20,14 @@ from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
-from lichen.node.app import Call, Encoded, Method, answer, source
+from lichen.node.app import Call, Encoded, Method, answer, source, to_json
 from lichen.node.errors import ApiError
+from lichen.node.moderating.blocks import to_unblock
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.people import abouts
 from lichen.people import names as known_names
-from lichen.people.circle import BLOCKS, FOLLOWS
+from lichen.people.circle import BLOCKS, FOLLOWS, circle_of
 from lichen.words import N_, Phrase
 
 NAMES_ASKED_MAX = 1000
@@ -38,7 +39,8 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
     """Stream the thread of a message in reading order.
 
     A message that is referred to but not here is ``{"key", "isMissing": true}``. What blocked
-    feeds wrote is left out.
+    feeds wrote is left out; other hidden messages are ``{"key", "hidden": cause}``.
+    ``{id, hidden: true}`` gives all.
     """
     key = _ref_argument(call, is_msg_id, N_("message"))
     await folded(call.peer)
@@ -47,11 +49,14 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
     entries = threads.read_thread(store, root)
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
+    circle = circle_of(store, store.id)
     for item in threads.with_gaps(store, root, entries):
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
-        elif call.peer.relation(item.stored.feed) != BLOCKS:
+        elif not (why := circle.cause_of(item.feed, item.content)) or call.options().get("hidden"):
             yield Encoded(encode_for_program(store.log, item.stored))
+        elif item.feed not in circle.blocks:
+            yield {"key": item.key, "hidden": to_json(why)}
 
 
 async def name(call: Call) -> JsonValue:
@@ -114,10 +119,11 @@ async def timeline(call: Call) -> AsyncIterator[JsonValue | Encoded]:
     last_no = store.log.last_no
     if end_ms is not None:
         last_no = store.log.last_no_at(math.nextafter(end_ms, -math.inf))
+    hidden = circle_of(store, store.id).hidden
     for stored in threads.newest_roots(store, last_no):
         if sent >= limit:
             break
-        if call.peer.relation(stored.feed) != BLOCKS:
+        if stored.feed not in hidden:
             yield Encoded(encode_for_program(store.log, stored))
             sent += 1
 
@@ -160,6 +166,8 @@ async def follow(peer: Peer, options: Options) -> Published:
 async def unfollow(peer: Peer, options: Options) -> Published:
     """Follow or block a feed no longer: ``{id, dryRun}``."""
     feed = _other_feed(peer, options, N_("You cannot unfollow yourself."))
+    if (end := await to_unblock(peer, feed)) and "recps" in end[0]:  # it was a private block
+        return Published(end[0], None if options.get("dryRun") else (await peer.publish(end))[0])
     is_already = peer.relation(feed) not in {FOLLOWS, BLOCKS}
     return await publish(peer, abouts.encode_unfollow(feed), options, is_already=is_already)
 

@@ -122,7 +122,7 @@ def _last_change(entry: Entry) -> Entry:
 
 
 def _names(visit: Visit, feeds: Iterable[FeedId]) -> dict[FeedId, str]:
-    found = faces(visit.peer, visit.peer.id, set(feeds))
+    found = faces(visit.peer, visit.peer.id, set(feeds), is_public=True)
     return {feed: face.name or short_id(feed) for feed, face in found.items()}
 
 

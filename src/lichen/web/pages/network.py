@@ -224,6 +224,7 @@ def version_of(visit: OwnVisit) -> str:
         [(a.peer, a.address, a.failures, a.last_error) for a in status.addresses],
         [(s.peer, s.address) for s in status.staged],
         visit.service.lan.mode,
+        visit.service.peer_for("").introductions_version(),
         [visit.service.shell.brain.room(room) for room in visit.service.rooms.joined],
         list(visit.service.friend_links.given.values()),
     )

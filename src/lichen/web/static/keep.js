@@ -10,6 +10,7 @@ const RETRY_MS = 2000;
 const LOCK_MS = 300; // a window that is being closed holds its lock for a moment
 const OWN_LOCK_MS = 5000; // so does the page before this one, on a busy machine for longer
 const PREFIX = "draft ";
+const DRAFTS = document.querySelector("[data-drafts]")?.dataset.drafts ?? "/draft";
 const DRAFT_BYTES_MAX = 65536;
 
 const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes])"));
@@ -24,7 +25,7 @@ function bodyOf(form) {
 }
 
 // Gives a draft to the peer. Returns the response, null if the peer does not answer.
-const send = (body) => fetch("/draft", { method: "POST", body: new URLSearchParams(body) }).catch(() => null);
+const send = (body) => fetch(DRAFTS, { method: "POST", body: new URLSearchParams(body) }).catch(() => null);
 
 // The browser's own memory. It may be full or switched off; then the peer's has to do.
 
@@ -136,7 +137,7 @@ function keep(form) {
 
   function beginAnew(isOwn) {
     // Where empty means "no name", and in a tab that was doubled, what is shown stays.
-    const isNew = form.elements.text && !isOwn && !isTouched(form);
+    const isNew = form.elements.text && !form.dataset.drafts && !isOwn && !isTouched(form);
     if (isNew) for (const field of wordsOf(form)) field.value = field.defaultValue = "";
     kept = isTouched(form) ? null : textOf(form);
     isSettled = true;
@@ -201,7 +202,7 @@ function keep(form) {
     if (isSent || textOf(form) === kept) return;
     if (!isSettled) moveAway(form);
     remember(keyOf(form), bodyOf(form));
-    navigator.sendBeacon("/draft", new URLSearchParams(bodyOf(form)));
+    navigator.sendBeacon(DRAFTS, new URLSearchParams(bodyOf(form)));
   });
   addEventListener("pageshow", ({ persisted }) => {
     if (!persisted) return;

@@ -36,11 +36,20 @@ async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None
 @command("block", examples=("lichen block @8UlX9W",), exits=EXITS)
 @click.argument("who", metavar="ID")
 @dry_run_option
-async def block_command(session: Session, who: str, is_dry_run: bool) -> None:
+@click.option("--private", is_flag=True, help=_("Encrypt the block: only you can read it."))
+@click.option("--reason", metavar="TEXT", help=_("Why; it is as public as the block."))
+async def block_command(
+    session: Session, who: str, is_dry_run: bool, **more: str | bool | None
+) -> None:
     """Block a feed: you do not connect to its peer, and do not fetch or pass on its messages.
 
-    Everybody can see whom you block. To undo it, use unfollow.
+    Everybody can see whom you block, unless you add --private. To undo it, use unblock.
     """
+    if any(more.values()):
+        async with session.client() as client:
+            asked = {**more, "id": await resolve(client, who, FEED), "dryRun": is_dry_run}
+            report_published(session.out, await client.call("moderation.block", {**asked}), "")
+        return
     await _relate(session, "social.block", who, is_dry_run, _("Undo: lichen unfollow ID"))
 
 

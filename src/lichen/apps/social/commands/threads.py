@@ -2,6 +2,7 @@
 
 import click
 
+from lichen.apps.social.commands.home import cause_line
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
@@ -18,7 +19,8 @@ from lichen.cli.words import _
     exits=(*OPENS_DATA, Exit.NOT_FOUND),
 )
 @click.argument("message", metavar="ID")
-async def thread_command(session: Session, message: str) -> None:
+@click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
+async def thread_command(session: Session, message: str, hidden: bool) -> None:
     """Show the thread a message belongs to: each message after those it replies to.
 
     Missing messages that others refer to are shown as gaps.
@@ -26,9 +28,14 @@ async def thread_command(session: Session, message: str) -> None:
     async with session.client() as client:
         key = await resolve(client, message, MESSAGE)
         names = Names(client)
-        async for item in client.source("social.thread", key):
+        async for item in client.source(
+            "social.thread", {"id": key, "hidden": True} if hidden else key
+        ):
             if member(item, "isMissing"):
                 gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
+                session.out.value(item, INDENT + gap + "\n")
+            elif why := member(item, "hidden"):
+                gap = _("··· hidden; --hidden shows it.") + " " + await cause_line(why, names)
                 session.out.value(item, INDENT + gap + "\n")
             else:
                 await show_messages(session.out, names, [item])

@@ -1,5 +1,9 @@
 """The pages of the social app."""
 
+from lichen.apps.social.naming.pages import NAMING_PAGES
+from lichen.apps.social.pages.composing.searching import search_typed
+from lichen.apps.social.pages.composing.suggesting import suggest
+from lichen.apps.social.pages.composing.undoing import save_wait, settle_held, show_held, show_wait
 from lichen.apps.social.pages.finding import show_search
 from lichen.apps.social.pages.people import (
     relate,
@@ -9,7 +13,9 @@ from lichen.apps.social.pages.people import (
     show_profile,
 )
 from lichen.apps.social.pages.reading import (
+    choose_channel,
     show_channel,
+    show_channels,
     show_home,
     show_message,
     show_thread,
@@ -25,23 +31,34 @@ from lichen.apps.social.pages.welcome import (
     watch_welcome,
 )
 from lichen.apps.social.pages.writing import react, save_draft, show_write, write
+from lichen.apps.social.revising.pages import REVISING_PAGES
 from lichen.node.page import Page, Watch
 
 PAGES: tuple[Page, ...] = (
     Page("/", show_home),
     Page("/thread/{message}", show_thread),
+    Page("/channels", show_channels),
+    Page("/channels", choose_channel, "POST"),
     Page("/channel/{channel:path}", show_channel),
     Page("/message/{message}", show_message),
     Page("/message/{message}/react", react, "POST"),
     Page("/write", show_write),
     Page("/write", write, "POST"),
     Page("/draft", save_draft, "POST"),
+    Page("/write/held/{word}", show_held),
+    Page("/write/held/{word}", settle_held, "POST"),
+    Page("/settings/writing", show_wait),
+    Page("/settings/writing", save_wait, "POST"),
+    Page("/suggest", suggest, "POST"),
+    *REVISING_PAGES,
+    *NAMING_PAGES,
     Page("/people", show_people),
     Page("/people/{feed}", show_profile),
     Page("/people/{feed}/relate", relate, "POST"),
     Page("/people/{feed}/edit", show_edit),
     Page("/people/{feed}/edit", save_profile, "POST"),
     Page("/search", show_search),
+    Page("/search", search_typed, "POST"),
     Page("/welcome", show_welcome),
     Page("/welcome", leave_welcome, "POST"),
     Page("/welcome/name", name_oneself, "POST"),

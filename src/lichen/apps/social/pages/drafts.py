@@ -12,7 +12,7 @@ from collections.abc import Mapping
 
 import msgspec
 
-from lichen.apps.social.pages.composing.holding import holds_of
+from lichen.apps.social.holding import holds_of
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.node.page import Visit, digest_of
 from lichen.node.paths import segment_of

@@ -6,6 +6,7 @@ from functools import partial
 from urllib.parse import quote
 
 from lichen.apps.social.home import subscribe
+from lichen.apps.social.pages.composing.undoing import held_posts
 from lichen.apps.social.pages.reacting import reactions_on, show_reactions
 from lichen.apps.social.pages.shared import folded, message_at, number_in, viewer_of
 from lichen.apps.social.pages.writing import composer_of
@@ -20,6 +21,7 @@ from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
+from lichen.node.posts.entries import read_entry
 from lichen.people.circle import Circle, circle_of
 
 WELCOMED = "welcomed"
@@ -46,6 +48,7 @@ async def show_home(visit: Visit) -> Answer:
             "suggested": suggested,
             "has_people": bool(circle.follows),
             "near": near,
+            "held": held_posts(visit),
             "near_version": digest_of(near),
         },
     )
@@ -234,12 +237,14 @@ async def choose_channel(visit: Visit) -> Answer:
 async def show_message(visit: Visit) -> Answer:
     """Show a message as it was signed, or with ``?reactions`` those."""
     key = message_at(visit)
+    await visit.peer.folded()
     stored = await asyncio.to_thread(visit.peer.log.get, key)
     if stored is None:
         return await show_missing(visit, key)
     if "reactions" in visit.query:
         return await show_reactions(visit, key)
-    text = encode_indented(parse_json(stored.data))
+    is_deleted = read_entry(stored).change == "deleted"
+    text = "" if is_deleted else encode_indented(parse_json(stored.signed.data))
     return Shown(
         "social/message.html",
         {

@@ -10,9 +10,9 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social import content as social
+from lichen.apps.social.holding import wait_of
 from lichen.apps.social.mentioning import resolve_post
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.composing.holding import wait_of
 from lichen.apps.social.pages.composing.repeats import find_held, find_said
 from lichen.apps.social.pages.composing.undoing import Held, held_posts, hold_post, path_of_post
 from lichen.apps.social.pages.reacting import back_of, show_reactions

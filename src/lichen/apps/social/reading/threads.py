@@ -8,9 +8,10 @@ import msgspec
 from lichen.apps.social.content import Place
 from lichen.apps.social.reading.entries import Entry, Gap, Hidden, Item, read_entry
 from lichen.apps.social.reading.hidden import causes_of, fold_hidden
-from lichen.apps.social.rules import first_words, heads, sort_thread
+from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.people.circle import Circle, as_hex, as_marks, circle_of
 from lichen.people.hiding.rules import Cause
 from lichen.store.log import Stored, feed_mark, message_mark
@@ -140,18 +141,6 @@ def open_thread(
         has_unread_later=_first_new(items[start + limit :], viewer, read_to_no) is not None,
         causes={each.feed: hidden[each.key] for each in ordered if each.key in hidden},
     )
-
-
-def title_of(entry: Entry) -> str:
-    """Return a title for what an entry says: its own if it has one, else its first words.
-
-    Where the author asks for care the title says that, and nothing of what it is asked for.
-    """
-    warning = entry.content.get("contentWarning")
-    if isinstance(warning, str) and warning:
-        return first_words(warning)
-    title = entry.content.get("title")
-    return first_words(title if isinstance(title, str) and not entry.text else entry.text)
 
 
 def count_replies_after(

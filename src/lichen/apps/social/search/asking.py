@@ -101,6 +101,8 @@ def _notes(
             )
         elif feeds[0] in circle.blocks:
             yield N_("You block {name}; messages by blocked people are left out.", name=shown)
+        elif feeds[0] in circle.hidden:
+            yield N_("{name} is hidden; their profile shows their messages.", name=shown)
     if query.order == BEST and not answer.is_count_whole:
         yield N_("The best of the {n} newest results.", n=BEST_WINDOW)
     elif answer.count is not None and not answer.is_count_whole:

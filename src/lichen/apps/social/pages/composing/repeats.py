@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
+from lichen.apps.social.holding import holds_of
 from lichen.apps.social.mentioning import resolve_post
-from lichen.apps.social.pages.composing.holding import holds_of
 from lichen.apps.social.pages.drafts import ANSWERS, TEXT, WARNING
 from lichen.apps.social.reading.entries import read_entry
 from lichen.feed.message import MsgId

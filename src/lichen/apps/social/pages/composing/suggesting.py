@@ -57,7 +57,7 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     found = choosing.people_called(peer, peer.id, typed, first=list(_present(visit)))
     if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
         found += people_called(peer, peer.id, typed, circle=circle)
-    left_out = {peer.id, *circle.blocks}
+    left_out = {peer.id, *circle.hidden}
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
     seen = faces(peer, peer.id, feeds, circle=circle)
     for feed in feeds:

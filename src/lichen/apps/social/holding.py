@@ -10,17 +10,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from weakref import WeakKeyDictionary
 
-import structlog
-
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Call, answer
 from lichen.node.errors import ApiError, store_fault
+from lichen.node.logs import log
 from lichen.node.peer import Peer
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.words import N_
-
-log = structlog.get_logger()
 
 WAIT_NOTE = "undo_s"
 WAIT_S = 10
