@@ -41,6 +41,13 @@ settings.load_profile("patient")
 
 IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 DATA_SHOWN_BYTES_MAX = 100
+ANSWER_S_MAX = 20.0
+ANSWER_LIMITS = (
+    "lichen.node.limits.FOLD_S_MAX",
+    "lichen.web.limits.NUMBER_S_MAX",
+    "lichen.apps.social.search.service.FOLD_S_MAX",
+    "lichen.apps.social.pages.finding.SLOW_S_MAX",
+)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -66,6 +73,15 @@ def _usual_logging() -> Iterator[None]:
     """A command that ran in this process logs to a standard error that ends with its test."""
     yield
     structlog.reset_defaults()
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _patient_answers() -> Iterator[None]:
+    """A busy peer soon answers with the part that it has. Tests assert the whole answer."""
+    with pytest.MonkeyPatch.context() as patch:
+        for limit in ANSWER_LIMITS:
+            patch.setattr(limit, ANSWER_S_MAX)
+        yield
 
 
 class Writer(SignedFeed):
@@ -107,7 +123,8 @@ class House:
     async def receive(self, *writers: Writer) -> None:
         """Take in what people wrote, and wait until it can be shown."""
         await self.receive_unfolded(*writers)
-        await asyncio.wrap_future(self.service.store.wait_folded())
+        names = [each.name for each in self.service.store.views.progress()]  # private ones too
+        await asyncio.wrap_future(self.service.store.wait_folded(*names))
 
     async def receive_unfolded(self, *writers: Writer, verifies_all: bool = True) -> None:
         """Take in what people wrote; without ``verifies_all`` signatures wait for the audit."""

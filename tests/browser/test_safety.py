@@ -98,6 +98,11 @@ class Scene:
             path = more.get_attribute("href") or path if more.count() else path
         return len(opened)
 
+    def wait_for_faults(self, words: str, count: int) -> None:
+        """Wait until the browser has reported so many faults with these words."""
+        while sum(words in fault for fault in self.window.faults) < count:
+            self.page.wait_for_event("console")
+
     def read(self, paths: list[str]) -> None:
         """Read pages as documents, and open some of them."""
         assert self.page.evaluate(CHECK_PATHS, paths) == []
@@ -221,7 +226,7 @@ def test_the_check_sees_what_it_should(scene: Scene) -> None:
     )
     assert len(scene.page.evaluate(CHECK_PAGE)) == 3
     scene.page.evaluate("fetch('http://127.0.0.2:1/').catch(() => 0)")
-    assert any("127.0.0.2" in fault for fault in scene.window.faults)
+    scene.wait_for_faults("127.0.0.2", 1)
     scene.window.faults.clear()
 
 
@@ -238,8 +243,6 @@ def test_the_policy_stands_behind_all_that(scene: Scene) -> None:
           document.body.setAttribute("style", "color: red");
         }"""
     )
-    scene.page.wait_for_timeout(200)
+    scene.wait_for_faults("Content Security Policy", 3)
     assert scene.page.evaluate("window.ran") is None
-    refused = [fault for fault in scene.window.faults if "Content Security Policy" in fault]
-    assert len(refused) >= 3, scene.window.faults
     scene.window.faults.clear()

@@ -128,7 +128,13 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
     home = ("--home", str(peer.home))
     lichen("publish", *home, stdin=b'{"type":"post","text":"%d filler"}\n' % 7 * 300)
     own = lichen("whoami", *home).out.strip()
-    wait_until(lambda: lichen("status", *home, "--json").lines[0]["folding"] is None)
+
+    def is_folded() -> bool:
+        """A private view that is behind would read the damaged page at the next start."""
+        views = lichen("status", *home, "--json").lines[0]["views"]
+        return all(view["folded"] == view["total"] for view in views)
+
+    wait_until(is_folded)
     assert peer.end() == Exit.DONE
     log = peer.home / "log.db"
     with log.open("r+b") as file:
@@ -208,11 +214,11 @@ def test_what_dies_instead_of_coming_back_is_told(
 
     begin(peer, lichen)
     peer.spoil(11)
-    monkeypatch.setattr(keeper, "PEER_S_MAX", 2.0)
     source = keeper.LoneKeeper.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:
         peer.process.kill()
+        monkeypatch.setattr(keeper, "PEER_S_MAX", 0.5)
         async for record in source(self, name, *args):
             yield record
 

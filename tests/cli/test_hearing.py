@@ -2,7 +2,10 @@
 
 import asyncio
 import contextlib
+import itertools
+import time
 from collections.abc import Sequence
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -25,9 +28,14 @@ def tell(client: Any, notices: Sequence[Notice], *, is_json: bool = False) -> No
         hearing = Hearing(Output(is_json=is_json))
         for notice in notices:
             hearing.announce(notice)
-        with contextlib.suppress(TimeoutError):
-            async with asyncio.timeout(0.05):
-                await hearing.tell(client)
+        take = hearing._waiting.get
+
+        async def take_or_end() -> Any:
+            return await take() if hearing._flood.count else hearing._waiting.get_nowait()
+
+        hearing._waiting.get = take_or_end
+        with contextlib.suppress(asyncio.QueueEmpty):
+            await hearing.tell(client)
 
     asyncio.run(main())
 
@@ -35,6 +43,8 @@ def tell(client: Any, notices: Sequence[Notice], *, is_json: bool = False) -> No
 @pytest.fixture(autouse=True)
 def no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hearing_module, "SUM_S", 0.01)
+    clock = SimpleNamespace(monotonic=itertools.count(1, 0.001).__next__, strftime=time.strftime)
+    monkeypatch.setattr(hearing_module, "time", clock)
 
 
 def told(capfd: pytest.CaptureFixture[str]) -> list[str]:

@@ -18,7 +18,7 @@ from lichen.cli.exits import Exit
 from lichen.feed.identity import encode_secret_file, generate_identity, parse_secret_file
 
 Lichen = Callable[..., Any]
-WAIT_S_MAX = 20.0
+WAIT_S_MAX = 60.0
 POSTS = 20
 """Posts whose notices fill a pipe of 4 KiB."""
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="

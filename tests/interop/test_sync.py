@@ -29,7 +29,7 @@ def connect(lichen: Peer, other: Peer, dialler: str) -> None:
 def hear(peer: Peer, feed: str) -> int:
     """Return when the next message of a feed was added by a watched peer."""
     while True:
-        seen_feed, _sequence, at = peer.seen.get(timeout=10)
+        seen_feed, _sequence, at = peer.seen.get(timeout=SYNC_S_MAX)
         if seen_feed == feed:
             return at
 

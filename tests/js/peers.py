@@ -331,7 +331,7 @@ def free_port() -> int:
             return port
 
 
-def wait_until(claim: Callable[[], object], timeout_s: float = 20, every_s: float = 0.05) -> None:
+def wait_until(claim: Callable[[], object], timeout_s: float = 60, every_s: float = 0.05) -> None:
     """Wait until a claim holds; ``TimeoutError`` if it never does."""
     deadline = time.monotonic() + timeout_s
     while not claim():

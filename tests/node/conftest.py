@@ -96,18 +96,14 @@ def open_calls(tmp_path: Path) -> OpenClient:
 
 
 @pytest.fixture(scope="session")
-def link_up() -> Callable[..., Any]:
+def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
     """Let one peer dial another, and return once both know."""
 
     async def connect(one: Service, other: Service) -> None:
         client = OfflineClient(one)
         assert other.doors is not None
         await client.call("conn.connect", other.doors.addresses()[0])
-        for _ in range(500):
-            if {one.keyring.id} <= {peer.peer for peer in other.shell.brain.snapshot().peers}:
-                return
-            await asyncio.sleep(0.01)
-        raise AssertionError("the other peer has not noticed")
+        await until(lambda: one.keyring.id in {p.peer for p in other.shell.brain.snapshot().peers})
 
     return connect
 

@@ -25,7 +25,15 @@ from lichen.node import service as service_module
 from lichen.node.home import network_key_default
 from lichen.store.store import Store
 from lichen.wire.connection import Connection
-from lichen.wire.events import BodyType, CallKind, CallReceived, EndCall, OpenCall, SendItems
+from lichen.wire.events import (
+    BodyType,
+    CallKind,
+    CallReceived,
+    EndCall,
+    ItemsReceived,
+    OpenCall,
+    SendItems,
+)
 
 OpenPeer = Callable[..., Any]
 LinkUp = Callable[..., Any]
@@ -237,11 +245,19 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     twin = bob.on_another_machine(6)
     twin.write(6, {"type": "post", "text": "another life"})
 
+    def has_told(what: str) -> bool:
+        steps = recorded[0].recording().steps
+        return any(step.event[what] for step in steps if step.event["is"] == "Ingested")
+
     async def run() -> None:
         async with open_peer("anna") as anna:
             await anna.publish([follow(alice.id), follow(bob.id)])
             await until(lambda: {alice.id, bob.id} <= anna.shell.brain.hops().keys())
-            for texts in (spoilt, [m.data for m in bob.messages], [m.data for m in twin.messages]):
+            for texts, is_taken in (
+                (spoilt, lambda: has_told("rejected")),
+                ([m.data for m in bob.messages], lambda: anna.store.log.received(bob.id) == 10),
+                ([m.data for m in twin.messages], lambda: has_told("forks")),
+            ):
                 liar = await Stranger(anna).connect()
                 args = b'[{"version":3,"format":"classic"}]'
                 await liar.say(OpenCall(1, ("ebt", "replicate"), args, CallKind.DUPLEX))
@@ -252,9 +268,9 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
                     OpenCall(3, ("rm", "-rf"), b"[]", CallKind.SOURCE),
                     OpenCall(4, ("createHistoryStream",), b'[{"id":1e999}]', CallKind.SOURCE),
                 )
-                await asyncio.sleep(0.1)
+                await liar.until(lambda liar=liar: ItemsReceived in map(type, liar.heard))
                 await liar.say(SendItems(1, BodyType.JSON, texts * 2))
-                await asyncio.sleep(0.2)
+                await until(is_taken)
                 await liar.say(SendItems(1, BodyType.JSON, [b'{"author":', b"[[[]"]))
                 liar.hang_up()
                 await until(lambda: not anna.shell.brain.snapshot().peers)
@@ -262,9 +278,6 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     asyncio.run(run())
     (anna,) = check(recorded)
     assert anna.reports["Ingested"] >= 2
-    told = [s.event for s in recorded[0].recording().steps if s.event["is"] == "Ingested"]
-    assert any(event["rejected"] for event in told)
-    assert any(event["forks"] for event in told)
 
 
 def test_letters_changed_on_the_way_are_found_by_the_audit(

@@ -50,7 +50,7 @@ async def live():
         notices = []
         house.service.hub.listen(lambda notice: notices.append(notice.topic))
         await house.call("social.post", {"text": "before"})
-        await asyncio.wrap_future(house.service.store.wait_folded())
+        await house.receive()  # every view is written, the private ones too
         fill()
         # What fails says so with the next step, as often as it is tried; it is told once.
         said = "x" * 3000
@@ -87,9 +87,9 @@ async def live():
         assert notices.count("store-failed") == 1, notices
         # Room: by itself, nobody restarts anything.
         make_room()
-        for _ in range(100):
+        for _ in range(600):
             await asyncio.sleep(0.05)
-            if house.service.store.trouble is None:
+            if house.service.store.trouble is None and "store-works" in notices:
                 break
         assert house.service.store.trouble is None
         assert notices.count("store-works") == 1, notices

@@ -260,6 +260,7 @@ def test_signatures_of_a_file_are_checked_behind_and_told(
         async with open_calls() as calls:
             with monkeypatch.context() as patch:
                 patch.setattr(auditor, "CALM_S", 1e6)
+                patch.setattr(auditor, "WAIT_S_MAX", 1e6)
                 await import_lines(calls, tmp_path / "log", map(line, alice.messages))
                 status = await calls.call("status")
                 assert (status["messages"], status["unaudited"]) == (100, 99)
@@ -287,6 +288,7 @@ def test_all_signatures_are_checked_at_once_or_waited_for(
     async def run() -> None:
         async with open_calls() as calls:
             monkeypatch.setattr(auditor, "CALM_S", 1e6)
+            monkeypatch.setattr(auditor, "WAIT_S_MAX", 1e6)
             file = tmp_path / "log"
             told = await import_lines(calls, file, map(line, alice.messages), verify="all")
             assert (told["accepted"], told["unaudited"]) == (40, 0)

@@ -108,6 +108,8 @@ def test_what_a_check_or_the_doctor_finds_is_remembered(
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish([POST] * 20)
+            names = [each.name for each in peer.store.views.progress()]
+            await asyncio.wrap_future(peer.store.wait_folded(*names))  # no view meets the damage
             spoil(tmp_path / "peer", 7)
             client = OfflineClient(peer)
             assert (await client.call("status"))["damage"] is None

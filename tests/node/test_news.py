@@ -154,6 +154,11 @@ def test_a_log_that_cannot_be_read_is_told_and_does_no_more_harm(
     asyncio.run(run())
 
 
+async def fold_all(store: Any) -> None:
+    """Wait for every view that the doctor reports, the private ones too."""
+    await asyncio.wrap_future(store.wait_folded(*(each.name for each in store.views.progress())))
+
+
 async def examine(calls: Any) -> dict[str, Any]:
     findings = await calls.call("lichen.doctor")
     for finding in findings:
@@ -166,7 +171,7 @@ def test_doctor_of_a_healthy_peer(open_peer: OpenPeer, open_calls: OpenCalls) ->
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish([POST])
-            await asyncio.wrap_future(peer.store.wait_folded())
+            await fold_all(peer.store)
             found = await examine(calls)
             bad = {name for name, each in found.items() if each["verdict"] != "ok"}
             assert bad <= {"network", "disk"}
@@ -212,7 +217,7 @@ def test_doctor_finds_a_damaged_log(open_peer: OpenPeer, open_calls: OpenCalls) 
     async def run() -> None:
         async with open_peer() as peer:
             await peer.publish([{"type": "post", "text": "x" * 4000}] * 300)
-            await asyncio.wrap_future(peer.store.wait_folded())
+            await fold_all(peer.store)
             path = peer.home.directory / "log.db"
         damage(path)
         async with open_peer() as peer, open_calls() as calls:

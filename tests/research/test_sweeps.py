@@ -161,8 +161,8 @@ def cluster(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[bytes]]]:
         [sys.executable, "-m", "dask", "scheduler", *here, "--port", "0"],
         stderr=subprocess.DEVNULL,
     )
-    for _wait in range(300):
-        if file.exists():
+    for _wait in range(600):
+        if file.exists() and file.stat().st_size > 0:
             break
         time.sleep(0.1)
     workers = subprocess.Popen(

@@ -123,7 +123,8 @@ async def test_slow_target_loses_its_tunnel_and_others_go_on(at: Any, monkeypatc
     assert at.room.figures()["buffered_bytes"] < limits.QUEUE_BYTES_HIGH + 1_000_000
 
 
-async def test_paused_sender_goes_on_when_the_target_reads(at: Any) -> None:
+async def test_paused_sender_goes_on_when_the_target_reads(at: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr(limits, "STALL_S_MAX", 60)
     sender, slow = await at.caller(), await at.caller()
     near, far = await sender.tunnel_to(slow)
     slow.link.pause_reading()

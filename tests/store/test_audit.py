@@ -269,6 +269,7 @@ def test_an_own_feed_from_elsewhere_is_not_built_on_before_its_audit(
     ada = author(1)
     with monkeypatch.context() as patch:
         patch.setattr(auditor, "CALM_S", 1e6)
+        patch.setattr(auditor, "WAIT_S_MAX", 1e6)
         chain_first(store, ada.posts(5))
         with pytest.raises(OwnFeedUnaudited):
             store.publish([b'{"type":"post"}'], ada.identity, 1.6e12).result(10)
@@ -423,6 +424,7 @@ def test_what_was_read_before_a_cut_marks_nothing_after_it(
     store = open_store()
     with monkeypatch.context() as patch:
         patch.setattr(auditor, "CALM_S", 1e6)
+        patch.setattr(auditor, "WAIT_S_MAX", 1e6)
         ada = author(1)
         chain_first(store, liars_feed(author, 5, 9))
         audit(store)

@@ -1,6 +1,7 @@
 """The disk says no: nothing is half written, nothing is believed, and the next batch works."""
 
 from collections.abc import Callable
+from queue import SimpleQueue
 from typing import Any
 
 import apsw
@@ -70,16 +71,16 @@ def test_full_disk_of_the_views_is_told_and_waited_for(
     open_store: Callable[..., Store], author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.views.engine.RETRY_S", 0.01)
-    notices: list[str] = []
-    store = open_store(on_notice=notices.append)
+    notices: SimpleQueue[str] = SimpleQueue()
+    store = open_store(on_notice=notices.put)
     db = store._engine._db
     limit = db.pragma("max_page_count")
     db.pragma("max_page_count", db.pragma("page_count"))
     store.ingest(author(1).posts(500)).result(10)
     future = store.wait_folded()
+    assert "disk full" in notices.get(timeout=30)
     with pytest.raises(TimeoutError):
         future.result(0.1)
-    assert "disk full" in notices[0]
     assert store.log.last_no == 500
     store._submit(lambda: db.pragma("max_page_count", limit))
     future.result(10)

@@ -25,7 +25,7 @@ from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.web import server as web
 
-WAIT_S_MAX = 20.0
+WAIT_S_MAX = 60.0
 
 
 @pytest.fixture

@@ -222,14 +222,17 @@ def test_process_that_does_not_start_is_not_missed(
 def test_idle_process_is_let_go_and_comes_again(
     author: MakeAuthor, make_chainer: MakeChainer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(chaining, "IDLE_S", 0.05)
     alice = author(1)
     alice.posts(64)
     told: list[str] = []
     chainer = make_chainer(on_notice=told.append)
     for _ in range(2):
         ready(chainer)
-        until(lambda: chainer._process is None)
+        with monkeypatch.context() as patch:
+            patch.setattr(chaining, "IDLE_S", 0.05)
+            with chainer._changed:
+                chainer._changed.notify_all()
+            until(lambda: chainer._process is None)
         assert not chainer.is_ready
         assert pass_through(chainer, alice.sent).result(WAIT_S) == alice.sent
         until(lambda: chainer._process is not None)
