@@ -140,6 +140,10 @@ bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py
 
+.PHONY: campaign-full
+campaign-full: ## all of `make test`, with the large tests at their full size
+	LICHEN_FULL_SIZE=1 $(MAKE) test
+
 campaign-canonical: setup js ## one million values and messages compared with V8
 	LICHEN_CANONICAL_COUNT=1000000 LICHEN_QUICK_COUNT=3000000 $(BIN)/pytest --timeout 0 tests/feed/test_quick.py tests/interop/test_canonical.py tests/interop/test_verdicts.py
 

@@ -4,8 +4,10 @@ They read English, whatever the machine speaks: the command line chooses when it
 """
 
 import asyncio
+import gc
 import os
 import signal
+import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -27,6 +29,12 @@ from lichen.node.service import Service
 from lichen.store.audit import auditor
 from lichen.web import server as web
 
+sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
+
+from sizes import sized  # noqa: E402 (found by the line above)
+
+# Look for garbage rarely: a full collection visits the objects of thousands of tests.
+gc.set_threshold(20_000)
 os.environ["LICHEN_LANGUAGE"] = "en"
 # Tests start hundreds of processes; without bytecode on disk each compiles all that it imports.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -35,7 +43,11 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 # What a property says holds on a busy machine, too: no example has to be quick.
 settings.register_profile(
-    "patient", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "patient",
+    settings(),
+    max_examples=sized(40, 100),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("patient")
 

@@ -1,12 +1,14 @@
 """Looking through the page that is open: axe finds nothing, nothing is wider than the window.
 
-A page is loaded once and looked at wide and narrow, light and dark.
+A page is loaded once and looked at wide and light, then narrow and dark, by all rules. At full size
+the contrasts of the other two combinations are checked too.
 """
 
 from pathlib import Path
 
 import axe_playwright_python
 from playwright.sync_api import Page
+from sizes import sized
 from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")
@@ -34,14 +36,15 @@ TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
 
 def look_through(page: Page) -> None:
     """Look at the page that is open in every light and width."""
-    page.evaluate(AXE)
-    for size in (WIDE, NARROW):
+    if not page.evaluate("Boolean(window.axe?.run)"):
+        page.evaluate(AXE)
+    for size, main_light in ((WIDE, "light"), (NARROW, "dark")):
         page.set_viewport_size(size)
         assert page.evaluate(TOO_WIDE) == []
-        for light in ("light", "dark"):
+        for light in sized((main_light,), ("light", "dark")):
             page.emulate_media(color_scheme=light, reduced_motion="reduce")
             # What else there is to find does not depend on the light.
-            found = page.evaluate(RUN_AXE, ["color-contrast"] if light == "dark" else None)
+            found = page.evaluate(RUN_AXE, None if light == main_light else ["color-contrast"])
             assert found["violations"] == [], (page.url, size, light)
             assert found["contrasts"] > 0, "the contrasts were not looked at"
     for size in (NARROWEST, ZOOMED):

@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import Browser, Page
+from sizes import sized
 from village import Person, bring
 from windows import MakeWebPeer, Window
 
@@ -27,6 +28,8 @@ PAYLOADS = [
 ]
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
+OWN_PAGE_EVERY = sized(8, 1)
+"""Lists show every payload. Of the pages that show a single one, every so many is read."""
 OPENED_EVERY = 20
 PACKED = 6
 POST_CHARACTERS_MAX = 5000
@@ -182,7 +185,7 @@ def test_names_of_people(scene: Scene) -> None:
     scene.open(f"/people/{segment_of(scene.author.id)}")
     scene.open(f"/people/{segment_of(scene.window.peer.feed)}")
     people = [segment_of(Person(number + 100).id) for number in range(len(PAYLOADS))]
-    scene.read([f"/people/{feed}" for feed in people])
+    scene.read([f"/people/{feed}" for feed in people[::OWN_PAGE_EVERY]])
     scene.read([f"/people/{feed}/edit" for feed in people[::10]])
 
 
@@ -199,7 +202,8 @@ def test_search_and_channels(scene: Scene) -> None:
     asked = ("script OR img OR alert", "svg OR onerror OR style", "type:post", "javascript OR data")
     scene.read([f"/search?q={quote(question)}" for question in asked])
     scene.read([f"/write?channel={text}" for text in packed])
-    scene.read([f"/channel/{quote(text, safe='')}" for text in TEXTS if text.strip("./")])
+    channels = [quote(text, safe="") for text in TEXTS if text.strip("./")]
+    scene.read([f"/channel/{channel}" for channel in channels[::OWN_PAGE_EVERY]])
 
 
 def test_what_one_types_oneself(scene: Scene) -> None:

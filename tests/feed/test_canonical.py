@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.feed.canonical import (
     NESTING_MAX,
@@ -129,7 +130,7 @@ def test_a_written_number_reads_back(number: float) -> None:
         assert float(text) == number
 
 
-@settings(max_examples=600)
+@settings(max_examples=sized(100, 600))
 @given(json_texts.map(str.encode))
 @example(b'{"b":1,"2":2,"a":3}')
 @example(b'{"\\u0032":1,"a":{"b":1,"10":[],"9":{}}}')
@@ -143,7 +144,7 @@ def test_the_quick_way_writes_what_the_exact_way_writes(data: bytes) -> None:
     assert outcome(canonicalize, data) == outcome(canonicalize_exactly, data)
 
 
-@settings(max_examples=300)
+@settings(max_examples=sized(100, 300))
 @given(st.binary(max_size=40) | st.text(max_size=40).map(lambda t: t.encode("utf-8", "replace")))
 @example(b'"\xff"')
 @example(b'"\xed\xa0\x80"')

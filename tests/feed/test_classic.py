@@ -9,6 +9,7 @@ import msgspec
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.feed.canonical import JsonValue, canonicalize_exactly, encode_compact, encode_indented
 from lichen.feed.formats import ContentError, FeedFormat
@@ -454,7 +455,7 @@ foreign_timestamps = st.builds(
 )
 
 
-@settings(max_examples=300)
+@settings(max_examples=sized(100, 300))
 @given(contents | foreign_contents, foreign_timestamps, st.booleans())
 @example(b'{"type":"post","text":"hello"}', b"1500000000000.0625", True)
 @example(b'{"type":"post","5":"hello"}', b"0.1", False)
@@ -504,7 +505,7 @@ def read_as_any_peer_would(data: bytes) -> RawMessage | Rejected:
     return raw
 
 
-@settings(max_examples=300)
+@settings(max_examples=sized(100, 300))
 @given(st.data())
 def test_a_changed_message_is_never_believed_nor_raises(draw: st.DataObject) -> None:
     data = write(content={"type": "post", "text": "héllo", "n": [1, 2.5, {"0": None}]})

@@ -8,6 +8,7 @@ import random
 
 import msgspec
 import pytest
+from sizes import sized
 
 from lichen.feed.canonical import canonicalize_exactly
 from lichen.feed.formats.classic import ClassicFormat
@@ -15,7 +16,7 @@ from lichen.feed.formats.classic_quick import chain_quickly
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import ChainedMessage, FeedState, MsgId, RawMessage, Rejected
 
-COUNT = int(os.environ.get("LICHEN_QUICK_COUNT", "20000"))
+COUNT = int(os.environ.get("LICHEN_QUICK_COUNT", sized("5000", "20000")))
 FORMAT = ClassicFormat()
 ME = generate_identity(b"\x07" * 32).id
 PREVIOUS = MsgId("%" + "A" * 43 + "=.sha256")

@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
-EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", "200"))
+EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
 BOXES = runpy.run_path(str(Path(__file__).parent / "box_targets.py"))
 
 

@@ -11,10 +11,11 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.wire.packets import pack_header
 
-EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", "150"))
+EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
 TARGETS = runpy.run_path(str(Path(__file__).parent / "wire_targets.py"))["TARGETS"]
 
 bodies = st.one_of(

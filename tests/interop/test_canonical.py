@@ -7,11 +7,13 @@ import struct
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 
+from sizes import sized
+
 from lichen.feed.canonical import JsonError, canonicalize, canonicalize_exactly
 
 RunNode = Callable[..., list[bytes]]
 
-COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", "20000"))
+COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", sized("5000", "20000")))
 ROUND = 20_000
 
 WORDS = [

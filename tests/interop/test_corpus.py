@@ -6,10 +6,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 from lichen_peer import split_line
+from sizes import sized
 
 from lichen.lab.corpus import generate_corpus
 
-MESSAGES = 5000
+MESSAGES = sized(1500, 5000)
 
 
 def test_both_validators_accept_every_message_of_a_corpus(

@@ -8,10 +8,11 @@ import pytest
 from lichen_peer import LichenPeer, split_line
 from peers import PeerError
 from scenes import SYNC_S_MAX, MakePeer
+from sizes import sized
 
 from lichen.lab.corpus import generate_corpus
 
-MESSAGES = 1500
+MESSAGES = sized(600, 1500)
 AUTHORS = 12
 
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from lichen_room import LichenRoom
 from peers import PeerError, wait_until
+from sizes import sized
 
 from lichen.feed.invites import ROOM_SEED
 from lichen.feed.tunnels import tunnel_address
@@ -76,7 +77,7 @@ def test_a_friend_link_makes_a_member_and_carries_much(own_room: Any, make_peer:
     host, guest = make_peer("lichen"), make_peer("lichen")
     host.call("invite.accept", own_room.invite())
     link = host.call("invite.friend")["link"]
-    last = [host.publish_many([POST] * 1000) for _ in range(6)][-1]
+    last = [host.publish_many([POST] * 1000) for _ in range(sized(2, 6))][-1]
     blob = host.add_blob(os.urandom(4 << 20))
     host.stop()
     with pytest.raises(PeerError, match="not in the room"):

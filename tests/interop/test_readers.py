@@ -10,12 +10,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from sizes import sized
+
 from lichen.feed.addresses import AddressError, encode_address, parse_addresses, parse_net_address
 from lichen.feed.identity import SecretError, generate_identity, parse_secret_file
 from lichen.gossip.exchange.notes import decode_note, parse_notes
 
 RunNode = Callable[..., list[bytes]]
-COUNT = 2_000
+COUNT = sized(600, 2_000)
 
 KEY = "+MDEgxFBU1cqQ/gsr1m0ISOda5K3F3B60Rg9yudbYNc="
 FEED = f"@{KEY}.ed25519"
@@ -78,7 +80,7 @@ def test_addresses(run_node: RunNode, modern_modules: Path) -> None:
         found = (address.host, address.port, address.key)
         assert found == (host, place["port"], place["key"]), text
         compared += 1
-    assert compared > 100
+    assert compared > COUNT / 20
 
 
 def write_value(rng: random.Random, depth: int = 0) -> Any:

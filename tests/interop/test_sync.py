@@ -12,11 +12,12 @@ from scenes import (
     make_contents,
     wait_for_connection,
 )
+from sizes import sized
 
 KINDS = ("modern", "legacy")
 ALL_KINDS = (*KINDS, "legacy-without-ebt")
 DIALLERS = ("lichen dials", "lichen is dialled")
-MESSAGES = 2000
+MESSAGES = sized(600, 2000)
 LIVE_MESSAGES = 5
 
 

@@ -15,6 +15,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from sizes import sized
+
 from lichen.feed.canonical import JsonValue, canonicalize_exactly, encode_compact
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import bytes_to_sign, generate_identity
@@ -23,7 +25,7 @@ from lichen.feed.refs import is_msg_id
 
 RunNode = Callable[..., list[bytes]]
 
-COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", "5000"))
+COUNT = int(os.environ.get("LICHEN_CANONICAL_COUNT", sized("2000", "5000")))
 ROUND = 20_000
 
 AUTHORS = [generate_identity(bytes([n]) * 32) for n in range(3)]

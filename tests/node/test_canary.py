@@ -74,6 +74,12 @@ class Texts:
 APPS = (*all_apps(), App("mail", "lichen.apps.social", private_views=(Texts(),)))
 
 
+@pytest.fixture(autouse=True)
+def _short_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
+    """No other peer is there to wait for."""
+    monkeypatch.setattr("lichen.node.carrying.once.QUIET_S", 0.0)
+
+
 def holding(folder: Path) -> set[str]:
     """Return the files below a folder that hold the private text."""
     files = [path for path in folder.rglob("*") if path.is_file() and not path.is_socket()]

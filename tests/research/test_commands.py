@@ -10,6 +10,7 @@ from typing import Any
 
 import msgspec
 import pytest
+from sizes import sized
 
 from lichen.cli.commands.laboratory import running, tables
 from lichen.research.experiments.catalogue import EXPERIMENTS
@@ -72,7 +73,8 @@ def test_report_needs_nothing_else_and_has_a_picture(
     name: str, lichen: Lichen, tmp_path: Path
 ) -> None:
     file = tmp_path / "report.html"
-    ended = lichen("lab", "run", name, EXPERIMENTS[name].size.flag, "200", "--report", str(file))
+    size = sized("30", "200") if name == "gossip" else "200"
+    ended = lichen("lab", "run", name, EXPERIMENTS[name].size.flag, size, "--report", str(file))
     assert ended.code == 0
     text = file.read_text("utf-8")
     parser = _Links()

@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 import pytest
+from sizes import sized
 
 from lichen.lab.world.garbage import rare_collections
 from lichen.research.experiments.catalogue import (
@@ -58,6 +59,7 @@ def test_a_newcomer_reads_the_nearest_people_long_before_all_is_there() -> None:
 
 
 def test_nothing_depends_on_pythons_hash_seed() -> None:
+    values = sized(SMALL, {name: {"peers": 30 if name == "gossip" else 200} for name in SMALL})
     script = (
         "from lichen.research.experiments.catalogue import EXPERIMENTS\n"
         "from lichen.research.experiments.experiment import perform\n"
@@ -66,18 +68,18 @@ def test_nothing_depends_on_pythons_hash_seed() -> None:
         "from lichen.research.reproduce.catalogue import load\n"
         "from lichen.research.reproduce.table import Effort\n"
         "for name, one in EXPERIMENTS.items():\n"
-        "    run = perform(one, 7, {'peers': 30 if name == 'gossip' else 200})\n"
+        f"    run = perform(one, 7, {values}[name])\n"
         "    print(run.line())\n"
         "    print(report([run], words_for('en')))\n"
         "for name in ('gossip/trees', 'beeps/loss', 'small_world/repair', 'slime/shortest-path'):\n"
-        "    print(load(name).rows(Effort(3, 0.1)))\n"
+        f"    print(load(name).rows(Effort(3, {sized(0.02, 0.1)})))\n"
     )
     outputs = {
         subprocess.run(
             [sys.executable, "-c", script],
             capture_output=True,
             check=True,
-            env={**os.environ, "PYTHONHASHSEED": seed},
+            env={**os.environ, "PYTHONHASHSEED": seed, "NUMBA_DISABLE_JIT": sized("1", "0")},
         ).stdout
         for seed in ("0", "4242")
     }

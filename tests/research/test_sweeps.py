@@ -13,6 +13,7 @@ import distributed
 import msgspec
 import psutil
 import pytest
+from sizes import sized
 
 from lichen.research import parallel
 from lichen.research.experiments.catalogue import FLOOD
@@ -21,7 +22,9 @@ from lichen.research.seeds import parse_seeds
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
 Lichen = Callable[..., Any]
-LICHEN = (sys.executable, "-m", "lichen")
+PYTHON = ("env", f"NUMBA_DISABLE_JIT={sized(1, 0)}", sys.executable)
+"""Each worker would compile for seconds what it then runs for milliseconds."""
+LICHEN = (*PYTHON, "-m", "lichen")
 PEERS = [200, 300]
 
 
@@ -167,7 +170,7 @@ def cluster(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[bytes]]]:
         time.sleep(0.1)
     workers = subprocess.Popen(
         [
-            *(sys.executable, "-m", "dask", "worker", *here),
+            *(*PYTHON, "-m", "dask", "worker", *here),
             *("--nworkers", "2", "--nthreads", "1", "--local-directory", str(tmp_path)),
         ],
         stderr=subprocess.DEVNULL,

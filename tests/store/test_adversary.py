@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.feed.canonical import canonicalize
 from lichen.feed.content import contact_of
@@ -223,7 +224,7 @@ def test_each_lie_at_each_place(
     together=st.booleans(),
     audits_between=st.booleans(),
 )
-@settings(max_examples=40, deadline=None)
+@settings(max_examples=sized(20, 40), deadline=None)
 def test_many_lies_at_once(
     truths: list[Feeds],
     open_store_in: OpenStoreIn,

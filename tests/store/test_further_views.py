@@ -15,6 +15,7 @@ import msgspec
 import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.store.errors import DAMAGED, StoreClosed, StoreReadFailed
 from lichen.store.log import Log
@@ -220,7 +221,7 @@ events = st.one_of(
 )  # fmt: skip
 
 
-@settings(deadline=None, max_examples=60)
+@settings(deadline=None, max_examples=sized(20, 60))
 @given(happened=st.lists(events, max_size=25))
 @example(happened=[lambda peer: peer.folding.fold(), lambda peer: peer.learn(1)])
 def test_files_end_alike_in_any_order(

@@ -1,10 +1,12 @@
 """Every route of the real application turns away what does not come from this peer's own pages."""
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import pytest
+from sizes import sized
 from starlette.datastructures import Headers
 from starlette.routing import Route
 
@@ -108,14 +110,18 @@ def test_nothing_foreign_reaches_a_route(visit: Visit, monkeypatch: pytest.Monke
         reached = watch_handlers(monkeypatch)
         link = house.server.access.make_link(house.server.origin).url
         tried = 0
+        step = sized(11, 1)  # every route and every header; at full size, every pair of them
+        turns: Counter[str] = Counter()
         for method, path, _declared in routes_of(house):
-            for headers in foreign_headers(house, method):
+            turns[method] += 1
+            for headers in [*foreign_headers(house, method)][turns[method] % step :: step]:
                 answer = await house.browser.request(method, path, headers=headers)
                 assert answer.status_code == 403, (method, path, headers)
                 assert_tells_nothing(house, answer)
                 assert HEADERS.items() <= dict(answer.headers).items()
                 tried += 1
-        assert tried > 1000
+        assert tried > 1000 / step
+        assert min(turns["GET"], turns["POST"]) >= step
         assert reached == []
         assert (await house.browser.get(link, headers={"sec-fetch-site": "cross-site"})
                 ).status_code == 403  # fmt: skip

@@ -9,6 +9,7 @@ import re
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.feed.message import FeedId
 from lichen.web import map as plan_of
@@ -74,7 +75,7 @@ def test_places_are_apart_however_far_each_stands_beside_its_own() -> None:
 PEOPLE = st.lists(st.integers(0, 2**32), min_size=1, max_size=40, unique=True)
 
 
-@settings(max_examples=200)
+@settings(max_examples=sized(60, 200))
 @given(PEOPLE, st.integers(0, 40), st.lists(st.integers(2**33, 2**34), max_size=8, unique=True))
 def test_nobody_stands_on_somebody_else_or_outside(
     seeds: list[int], linked_count: int, at_the_door: list[int]

@@ -5,6 +5,7 @@ from collections.abc import Callable
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from sizes import sized
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.wire.boxstream import BODY_BYTES_MAX, HEADER_BYTES
@@ -213,7 +214,7 @@ def converse(first: Connection, second: Connection, cut: Callable[[bytes], list[
 
 class TestTalk:
     def test_any_cutting_gives_the_same_events(self, make_strangers: MakePair) -> None:
-        @settings(max_examples=60, deadline=None)
+        @settings(max_examples=sized(20, 60), deadline=None)
         @given(st.lists(st.integers(1, 300), min_size=1, max_size=30))
         def check(sizes: list[int]) -> None:
             def cut(data: bytes) -> list[bytes]:

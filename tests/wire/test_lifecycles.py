@@ -13,6 +13,7 @@ from hypothesis.stateful import (
     multiple,
     rule,
 )
+from sizes import sized
 
 from lichen.wire.connection import Connection
 from lichen.wire.events import (
@@ -172,4 +173,4 @@ class CallLives(RuleBasedStateMachine):
 
 
 TestCallLives = CallLives.TestCase
-TestCallLives.settings = settings(max_examples=60, stateful_step_count=40, deadline=None)
+TestCallLives.settings = settings(max_examples=sized(20, 60), stateful_step_count=40, deadline=None)

@@ -1,14 +1,13 @@
 """Private groups in a terminal, by two people on one machine."""
 
 import json
-import os
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
+from commanding import run_command
 
 Ended = subprocess.CompletedProcess[str]
 Lichen = Callable[..., Ended]
@@ -19,15 +18,7 @@ def lichen(tmp_path: Path) -> Lichen:
     """Return what runs a command of somebody, on a data folder of their own."""
 
     def lichen(who: str, *arguments: str, stdin: str = "") -> Ended:
-        return subprocess.run(
-            [sys.executable, "-m", "lichen", *arguments],
-            env={**os.environ, "LICHEN_HOME": str(tmp_path / who), "LICHEN_LANGUAGE": "en"},
-            input=stdin,
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=60,
-        )
+        return run_command(tmp_path / who, *arguments, stdin=stdin)
 
     return lichen
 

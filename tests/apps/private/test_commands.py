@@ -1,14 +1,13 @@
 """Private conversations in a terminal: who could read a text is said before it is sealed."""
 
 import json
-import os
 import subprocess
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
+from commanding import run_command
 
 Ended = subprocess.CompletedProcess[str]
 Lichen = Callable[..., Ended]
@@ -19,14 +18,7 @@ def lichen(tmp_path: Path) -> Lichen:
     """Return what runs a command on a data folder of its own."""
 
     def lichen(*arguments: str) -> Ended:
-        return subprocess.run(
-            [sys.executable, "-m", "lichen", *arguments],
-            env={**os.environ, "LICHEN_HOME": str(tmp_path / "home"), "LICHEN_LANGUAGE": "en"},
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=60,
-        )
+        return run_command(tmp_path / "home", *arguments)
 
     return lichen
 

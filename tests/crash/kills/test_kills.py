@@ -9,8 +9,9 @@ import sys
 from pathlib import Path
 
 import pytest
+from sizes import sized
 
-KILLS = 48
+KILLS = sized(24, 48)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
 KILLS_UNTIL_FOUND = 60
 BUGS = (

@@ -12,8 +12,9 @@ from lives import Run
 from planted_bugs import BUGS
 from power import CutFailed, Tally, cut_many, live, quick_folder
 from recorder import Recorder
+from sizes import sized
 
-CUTS = 600
+CUTS = sized(200, 600)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
 LIVES_UNTIL_FOUND = 30
 ONLY_BY_KILLS = {"the_lock_stays"}
@@ -25,6 +26,11 @@ RARE = {
 }
 """Bugs that take more lives than every test run has time for."""
 QUICK = sorted(BUGS.keys() - ONLY_BY_KILLS - RARE)
+LIKELY_LIVES = {
+    "the_log_is_cut_before_the_views_let_go": 1,
+    "the_log_is_not_flushed_before_a_cut": 8,
+}
+"""Lives that showed a bug are tried first. One that no longer shows it only costs time."""
 
 
 def test_nothing_is_lost_in_a_power_cut() -> None:
@@ -39,12 +45,12 @@ def test_nothing_is_lost_in_a_power_cut() -> None:
 def test_a_planted_bug_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name](monkeypatch)
     with pytest.raises(CutFailed):
-        live_many(LIVES_UNTIL_FOUND)
+        live_many(LIVES_UNTIL_FOUND, LIKELY_LIVES.get(name, 0))
 
 
-def live_many(lives: int) -> None:
+def live_many(lives: int, first: int = 0) -> None:
     with quick_folder() as folder:
-        for number in range(lives):
+        for number in sorted(range(lives), key=lambda number: number != first):
             live(f"t{number}", folder, Tally())
 
 

@@ -6,6 +6,7 @@
 import os
 
 import pytest
+from sizes import sized
 
 from lichen.lab.checkers.tally import Broken, Tally
 from lichen.lab.faults.acts import Acts
@@ -13,7 +14,7 @@ from lichen.lab.faults.draw import ROLES, draw_plan
 from lichen.lab.faults.fuzz import fuzz
 from lichen.lab.faults.life import CHECKS
 
-SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", "75"))
+SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", sized("30", "75")))
 
 
 def test_all_lives_end_well_and_every_checker_had_something_to_check() -> None:

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from PIL import ExifTags, Image, PngImagePlugin
+from sizes import sized
 
 from lichen.node.attachments import pictures
 from lichen.node.attachments.pictures import SIDE_PIXELS_MAX, prepare_face
@@ -166,7 +167,7 @@ SAMPLES = [with_everything(kind) for kind in ("JPEG", "PNG", "WEBP", "GIF")]
 
 
 @pytest.mark.filterwarnings("ignore::UserWarning")
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=sized(50, 150), deadline=None)
 @given(
     st.sampled_from(SAMPLES),
     st.lists(st.tuples(st.integers(0, 4000), st.integers(0, 255)), min_size=1, max_size=12),

@@ -56,7 +56,7 @@ def test_gaps_stay_gaps_and_drawings_stay_exact() -> None:
         assert made.getpixel((3, 3)) == (200, 10, 10, 90)
     full = opened(shrink_whole(saved(Image.new("RGBA", (9, 9), (1, 2, 3, 255)), "PNG")))
     assert (full.mode, full.getpixel((0, 0))) == ("RGB", (1, 2, 3))
-    noise = Image.effect_noise((1500, 1500), 90)
+    noise = Image.effect_noise((800, 800), 90)
     assert opened(shrink_whole(saved(noise, "PNG"))).format == "JPEG"
     noise.putalpha(90)
     assert opened(shrink_whole(saved(noise, "PNG"))).format == "WEBP"

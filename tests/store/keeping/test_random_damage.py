@@ -11,12 +11,13 @@ from typing import Any
 
 import apsw
 import pytest
+from sizes import sized
 
 from lichen.store.errors import StoreError
 from lichen.store.keeping.report import Depth
 
 Peer = Any
-SEEDS = int(os.environ.get("LICHEN_KEEPING_SEEDS", "10"))
+SEEDS = int(os.environ.get("LICHEN_KEEPING_SEEDS", sized("4", "10")))
 
 
 def flip_bits(content: bytearray, rng: random.Random) -> None:
