@@ -252,7 +252,7 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     async def run() -> None:
         async with open_peer("anna") as anna:
             await anna.publish([follow(alice.id), follow(bob.id)])
-            await until(lambda: {alice.id, bob.id} <= anna.shell.brain.hops().keys())
+            await until(lambda: anna.shell.brain.snapshot().feeds_wanted == 3)
             for texts, is_taken in (
                 (spoilt, lambda: has_told("rejected")),
                 ([m.data for m in bob.messages], lambda: anna.store.log.received(bob.id) == 10),
