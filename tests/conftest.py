@@ -4,8 +4,10 @@ They read English, whatever the machine speaks: the command line chooses when it
 """
 
 import asyncio
+import gc
 import os
 import signal
+import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -28,6 +30,12 @@ from lichen.node.service import Service
 from lichen.store.audit import auditor
 from lichen.web import server as web
 
+sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
+
+from sizes import sized  # noqa: E402 (found by the line above)
+
+# Look for garbage rarely: a full collection visits the objects of thousands of tests.
+gc.set_threshold(20_000)
 os.environ["LICHEN_LANGUAGE"] = "en"
 # Tests start hundreds of processes; without bytecode on disk each compiles all that it imports.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -36,12 +44,23 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 
 # What a property says holds on a busy machine, too: no example has to be quick.
 settings.register_profile(
-    "patient", settings(), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+    "patient",
+    settings(),
+    max_examples=sized(40, 100),
+    deadline=None,
+    suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("patient")
 
 IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 DATA_SHOWN_BYTES_MAX = 100
+ANSWER_S_MAX = 20.0
+ANSWER_LIMITS = (
+    "lichen.node.limits.FOLD_S_MAX",
+    "lichen.web.limits.NUMBER_S_MAX",
+    "lichen.apps.social.search.service.FOLD_S_MAX",
+    "lichen.apps.social.pages.finding.SLOW_S_MAX",
+)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -68,6 +87,15 @@ def _usual_logging() -> Iterator[None]:
     yield
     structlog.reset_defaults()
     log.reset()
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _patient_answers() -> Iterator[None]:
+    """A busy peer soon answers with the part that it has. Tests assert the whole answer."""
+    with pytest.MonkeyPatch.context() as patch:
+        for limit in ANSWER_LIMITS:
+            patch.setattr(limit, ANSWER_S_MAX)
+        yield
 
 
 class Writer(SignedFeed):
@@ -109,7 +137,8 @@ class House:
     async def receive(self, *writers: Writer) -> None:
         """Take in what people wrote, and wait until it can be shown."""
         await self.receive_unfolded(*writers)
-        await asyncio.wrap_future(self.service.store.wait_folded())
+        names = [each.name for each in self.service.store.views.progress()]  # private ones too
+        await asyncio.wrap_future(self.service.store.wait_folded(*names))
 
     async def receive_unfolded(self, *writers: Writer, verifies_all: bool = True) -> None:
         """Take in what people wrote; without ``verifies_all`` signatures wait for the audit."""

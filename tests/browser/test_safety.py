@@ -14,6 +14,7 @@ from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import Browser, Page
+from sizes import sized
 from village import Person, bring
 from windows import MakeWebPeer, Window
 
@@ -27,6 +28,8 @@ PAYLOADS = [
 ]
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
+OWN_PAGE_EVERY = sized(8, 1)
+"""Lists show every payload. Of the pages that show a single one, every so many is read."""
 OPENED_EVERY = 20
 PACKED = 6
 POST_CHARACTERS_MAX = 5000
@@ -97,6 +100,11 @@ class Scene:
             more = self.page.locator("[rel=next], .fold a[href*='after=']").last
             path = more.get_attribute("href") or path if more.count() else path
         return len(opened)
+
+    def wait_for_faults(self, words: str, count: int) -> None:
+        """Wait until the browser has reported so many faults with these words."""
+        while sum(words in fault for fault in self.window.faults) < count:
+            self.page.wait_for_event("console")
 
     def read(self, paths: list[str]) -> None:
         """Read pages as documents, and open some of them."""
@@ -177,7 +185,7 @@ def test_names_of_people(scene: Scene) -> None:
     scene.open(f"/people/{segment_of(scene.author.id)}")
     scene.open(f"/people/{segment_of(scene.window.peer.feed)}")
     people = [segment_of(Person(number + 100).id) for number in range(len(PAYLOADS))]
-    scene.read([f"/people/{feed}" for feed in people])
+    scene.read([f"/people/{feed}" for feed in people[::OWN_PAGE_EVERY]])
     scene.read([f"/people/{feed}/edit" for feed in people[::10]])
 
 
@@ -194,7 +202,8 @@ def test_search_and_channels(scene: Scene) -> None:
     asked = ("script OR img OR alert", "svg OR onerror OR style", "type:post", "javascript OR data")
     scene.read([f"/search?q={quote(question)}" for question in asked])
     scene.read([f"/write?channel={text}" for text in packed])
-    scene.read([f"/channel/{quote(text, safe='')}" for text in TEXTS if text.strip("./")])
+    channels = [quote(text, safe="") for text in TEXTS if text.strip("./")]
+    scene.read([f"/channel/{channel}" for channel in channels[::OWN_PAGE_EVERY]])
 
 
 def test_what_one_types_oneself(scene: Scene) -> None:
@@ -221,7 +230,7 @@ def test_the_check_sees_what_it_should(scene: Scene) -> None:
     )
     assert len(scene.page.evaluate(CHECK_PAGE)) == 3
     scene.page.evaluate("fetch('http://127.0.0.2:1/').catch(() => 0)")
-    assert any("127.0.0.2" in fault for fault in scene.window.faults)
+    scene.wait_for_faults("127.0.0.2", 1)
     scene.window.faults.clear()
 
 
@@ -238,8 +247,6 @@ def test_the_policy_stands_behind_all_that(scene: Scene) -> None:
           document.body.setAttribute("style", "color: red");
         }"""
     )
-    scene.page.wait_for_timeout(200)
+    scene.wait_for_faults("Content Security Policy", 3)
     assert scene.page.evaluate("window.ran") is None
-    refused = [fault for fault in scene.window.faults if "Content Security Policy" in fault]
-    assert len(refused) >= 3, scene.window.faults
     scene.window.faults.clear()

@@ -12,11 +12,12 @@ from scenes import (
     make_contents,
     wait_for_connection,
 )
+from sizes import sized
 
 KINDS = ("modern", "legacy")
 ALL_KINDS = (*KINDS, "legacy-without-ebt")
 DIALLERS = ("lichen dials", "lichen is dialled")
-MESSAGES = 2000
+MESSAGES = sized(600, 2000)
 LIVE_MESSAGES = 5
 
 
@@ -29,7 +30,7 @@ def connect(lichen: Peer, other: Peer, dialler: str) -> None:
 def hear(peer: Peer, feed: str) -> int:
     """Return when the next message of a feed was added by a watched peer."""
     while True:
-        seen_feed, _sequence, at = peer.seen.get(timeout=10)
+        seen_feed, _sequence, at = peer.seen.get(timeout=SYNC_S_MAX)
         if seen_feed == feed:
             return at
 
