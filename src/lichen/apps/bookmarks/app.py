@@ -12,6 +12,6 @@ APP = App(
     methods=later("lichen.apps.bookmarks.service:METHODS"),
     pages=later("lichen.apps.bookmarks.pages:PAGES"),
     private_pages=("/bookmarks",),
-    later("lichen.apps.bookmarks.pages:message_part")=later("lichen.apps.bookmarks.pages:message_part"),
+    message_part=later("lichen.apps.bookmarks.pages:message_part"),
     kinds=(Kind(TYPE, N_("Tag"), lambda _content: "", "bookmarks/kind.html"),),
 )

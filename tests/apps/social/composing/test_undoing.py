@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from lichen.apps.social import holding
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.composing import holding
 from lichen.node.paths import segment_of
 from lichen.node.service import Service
 from lichen.node.work import at_work

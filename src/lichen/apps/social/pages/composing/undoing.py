@@ -7,8 +7,9 @@ from typing import Literal
 
 import msgspec
 
+from lichen.apps.social import holding
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.composing import holding, repeats
+from lichen.apps.social.pages.composing import repeats
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
