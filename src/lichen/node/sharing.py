@@ -46,6 +46,13 @@ class ClientBeside:
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
         client = await self._client_for(name, args)
+        try:
+            return await client.call(name, *args)
+        except ApiError as error:
+            if client is not self._reader or not self._is_held or error.slug != "locked":
+                raise
+        # It reads what only the holder of the directory can: private messages.
+        client = await self._client_for(name, args, needs_whole=True)
         return await client.call(name, *args)
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
@@ -60,26 +67,27 @@ class ClientBeside:
         async for item in _relay(client.binary(name, *args)):
             yield item
 
-    async def _client_for(self, name: str, args: Sequence[JsonValue]) -> "Client":
+    async def _client_for(
+        self, name: str, args: Sequence[JsonValue], *, needs_whole: bool = False
+    ) -> "Client":
         async with self._choosing:
-            client = await self._choose(name, args)
-            self.is_live = client.is_live
-            return client
+            is_reading = not (self._whole or needs_whole) and self._opening.only_reads(name, args)
+            if is_reading and (reader := self._reader or await self._look()):
+                return reader
+            self._whole = self._whole or await self._wait()
+            self.is_live = self._whole.is_live
+            return self._whole
 
-    async def _choose(self, name: str, args: Sequence[JsonValue]) -> "Client":
-        if self._whole is None and self._opening.only_reads(name, args):
-            try:
-                self._reader = self._reader or await self._opening.look(is_writable=self._is_held)
-            except ApiError as error:
-                if not self._is_held and error.slug == "no-identity":
-                    raise self._fault from error
-                if not self._is_held:
-                    raise
-                # Perhaps whoever holds the directory is just making it.
-            else:
-                return self._reader
-        self._whole = self._whole or await self._wait()
-        return self._whole
+    async def _look(self) -> "Client | None":
+        """Open the directory for questions; None if whoever holds it may be just making it."""
+        try:
+            self._reader = await self._opening.look(is_writable=self._is_held)
+        except ApiError as error:
+            if not self._is_held and error.slug == "no-identity":
+                raise self._fault from error
+            if not self._is_held:
+                raise
+        return self._reader
 
     async def _wait(self) -> "Client":
         """Take the directory once it is free, or reach the peer that has come up there."""
