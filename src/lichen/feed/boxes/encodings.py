@@ -26,13 +26,3 @@ def encode_message(key: MsgId | None) -> bytes:
 def encode_direct_key(public: bytes) -> bytes:
     """Write the Curve25519 key of a feed."""
     return b"\x03\x00" + public
-
-
-def encode_po_box_key(public: bytes) -> bytes:
-    """Write the Curve25519 key of a PO box."""
-    return b"\x03\x01" + public
-
-
-def encode_po_box(po_box: bytes) -> bytes:
-    """Write the id of a PO box, which is its key once more."""
-    return b"\x07\x00" + po_box

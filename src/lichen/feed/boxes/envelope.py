@@ -98,15 +98,6 @@ def unbox2(
     return None
 
 
-def unbox2_with(
-    data: bytes, author: FeedId, previous: MsgId | None, read_key: bytes
-) -> bytes | None:
-    """Open one envelope with the read key that ``unbox2`` found in it; None if it does not fit."""
-    context = _context(author, previous)
-    header = _open_header(data, context, read_key)
-    return None if header is None else _open_body(data, context, read_key, header)
-
-
 def cloak(message: MsgId, read_key: bytes) -> bytes:
     """Return the name of a message that only those can tell who opened it; groups are named so."""
     info = encode_slp(b"cloaked_msg_id", encode_message(message))

@@ -10,7 +10,7 @@ passed over. What is used must hold, else the whole content is refused as None.
 """
 
 from binascii import a2b_base64, b2a_base64
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import NewType
 
 import msgspec
@@ -23,8 +23,7 @@ from lichen.feed.boxes.tangles import Tangle, encode_tangle, parse_tangle
 from lichen.feed.boxes.texts import RECPS_MAX, BoxKind, parse_boxed, read_content
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import ChainedMessage, FeedId, Message, MsgId
-from lichen.feed.refs import RefError, is_canonical_base64, is_cloaked_id, is_feed_id, is_msg_id
-from lichen.feed.uris import KeyUri, parse_uri
+from lichen.feed.refs import is_canonical_base64, is_cloaked_id, is_feed_id, is_msg_id
 
 GroupId = NewType("GroupId", str)
 """``%`` + base64 of 32 bytes + ``.cloaked``: a name that tells strangers nothing."""
@@ -75,15 +74,7 @@ class ExcludeMember(msgspec.Struct, frozen=True):
     members: tuple[FeedId, ...]
 
 
-class GroupPoBox(Hidden, frozen=True):
-    """A group's PO box: strangers write to ``po_box``, all members read with ``secret``."""
-
-    group: GroupId
-    po_box: bytes
-    secret: bytes
-
-
-GroupContent = GroupInit | AddMember | ExcludeMember | GroupPoBox
+GroupContent = GroupInit | AddMember | ExcludeMember
 
 
 def identify_group(init: ChainedMessage | Message, key: bytes) -> Group | None:
@@ -119,22 +110,7 @@ def parse_group_content(content: dict[str, JsonValue]) -> GroupContent | None:
     if kind == "group/exclude-member":
         excluded = _read_feeds(content.get("excludes"))
         return ExcludeMember(group, excluded) if excluded else None
-    return _parse_po_box(content, group) if kind == "group/po-box" else None
-
-
-def list_members(contents: Iterable[GroupContent], group: GroupId) -> frozenset[FeedId]:
-    """Return who is in a group after these contents, in whatever order they are known.
-
-    Give it only what the group's own key opened: a stranger can write the same to one member.
-    """
-    added: set[FeedId] = set()
-    excluded: set[FeedId] = set()
-    for each in contents:
-        if isinstance(each, AddMember) and each.group.id == group:
-            added.update(each.members)
-        elif isinstance(each, ExcludeMember) and each.group == group:
-            excluded.update(each.members)
-    return frozenset(added - excluded)
+    return None
 
 
 def read_group_key(text: JsonValue) -> bytes | None:
@@ -211,21 +187,6 @@ def _parse_add_member(
     if content.get("version") != "v1" or secret is None or not is_msg_id(root) or not members:
         return None
     return AddMember(Group(group, secret, root), members, text if isinstance(text, str) else None)
-
-
-def _parse_po_box(content: dict[str, JsonValue], group: GroupId) -> GroupPoBox | None:
-    keys = content.get("keys")
-    values = keys.get("set") if isinstance(keys, dict) else None
-    if not isinstance(values, dict):
-        return None
-    name, secret = values.get("poBoxId"), read_group_key(values.get("key"))
-    try:
-        uri = parse_uri(name) if isinstance(name, str) else None
-    except RefError:
-        return None
-    if secret is None or not isinstance(uri, KeyUri) or uri.format != "po-box":
-        return None
-    return GroupPoBox(group, uri.key, secret)
 
 
 def _read_feeds(ids: JsonValue) -> tuple[FeedId, ...]:
