@@ -7,6 +7,7 @@ it may be a coroutine. It returns an exit code, or None for 0, and raises ``ApiE
 import asyncio
 import inspect
 from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
 
 import click
 
@@ -15,7 +16,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import Output, OutputClosed
 from lichen.cli.session import Session
 from lichen.cli.words import _
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, no_file
 
 ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 OPENS_DATA = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
@@ -158,3 +159,10 @@ def finish(result: object) -> int:
 def usage_error(message: str, hint: str = "") -> ApiError:
     """Return the fault of wrong usage."""
     return ApiError(Exit.USAGE.slug, message, hint)
+
+
+def whole_path(file: Path, *, must_exist: bool = False) -> str:
+    """Return the whole path: the running peer works in another directory. Raises ApiError."""
+    if must_exist and not file.is_file():
+        raise no_file(file)
+    return str(file.absolute())

@@ -9,10 +9,9 @@ from typing import TYPE_CHECKING
 
 from lichen.cli.exits import Exit
 from lichen.cli.output import AmbiguousId
-from lichen.cli.session import text_member
+from lichen.cli.session import list_member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in
 from lichen.feed.refs import RefError, is_feed_id, is_msg_id
 from lichen.feed.uris import from_uri
@@ -116,16 +115,14 @@ def _id_in(text: str) -> str | None:
 
 
 async def _named(client: "Client", text: str) -> dict[str, str]:
-    answer = await client.call("social.byName", text.removeprefix("@"))
-    found = answer if isinstance(answer, list) else []
+    found = list_member(await client.call("social.byName", text.removeprefix("@")))
     return {text_member(item, "id"): text_member(item, "name") for item in found}
 
 
 async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
     """Return the ids that begin like a text, and end like what stands behind an ellipsis in it."""
     beginning, _ellipsis, end = text.partition(ELLIPSIS)
-    answer: JsonValue = await client.call("lichen.resolve", beginning, kind)
-    found = answer if isinstance(answer, list) else []
+    found = list_member(await client.call("lichen.resolve", beginning, kind))
     return [
         ref
         for ref in found

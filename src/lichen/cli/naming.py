@@ -13,7 +13,7 @@ import click
 from lichen.cli.command import usage_error
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import AmbiguousId, Output
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -61,10 +61,10 @@ async def say(
     if "@" not in str(request["text"]) or request.get("asWritten"):
         return await client.call(way.method, request)
     look = await client.call(way.method, {**request, "dryRun": True})
-    asked = [each for each in _items(look, way.named) if member(each, "isOpen")]
+    asked = [each for each in list_member(look, way.named) if member(each, "isOpen")]
     if asked:
         names = Names(client)
-        fitting = [one for each in asked for one in _items(each, "candidates")]
+        fitting = [one for each in asked for one in list_member(each, "candidates")]
         await names.learn(ref for one in fitting for ref in _ids(one))
         if session.out.is_json or is_piped or not _has_terminal(session.out):
             if session.out.is_json:
@@ -75,7 +75,7 @@ async def say(
         choices = {**(given if isinstance(given, dict) else {}), **chosen}
         request = {**request, way.choices: choices}
     answer = await client.call(way.method, request)
-    unknown = [f"@{clean_line(str(name), 40)}" for name in _items(look, "unknown")]
+    unknown = [f"@{clean_line(str(name), 40)}" for name in list_member(look, "unknown")]
     if unknown:
         words = _("You know nobody called {names}: this stays plain text.")
         session.out.words(words.format(names=", ".join(unknown)))
@@ -101,7 +101,7 @@ def _several_fit(asked: Sequence[JsonValue], names: Names) -> AmbiguousId:
     lines, refs = [], []
     for each in asked:
         name = clean_line(text_member(each, "name"))
-        for one in _items(each, "candidates"):
+        for one in list_member(each, "candidates"):
             refs.append(text_member(one, "id"))
             lines.append(f"--mention {shlex.quote(f'{name}={refs[-1]}')}  {_known(one, names)}")
         lines.append(f"--mention {shlex.quote(f'{name}=')}  {_('nobody')}")
@@ -113,7 +113,7 @@ def _several_fit(asked: Sequence[JsonValue], names: Names) -> AmbiguousId:
 
 def _ask(asked: JsonValue, names: Names) -> JsonValue:
     """Ask on the terminal who is meant by a name; None for nobody."""
-    fitting = _items(asked, "candidates")
+    fitting = list_member(asked, "candidates")
     click.echo(_("Who is @{name}?").format(name=clean_line(text_member(asked, "name"))), err=True)
     for number, one in enumerate(fitting, start=1):
         line = f"{names.name(text_member(one, 'id'))}  {_known(one, names)}"
@@ -128,17 +128,12 @@ def _known(one: JsonValue, names: Names) -> str:
     way = text_member(one, "known")
     if way in _KNOWN:
         return _KNOWN[way]
-    by = ", ".join(names.name(str(ref)) for ref in _items(one, "by"))
+    by = ", ".join(names.name(str(ref)) for ref in list_member(one, "by"))
     return _("followed by {names}").format(names=by)
 
 
 def _ids(one: JsonValue) -> list[str]:
-    return [text_member(one, "id"), *map(str, _items(one, "by"))]
-
-
-def _items(value: JsonValue, name: str) -> list[JsonValue]:
-    found = member(value, name)
-    return found if isinstance(found, list) else []
+    return [text_member(one, "id"), *map(str, list_member(one, "by"))]
 
 
 def _has_terminal(out: Output) -> bool:

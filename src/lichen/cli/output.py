@@ -9,6 +9,7 @@ rules are those of NO_COLOR and of CLICOLOR_FORCE.
 import asyncio
 import os
 import sys
+import time
 from collections.abc import Sequence
 
 from lichen.cli.exits import Exit
@@ -21,6 +22,8 @@ from lichen.words import phrase_of
 
 PIECE_BYTES = 4096
 """Written at once to a slow reader: a pipe that has room at all has room for this."""
+PROGRESS_S_TERMINAL = 0.2
+PROGRESS_S_PLAIN = 5.0
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
 
 
@@ -43,19 +46,22 @@ class OutputClosed(Exception):  # noqa: N818 (a state of the world, not a fault)
 class Output:
     """The two streams of one command. All texts given to it may come from strangers."""
 
-    __slots__ = ("_has_colour", "_is_error_tty", "_pouring", "_progress_width", "is_json")
-
     def __init__(self, *, is_json: bool, colour: str = "auto") -> None:
         self.is_json = is_json
         self._has_colour = wants_colour(colour, is_tty=sys.stdout.isatty())
-        self._is_error_tty = sys.stderr.isatty()
+        self.is_error_tty = sys.stderr.isatty()
+        """Whether words go to a terminal, where a line can be drawn anew."""
+        self._progress_at = 0.0
         self._progress_width = 0
         self._pouring = asyncio.Lock()
 
-    @property
-    def is_error_tty(self) -> bool:
-        """Return whether words go to a terminal, where a line can be drawn anew."""
-        return self._is_error_tty
+    def is_progress_due(self) -> bool:
+        """Tell whether to show progress now: at once, then as often as a person can follow."""
+        now = time.monotonic()
+        if now < self._progress_at:
+            return False
+        self._progress_at = now + (PROGRESS_S_TERMINAL if self.is_error_tty else PROGRESS_S_PLAIN)
+        return True
 
     def value(self, value: JsonValue, text: str) -> None:
         """Say a result: the value with ``--json``, else its text."""
@@ -86,7 +92,7 @@ class Output:
         """Draw the progress line anew on a terminal; elsewhere write it as a line of its own."""
         if self.is_json:
             return
-        if not self._is_error_tty:
+        if not self.is_error_tty:
             _say(text)
             return
         line = clean_line(text)

@@ -5,16 +5,17 @@ It has no network, answers as any other does, and changes nothing: see ``store/b
 
 import os
 from collections.abc import Sequence
+from contextlib import ExitStack, closing
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import App, views_of
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.service import Service
 from lichen.store.beside import StoreBeside
 from lichen.store.binding import Binding, read_binding, refuse_other
-from lichen.store.errors import StoreError, WrongIdentity
+from lichen.store.errors import WrongIdentity
 from lichen.store.store import Store
 from lichen.words import N_
 
@@ -34,17 +35,10 @@ class ServiceBeside(Service):
     async def open(self, *, is_online: bool = False) -> None:
         """Open the directory for questions. Raises ApiError in words."""
         os.umask(0o077)
-        try:
-            self.store = self._open_store()
-        except StoreError as error:
-            raise store_fault(error) from error
-        try:
+        with store_faults(), ExitStack() as opened:
+            self.store = opened.enter_context(closing(self._open_store()))
             await self._start_run(is_online=False)
-        except BaseException as error:
-            self.store.close()
-            if isinstance(error, StoreError):
-                raise store_fault(error) from error
-            raise
+            opened.pop_all()
 
     def _open_store(self) -> Store:
         directory, wanted = self.home.directory, self.settings

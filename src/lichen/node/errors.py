@@ -4,6 +4,10 @@ Every fault has a slug, which also decides the exit code of the command line; th
 the one documented in ``lichen help exit-codes``.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
 import orjson
 
 from lichen.store.errors import (
@@ -114,6 +118,32 @@ def store_fault(error: StoreError) -> ApiError:
     if isinstance(error, StoreWriteFailed | StoreReadFailed):
         slug = _REASON_SLUGS.get(error.reason, slug)
     return ApiError(slug, error.message, error.hint)
+
+
+@contextmanager
+def store_faults() -> Iterator[None]:
+    """Turn faults of the store into those of a call."""
+    try:
+        yield
+    except StoreError as error:
+        raise store_fault(error) from error
+
+
+def no_file(path: Path, hint: str = "") -> ApiError:
+    """Return the fault of a file that is not there."""
+    return ApiError("not-found", N_("There is no file {path}.", path=path), hint)
+
+
+def cannot_read(path: Path, error: OSError, hint: str = "") -> ApiError:
+    """Return the fault of a file that cannot be read."""
+    words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
+    return ApiError("not-found" if isinstance(error, FileNotFoundError) else "failed", words, hint)
+
+
+def cannot_write(path: Path, error: OSError, slug: str = "failed") -> ApiError:
+    """Return the fault of a place that takes no files."""
+    words = N_("{path} cannot be written: {words}.", path=path, words=error.strerror)
+    return ApiError(slug, words, N_("Choose another place, or free up disk space."))
 
 
 def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:

@@ -239,8 +239,8 @@ class Groups:
 
         Returns once it is durable. Raises ApiError: a group that was left, or is not known.
         """
-        (message,) = await self._service.publish([{**content, "recps": [group]}])
-        return self._stored(message.key)
+        (stored,) = await self._service.peer_for("").publish([{**content, "recps": [group]}])
+        return stored
 
     async def seal(self, contents: Sequence[JsonValue]) -> list[bytes | Letter]:
         """Return contents as the store takes them: letters if their ``recps`` begin with a group.
@@ -314,9 +314,6 @@ class Groups:
 
     async def _send(self, data: bytes, group: Group, feeds: Collection[FeedId] = ()) -> Stored:
         (message,) = await self._service.publish_sealed([self._letter(data, group, feeds)])
-        return self._stored(message.key)
-
-    def _stored(self, key: MsgId) -> Stored:
-        stored = self._service.store.log.get(key)
+        stored = self._service.store.log.get(message.key)
         assert stored is not None, "a published message is in the log"
         return stored

@@ -76,7 +76,8 @@ class Memberships:
         self._seen_changes = -1
         self._left: set[GroupId] = set()
         self._offered: dict[int, AddMember | None] = {}
-        self._members: tuple[FeedId, ...] = ()
+        self.fetched: tuple[FeedId, ...] = ()
+        """Whose feeds are fetched for being in a group with the owner."""
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -189,15 +190,10 @@ class Memberships:
             joined = self.joined()
             for membership in joined.values():
                 self._service.keyring.add_group(membership.group)
-            self._members = self._fetched(joined)
+            self.fetched = self._fetched(joined)
         except StoreError as error:
             # A damaged file is made anew, and then the keys are found again.
             log.warning("groups", reason=str(error))
-
-    @property
-    def fetched(self) -> tuple[FeedId, ...]:
-        """Return whose feeds are fetched for being in a group with the owner."""
-        return self._members
 
     def written(self) -> None:
         """See to what is new in private.db, in the loop."""
@@ -238,8 +234,8 @@ class Memberships:
         """Have the members of all groups fetched, and old messages read."""
         joined = await asyncio.to_thread(self.joined)
         members = await asyncio.to_thread(self._fetched, joined)
-        if members != self._members:
-            self._members = members
+        if members != self.fetched:
+            self.fetched = members
             self._service.shell.deliver(events.MembersChanged(members))
         # It can take long, and new members shall not wait for it.
         self._begin("read", self._read_old)

@@ -31,26 +31,17 @@ LOCK_POLL_S = 0.1
 Face = Callable[[Service], AbstractAsyncContextManager[object]]
 
 
-class Run:
+class Run(msgspec.Struct):
     """One run of the program: a peer, and those that follow it in the same process."""
 
-    def __init__(
-        self,
-        home: Home,
-        apps: Sequence[App],
-        announce: Callable[[Notice], None],
-        on_ready: Callable[[Service], None] | None,
-        face: Face,
-        tell: Callable[[str], None],
-    ) -> None:
-        self._home = home
-        self._apps = apps
-        self._announce = announce
-        self._on_ready = on_ready
-        self._face = face
-        self._tell = tell
-        self._service: Service | None = None
-        self._ended = asyncio.Event()
+    home: Home
+    apps: Sequence[App]
+    announce: Callable[[Notice], None]
+    on_ready: Callable[[Service], None] | None
+    face: Face
+    tell: Callable[[str], None]
+    _service: Service | None = None
+    _ended: asyncio.Event = msgspec.field(default_factory=asyncio.Event)
 
     async def run(self, settings: Settings) -> None:
         """Be a peer until asked to end. Raises ApiError when it cannot start."""
@@ -67,8 +58,8 @@ class Run:
 
     async def _serve(self, chosen: Settings) -> Service:
         """Open a peer, serve, close it; return it."""
-        service = Service(self._home, chosen, self._apps)
-        service.hub.listen(self._announce)
+        service = Service(self.home, chosen, self.apps)
+        service.hub.listen(self.announce)
         await self._open(service)
         try:
             self._service = service
@@ -77,9 +68,9 @@ class Run:
                 return service
             await service.listen()
             log.info("started", version=__version__, id=service.keyring.id[:9])
-            if self._on_ready is not None:
-                self._on_ready(service)
-            async with at_work(service), self._face(service):
+            if self.on_ready is not None:
+                self.on_ready(service)
+            async with at_work(service), self.face(service):
                 await service.run_until_stopped()
         finally:
             await service.close()
@@ -97,19 +88,19 @@ class Run:
                 if not is_held or waited_s > HOLDER_S_MAX or await self._is_peer_there():
                     raise
                 if waited_s >= TOLD_AFTER_S and not is_told:
-                    self._tell(waiting_words(error))
+                    self.tell(waiting_words(error))
                     is_told = True
                 await asyncio.sleep(HOLDER_POLL_S)
             else:
                 return
 
     async def _is_peer_there(self) -> bool:
-        async with running_peer(self._home) as peer:
+        async with running_peer(self.home) as peer:
             return peer is not None
 
     async def _is_free(self) -> bool:
         """Wait until nobody heals the directory, nor holds it; False: asked to end meanwhile."""
-        while any(is_locked(self._home.directory, file) for file in (HEALER_FILE, LOCK_FILE)):
+        while any(is_locked(self.home.directory, file) for file in (HEALER_FILE, LOCK_FILE)):
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._ended.wait(), LOCK_POLL_S)
             if self._ended.is_set():
@@ -145,9 +136,5 @@ def run_service(
     ``face`` is entered once the peer is serving, and left before it closes. ``tell`` is told what
     is waited for before it can start. Raises ApiError when it cannot.
     """
-
-    async def run() -> None:
-        await Run(home, apps, announce, on_ready, face, tell).run(settings)
-
-    asyncio.run(run())
+    asyncio.run(Run(home, apps, announce, on_ready, face, tell).run(settings))
     return 0

@@ -1,7 +1,9 @@
 """What the threads of the store report, passed on in the event loop to brain and listeners."""
 
 import asyncio
-from typing import TYPE_CHECKING
+from collections.abc import Callable
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from lichen.store.audit.auditor import AuditNews
 from lichen.store.errors import StoreWriteFailed
@@ -21,36 +23,27 @@ class StoreNews:
         self._loop = asyncio.get_running_loop()
         self._is_closing = False
         self._retrying: asyncio.TimerHandle | None = None
+        # What the threads of the store call.
+        soon: Callable[..., Any] = self._loop.call_soon_threadsafe
+        self.hear_private_rows = partial(soon, self._look_at_groups)
+        self.hear_audit = partial(soon, self._tell_audit)
+        self.hear_damage = partial(soon, self._tell_damage)
+        self.hear_trouble = partial(soon, self._tell_trouble)
 
     def close(self) -> None:
         """Begin no more work on the store: the peer is closing."""
         self._is_closing = True
 
-    def hear_private_rows(self) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._look_at_groups)
-
     def _look_at_groups(self) -> None:
         if hasattr(self._service, "shell") and not self._is_closing:
             self._service.groups.memberships.written()
-
-    def hear_audit(self, news: AuditNews) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._tell_audit, news)
 
     def _tell_audit(self, news: AuditNews) -> None:
         if hasattr(self._service, "shell"):  # before that, the brain will find it in the log
             self._service.shell.audited(news)
 
-    def hear_damage(self, reason: str) -> None:
-        """Pass on what any thread says."""
-        self._loop.call_soon_threadsafe(
-            lambda: self._service.hub.tell("damaged", detail=phrase_of(reason))
-        )
-
-    def hear_trouble(self, trouble: Trouble | None) -> None:
-        """Pass on what the writer thread says."""
-        self._loop.call_soon_threadsafe(self._tell_trouble, trouble)
+    def _tell_damage(self, reason: str) -> None:
+        self._service.hub.tell("damaged", detail=phrase_of(reason))
 
     def _tell_trouble(self, trouble: Trouble | None) -> None:
         """Tell once that nothing can be written, and once that it works again; try meanwhile."""

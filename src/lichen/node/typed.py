@@ -1,4 +1,4 @@
-"""What was typed in the forms of an app and is not sent yet, kept as private drafts.
+"""What the forms of an app hold: numbers, chosen people, and texts kept as private drafts.
 
 Each form that is shown has a word of its own, by which its text is kept, so two windows never write
 over each other's text. A form that shows a draft takes its place with the first text that it keeps,
@@ -7,14 +7,22 @@ if the draft is still as it was shown.
 
 import secrets
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.node.drafts import PrivateDrafts
 from lichen.node.page import digest_of
+from lichen.node.paths import feed_of
 
 WORD_CHARACTERS_MAX = 60
+NUMBER_DIGITS_MAX = 16
+CHOSEN = "to-"
+"""How the field of a chosen person begins; the person follows."""
+NAME_TYPED_MAX = 500
+"""Characters of what is typed to find somebody: a name, an id or an address."""
 
 
 class Typed(msgspec.Struct, frozen=True):
@@ -28,6 +36,11 @@ class Typed(msgspec.Struct, frozen=True):
     place: Mapping[str, JsonValue] = {}
     since: int = 0
     saved_ms: float = 0.0
+
+    @property
+    def was(self) -> str:
+        """Return by what the peer knows which text a page shows."""
+        return digest_of(self.text)
 
 
 class FormDrafts:
@@ -49,6 +62,10 @@ class FormDrafts:
             if isinstance(text, str):
                 began = since if isinstance(since, int) else 0
                 yield Typed(word, text, value, began, kept.saved_ms)
+
+    def at(self, place: Mapping[str, JsonValue]) -> Typed | None:
+        """Return what was typed last at a place; None for nothing."""
+        return next((each for each in self.all() if each.place == place), None)
 
     def keep(self, typed: Typed, form: Mapping[str, str], now_ms: float) -> None:
         """Keep what is typed in a form; nothing at all drops it. Raises StoreError."""
@@ -76,3 +93,20 @@ class FormDrafts:
 def new_word() -> str:
     """Return a word that no other form has."""
     return secrets.token_urlsafe(12)
+
+
+def number_in(fields: Mapping[str, str], name: str) -> int | None:
+    """Return the whole number that a field holds; None if it holds something else."""
+    text = fields.get(name, "")
+    is_number = text.isascii() and text.isdigit() and len(text) <= NUMBER_DIGITS_MAX
+    return int(text) if is_number else None
+
+
+def chosen_in(form: Mapping[str, str]) -> list[FeedId]:
+    """Return whom a form has chosen, in the order of its fields."""
+    chosen = []
+    for field in form:
+        with suppress(ValueError):
+            if field.startswith(CHOSEN):
+                chosen.append(feed_of(field.removeprefix(CHOSEN)))
+    return list(dict.fromkeys(chosen))

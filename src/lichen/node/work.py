@@ -29,7 +29,13 @@ async def at_work(service: "Service") -> AsyncIterator[None]:
         yield
     finally:
         is_over.set()
-        await _end(tasks)
+        if tasks:
+            _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
+            for task in late:
+                task.cancel()
+            if late:
+                log.warning("app-work-cancelled", count=len(late))
+                await asyncio.wait(late, timeout=END_S_MAX)
 
 
 async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Event) -> None:
@@ -39,14 +45,3 @@ async def _work(name: str, work: Work, service: "Service", is_over: asyncio.Even
             await is_over.wait()
     except Exception:
         log.exception("app-work-failed", app=name)
-
-
-async def _end(tasks: set[asyncio.Task[None]]) -> None:
-    """Wait until every work has ended, but not for ever."""
-    if tasks:
-        _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
-        for task in late:
-            task.cancel()
-        if late:
-            log.warning("app-work-cancelled", count=len(late))
-            await asyncio.wait(late, timeout=END_S_MAX)

@@ -12,7 +12,7 @@ import msgspec
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings, load_identity, network_key_default, write_secret
 from lichen.node.keyring import Keyring
 from lichen.rooms import limits
@@ -23,7 +23,7 @@ from lichen.rooms.server import Server
 from lichen.rooms.site import ROOM, Site, parse_place, parse_url
 from lichen.rooms.website.application import Website
 from lichen.rooms.website.listening import Certificate, WebDoor, listen
-from lichen.store.errors import StoreError, opening
+from lichen.store.errors import opening
 from lichen.store.lock import DirectoryLock
 from lichen.words import N_
 
@@ -61,13 +61,11 @@ def run_server(
     url = options.url and parse_url(options.url)
     with closing(open_book(home, kind, may_create=bool(url))) as book:
         run = _Run(kind, book, msgspec.structs.replace(options, url=url), changes, on_ready)
-        try:
+        with store_faults():
             if kind == ROOM:
                 asyncio.run(_run_room(run, home, settings))
             else:
                 _run_pub(run, home, settings)
-        except StoreError as error:
-            raise store_fault(error) from error
 
 
 class _Run:

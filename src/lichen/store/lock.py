@@ -16,12 +16,8 @@ HEALER_FILE = "lock.healer"
 """Held by a program for which a running peer steps aside: until it is free, the peer stays away."""
 
 
-class _TakenError(Exception):
-    """Another process holds the lock."""
-
-
 class DirectoryLock:
-    """Holds a data directory until ``release``."""
+    """Holds a data directory until ``release``, or to the end of a ``with``."""
 
     __slots__ = ("_descriptor",)
 
@@ -33,8 +29,8 @@ class DirectoryLock:
         with opening(directory):
             descriptor = os.open(directory / file, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
-            _lock(descriptor)
-        except _TakenError:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
             pid = _holder(descriptor)
             os.close(descriptor)
             raise DataDirLocked(directory, pid) from None
@@ -48,6 +44,12 @@ class DirectoryLock:
             os.ftruncate(descriptor, 0)
             os.pwrite(descriptor, f"{os.getpid()}\n".encode(), 0)
         self._descriptor = descriptor
+
+    def __enter__(self) -> None:
+        """Do nothing: it is held already."""
+
+    def __exit__(self, *_fault: object) -> None:
+        self.release()
 
     def release(self) -> None:
         """Let another process have the directory."""
@@ -63,21 +65,14 @@ def is_locked(directory: Path, file: str = LOCK_FILE) -> bool:
     except OSError:
         return False
     try:
-        _lock(descriptor)
-    except _TakenError:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
         return True
     except OSError:
         return False
     finally:
         os.close(descriptor)
     return False
-
-
-def _lock(descriptor: int) -> None:
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        raise _TakenError from None
 
 
 def _holder(descriptor: int) -> int | None:

@@ -6,13 +6,14 @@ one takes them away again; where they cannot be made, the file is read as it lie
 """
 
 import os
+from contextlib import closing
 from pathlib import Path
 from urllib.parse import quote
 
 import apsw
 
 from lichen.store.errors import NotWritable
-from lichen.store.schema import BUSY_WAIT_MS_MAX, READ_CACHE_KIB, Readers
+from lichen.store.schema import READ_CACHE_KIB, Readers, connect
 from lichen.words import N_
 
 _WAITING = N_(
@@ -23,19 +24,25 @@ _WAITING = N_(
 def open_to_read(path: Path) -> apsw.Connection:
     """Open a database of which nothing can be changed. Raises ``NotWritable`` or an apsw error."""
     is_tidy = not _is_waiting(path) and os.access(path.parent, os.W_OK)
-    db = _open(str(path), apsw.SQLITE_OPEN_READWRITE if is_tidy else apsw.SQLITE_OPEN_READONLY)
+    db = connect(path, apsw.SQLITE_OPEN_READWRITE if is_tidy else apsw.SQLITE_OPEN_READONLY)
     try:
+        db.pragma("query_only", True)
         db.execute("SELECT count(*) FROM sqlite_schema").fetchall()
-    except apsw.CantOpenError as error:
+    except apsw.CantOpenError:
         db.close(True)
-        if _is_waiting(path):
-            raise NotWritable(path, _WAITING) from error
-        name = f"file:{quote(str(path))}?immutable=1"
-        return _open(name, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
+        return open_immutable(path)
     except BaseException:
         db.close(True)
         raise
     return db
+
+
+def open_immutable(path: Path) -> apsw.Connection:
+    """Open a database beside which no file can be made. Raises ``NotWritable``."""
+    if _is_waiting(path):
+        raise NotWritable(path, _WAITING)
+    name = f"file:{quote(str(path))}?immutable=1"
+    return connect(name, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
 
 
 def _is_waiting(path: Path) -> bool:
@@ -48,16 +55,12 @@ def _is_waiting(path: Path) -> bool:
 
 def copy_database(path: Path, copy: Path) -> None:
     """Copy a database as it is at this moment, whoever writes to it."""
-    source = open_to_read(path)
-    try:
-        target = apsw.Connection(str(copy))
-        try:
-            with target.backup("main", source, "main") as work:
-                work.step(-1)
-        finally:
-            target.close(True)
-    finally:
-        source.close(True)
+    with (
+        closing(open_to_read(path)) as source,
+        closing(apsw.Connection(str(copy))) as target,
+        target.backup("main", source, "main") as work,
+    ):
+        work.step(-1)
 
 
 class Lookers(Readers):
@@ -71,10 +74,3 @@ class Lookers(Readers):
         db = open_to_read(self._path)
         db.pragma("cache_size", -READ_CACHE_KIB)
         return db
-
-
-def _open(name: str, flags: int) -> apsw.Connection:
-    db = apsw.Connection(name, flags=flags)
-    db.set_busy_timeout(BUSY_WAIT_MS_MAX)
-    db.pragma("query_only", True)
-    return db

@@ -8,7 +8,7 @@ refused untouched.
 import os
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +21,7 @@ from lichen.store.errors import (
     NewerFormat,
     StoreReadFailed,
     Unreadable,
-    opening_fault,
+    opening,
     reading,
 )
 from lichen.words import N_, phrase_of
@@ -63,16 +63,22 @@ class Schema(msgspec.Struct, frozen=True):
         return self.version < found <= FORMAT_MAX
 
 
+def connect(name: Path | str, flags: int = apsw.SQLITE_OPEN_READONLY) -> apsw.Connection:
+    """Open a connection that waits for other programs."""
+    db = apsw.Connection(str(name), flags=flags)
+    db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+    return db
+
+
 def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
     """Open or create a file, bring it to the current format, and return the one writing connection.
 
     Raises ``NewerFormat``, ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``.
     """
-    db: apsw.Connection | None = None
-    try:
+    with opening(path), ExitStack() as opened:
         os.close(os.open(path, os.O_RDWR | os.O_CREAT, 0o600))
-        db = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READWRITE)
-        db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+        db = connect(path, apsw.SQLITE_OPEN_READWRITE)
+        opened.callback(db.close, True)
         db.pragma("page_size", schema.page_bytes)
         _check_and_migrate(db, path, schema)
         # The change itself goes through a journal, which without full flushes may come back torn.
@@ -82,12 +88,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         flush_wholly(db)
         db.pragma("cache_size", -WRITE_CACHE_KIB)
         db.wal_autocheckpoint(CHECKPOINT_BYTES // schema.page_bytes)
-    except (apsw.Error, OSError, UnicodeDecodeError) as error:
-        _close(db)
-        raise opening_fault(path, error) from error
-    except BaseException:
-        _close(db)
-        raise
+        opened.pop_all()
     return db
 
 
@@ -96,11 +97,10 @@ def refuse_newer(path: Path, schema: Schema) -> None:
     if is_absent(path):
         return
     try:
-        db = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
+        db = connect(path)
     except apsw.Error:
         return  # opening it for writing says what is the matter
     try:
-        db.set_busy_timeout(BUSY_WAIT_MS_MAX)
         found_id, found = db.pragma("application_id"), db.pragma("user_version")
     except apsw.Error:
         return
@@ -119,11 +119,6 @@ def delete_database(path: Path) -> None:
     """Throw a database away, with its write-ahead log."""
     for suffix in ("", "-wal", "-shm", "-journal"):
         Path(f"{path}{suffix}").unlink(missing_ok=True)
-
-
-def _close(db: apsw.Connection | None) -> None:
-    if db is not None:
-        db.close(True)
 
 
 def _check_and_migrate(db: apsw.Connection, path: Path, schema: Schema) -> None:
@@ -224,8 +219,7 @@ class Readers:
     def _open(self) -> apsw.Connection:
         if self._is_closed:
             raise apsw.ConnectionClosedError
-        db = apsw.Connection(str(self._path), flags=apsw.SQLITE_OPEN_READONLY)
-        db.set_busy_timeout(BUSY_WAIT_MS_MAX)
+        db = connect(self._path)
         db.pragma("cache_size", -READ_CACHE_KIB)
         return db
 

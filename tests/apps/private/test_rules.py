@@ -11,10 +11,10 @@ from lichen.apps.private.rules import (
     in_order,
     others_of,
     place_of_answer,
-    shown_ms,
 )
 from lichen.feed.posts import Said, encode_said, parse_said
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
+from lichen.people.rules import believable_ms
 
 ANNA, BERT, CARL = (feed_id_from_bytes(bytes([n]) * 32) for n in range(3))
 KEYS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(30)]
@@ -83,6 +83,6 @@ def test_an_answer_continues_its_thread_and_what_is_open_there() -> None:
 
 
 def test_a_clock_that_cannot_be_right_is_not_believed() -> None:
-    assert shown_ms(1.6e12, 1.7e12) == 1.6e12
-    assert shown_ms(1.8e12, 1.7e12) == 1.7e12
-    assert shown_ms(5, 1.7e12) == 1.7e12
+    assert believable_ms(1.6e12, 1.7e12) == 1.6e12
+    assert believable_ms(1.8e12, 1.7e12) == 1.7e12
+    assert believable_ms(5, 1.7e12) == 1.7e12

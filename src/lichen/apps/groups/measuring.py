@@ -21,12 +21,9 @@ def check_content(peer: Peer, group: Group, content: dict[str, JsonValue]) -> No
 
     def seal() -> bytes:
         check_publishable({**content, "recps": [group.info.id]}, peer.id)
-        return _seal(peer, KeyedGroup(group.info.id, NO_KEY, group.info.root), content)
+        keyed = KeyedGroup(group.info.id, NO_KEY, group.info.root)
+        plain = encode_for_group(content, keyed, Tips(()))
+        box = box2(plain, peer.id, None, [keyed.recipient], message_key=NO_ENTROPY)
+        return encode_boxed(Boxed(BoxKind.BOX2, box))
 
     check_sealed(peer, seal)
-
-
-def _seal(peer: Peer, group: KeyedGroup, content: dict[str, JsonValue]) -> bytes:
-    plain = encode_for_group(content, group, Tips(()))
-    box = box2(plain, peer.id, None, [group.recipient], message_key=NO_ENTROPY)
-    return encode_boxed(Boxed(BoxKind.BOX2, box))

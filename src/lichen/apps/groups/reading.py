@@ -13,15 +13,13 @@ import orjson
 from lichen.apps.groups.rules import Claim, Placed, choose_name, in_order
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said, parse_said
+from lichen.feed.posts import parse_said
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.groups import GroupInfo
 from lichen.node.peer import Peer
+from lichen.node.private_post import PrivatePost
 from lichen.people.circle import as_marks, circle_of
-from lichen.people.rules import believable_ms
 from lichen.store.log import Stored, feed_mark
-from lichen.store.views.rows import decode_value
-from lichen.text.beginning import first_words
 
 THREADS_LOOKED_AT_MAX = 1_000
 """Threads among which the unread ones are looked for: where something came in last."""
@@ -58,27 +56,8 @@ class Group(msgspec.Struct, frozen=True):
         return self.info.members[:FIRST_MEMBERS]
 
 
-class Message(msgspec.Struct, frozen=True):
-    """An opened message of a group. ``shown_ms``: when it was written, as far as that can be."""
-
-    stored: Stored
-    said: Said
-    shown_ms: float
-
-    @property
-    def key(self) -> MsgId:
-        """Return its id."""
-        return self.stored.key
-
-    @property
-    def feed(self) -> FeedId:
-        """Return who wrote it."""
-        return self.stored.feed
-
-    @property
-    def words(self) -> str:
-        """Return what stands for it on one line: the warning, if its author asks for care."""
-        return first_words(self.said.warning or self.said.text)
+class Message(PrivatePost, frozen=True):
+    """A message of a group."""
 
     @property
     def placed(self) -> Placed:
@@ -217,13 +196,7 @@ def open_message(peer: Peer, stored: Stored) -> Message | None:
     """
     opened = peer.private.get(stored.key)
     said = None if opened is None else parse_said(opened.content)
-    if said is None:
-        return None
-    claimed_ms = decode_value(stored.data).get("timestamp")
-    shown_ms = believable_ms(
-        claimed_ms if isinstance(claimed_ms, int | float) else 0, stored.received_ms
-    )
-    return Message(stored, said, shown_ms)
+    return None if said is None else Message.of(stored, said)
 
 
 def read_threads(peer: Peer, group: Group, before: Place | None = None) -> Threads:

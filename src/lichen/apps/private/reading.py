@@ -19,16 +19,13 @@ from lichen.apps.private.rules import (
     in_order,
     others_of,
     place_of_answer,
-    shown_ms,
 )
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said, parse_said
+from lichen.feed.posts import parse_said
 from lichen.node.peer import Peer
+from lichen.node.private_post import PrivatePost
 from lichen.people.circle import Circle, as_marks, circle_of
-from lichen.store.log import Stored
-from lichen.store.views.rows import decode_value
-from lichen.text.beginning import first_words
 
 CONVERSATIONS_MAX = 2_000
 """Conversations among which the unread ones are looked for: the newest."""
@@ -41,32 +38,8 @@ NUMBER_MAX = 2**62
 """Greater than the number of any message."""
 
 
-class Message(msgspec.Struct, frozen=True):
-    """An opened message. ``claimed_ms`` is its author's clock."""
-
-    stored: Stored
-    said: Said
-    claimed_ms: float
-
-    @property
-    def key(self) -> MsgId:
-        """Return its id."""
-        return self.stored.key
-
-    @property
-    def feed(self) -> FeedId:
-        """Return who wrote it."""
-        return self.stored.feed
-
-    @property
-    def shown_ms(self) -> float:
-        """Return when it was written."""
-        return shown_ms(self.claimed_ms, self.stored.received_ms)
-
-    @property
-    def words(self) -> str:
-        """Return what stands for it on one line: the warning, if its author asks for care."""
-        return first_words(self.said.warning or self.said.text)
+class Message(PrivatePost, frozen=True):
+    """A message of a conversation."""
 
     @property
     def placed(self) -> Placed:
@@ -118,10 +91,7 @@ def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None
     readers = parse_people(opened.content, opened.stored.feed)
     if readers is None or (people is not None and readers | {peer.id} != people):
         return None
-    claimed_ms = decode_value(opened.stored.data).get("timestamp")
-    return Message(
-        opened.stored, said, float(claimed_ms) if isinstance(claimed_ms, int | float) else 0.0
-    )
+    return Message.of(opened.stored, said)
 
 
 def summaries(peer: Peer) -> list[Summary]:

@@ -85,8 +85,3 @@ def place_of_answer(
     continued = {link for message in thread for link in (message.root, *message.branch)}
     heads = [message.key for message in thread if message.key not in continued]
     return answered.thread, tuple(dict.fromkeys([answered.key, *heads]))[:BRANCH_MAX]
-
-
-def shown_ms(claimed_ms: float, received_ms: float) -> float:
-    """Return when a message was written as its author says, if that can be."""
-    return claimed_ms if NETWORK_BEGAN_MS <= claimed_ms < received_ms else received_ms

@@ -1,17 +1,15 @@
 """``blob add``, ``get``, ``want``, ``has``: pictures and other files, named by their hash."""
 
 import asyncio
-import os
 import sys
 import tempfile
-from collections.abc import AsyncIterator
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, section, usage_error
+from lichen.cli.command import OPENS_DATA, command, section, usage_error, whole_path
+from lichen.cli.commands.files import refuse_existing, whole_file
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session, number_member
 from lichen.cli.words import WORDS, _
@@ -19,11 +17,6 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
-from lichen.node.errors import ApiError
-from lichen.store.disk import flush, flush_folder
-
-if TYPE_CHECKING:
-    from lichen.node.client import Client
 
 STDIN = "-"
 STDIN_BYTES_MAX = 64 << 20
@@ -47,7 +40,7 @@ async def add_command(session: Session, file: str) -> None:
     A blob must be smaller than 5 MiB.
     """
     if file != STDIN:
-        await _add(session, _existing(Path(file)))
+        await _add(session, Path(file))
         return
     with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
         path = Path(folder) / "blob"
@@ -55,15 +48,10 @@ async def add_command(session: Session, file: str) -> None:
         await _add(session, path)
 
 
-def _existing(file: Path) -> Path:
-    if not file.is_file():
-        raise ApiError(Exit.NOT_FOUND.slug, _("There is no file {path}.").format(path=file))
-    return file.absolute()
-
-
-async def _add(session: Session, path: Path) -> None:
+async def _add(session: Session, file: Path) -> None:
+    path = whole_path(file, must_exist=True)
     async with session.client() as client:
-        blob = await client.call("blobs.addFile", {"path": str(path)})
+        blob = await client.call("blobs.addFile", {"path": path})
         size = await client.call("blobs.size", blob)
     session.out.value({"id": blob, "size": size}, str(blob))
 
@@ -94,49 +82,20 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
             _("Bytes cannot be written as JSON."),
             _("Use --output to specify where to write the blob."),
         )
-    _refuse_existing(output)
+    if output is not None:
+        refuse_existing(output, _("Choose another name."))
     async with session.client() as client:
         pieces = client.binary("blobs.get", found)
         if output is None:
             async for piece in pieces:
                 session.out.raw(piece)
             return
-        size = await _write(output, pieces)
+        with whole_file(output) as file:
+            size = sum([file.write(piece) async for piece in pieces])
     session.out.value(
         {"id": found, "file": str(output), "size": size},
         _("{size} bytes written to {path}").format(size=WORDS.number(size), path=output),
     )
-
-
-def _refuse_existing(path: Path | None) -> None:
-    if path is not None and path.exists():
-        raise usage_error(
-            _("The file {path} already exists.").format(path=path), _("Choose another name.")
-        )
-
-
-async def _write(path: Path, pieces: AsyncIterator[bytes]) -> int:
-    """Write a file that appears when it is complete; return its size."""
-    scratch = path.with_name(f".{path.name}.{os.getpid()}.new")
-    size = 0
-    try:
-        with scratch.open("xb") as file:
-            async for piece in pieces:
-                size += file.write(piece)
-            file.flush()
-            flush(file.fileno())
-        scratch.replace(path)
-        flush_folder(path.parent)
-    except OSError as error:
-        raise ApiError(
-            Exit.FAILED.slug,
-            _("{path} cannot be written: {words}.").format(path=path, words=error.strerror),
-            _("Choose another place, or free up disk space."),
-        ) from error
-    finally:
-        with suppress(OSError):
-            scratch.unlink(missing_ok=True)
-    return size
 
 
 @command(
@@ -165,18 +124,11 @@ async def want_command(session: Session, blob: str, wait_s: float) -> int:
     async with session.client() as client:
         is_here = bool(await client.call("blobs.want", found, {"nowait": True}))
         if not is_here and wait_s:
-            is_here = await _wait(client, found, wait_s)
+            with suppress(TimeoutError):
+                is_here = bool(await asyncio.wait_for(client.call("blobs.want", found), wait_s))
     words = _("The blob is available here.") if is_here else _("Requested; nobody has sent it yet.")
     session.out.value({"id": found, "isHere": is_here}, words)
     return Exit.DONE if is_here or not wait_s else Exit.UNREACHABLE
-
-
-async def _wait(client: "Client", blob: BlobId, wait_s: float) -> bool:
-    try:
-        async with asyncio.timeout(wait_s):
-            return bool(await client.call("blobs.want", blob))
-    except TimeoutError:
-        return False
 
 
 @command(
@@ -188,8 +140,7 @@ async def _wait(client: "Client", blob: BlobId, wait_s: float) -> bool:
 async def has_command(session: Session, blob: str) -> int:
     """Check whether a blob is available here; the exit code tells, too."""
     found = _parse_blob(blob)
-    async with session.client() as client:
-        size = await client.call("blobs.size", found)
+    size = await session.call("blobs.size", found)
     is_here = isinstance(size, int)
     words = _("The blob is not available here.")
     if isinstance(size, int):
@@ -208,8 +159,7 @@ async def has_command(session: Session, blob: str) -> int:
 async def pin_command(session: Session, blob: str, is_end: bool) -> None:
     """Never delete a blob to make room for others."""
     found = _parse_blob(blob)
-    async with session.client() as client:
-        is_pinned = await client.call("blobs.pin", {"id": found, "isPinned": not is_end})
+    is_pinned = await session.call("blobs.pin", {"id": found, "isPinned": not is_end})
     words = _("The blob is pinned.") if is_pinned else _("The blob is no longer pinned.")
     session.out.value({"id": found, "isPinned": is_pinned}, words)
 
@@ -232,8 +182,7 @@ async def room_command(session: Session, quota: float | None) -> None:
     private ones are never deleted.
     """
     asked: dict[str, JsonValue] = {} if quota is None else {"quota": int(quota * 10**9)}
-    async with session.client() as client:
-        told = await client.call("blobs.room", asked)
+    told = await session.call("blobs.room", asked)
     kinds = {
         "own": _("Yours"),
         "pinned": _("Pinned"),

@@ -15,21 +15,19 @@ from typing import TYPE_CHECKING, BinaryIO, cast
 import click
 
 from lichen.cli import settings
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, list_member, number_member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.node.errors import ApiError
+from lichen.node.errors import cannot_write
 from lichen.store.disk import flush, flush_folder
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
 
-PROGRESS_S_TERMINAL = 0.2
-PROGRESS_S_PLAIN = 5.0
 REFUSALS_SHOWN_MAX = 10
 
 
@@ -57,7 +55,7 @@ async def import_command(
     already have are counted as duplicates. With --json, each line of output is a progress record;
     the last one of each file has "done": true.
     """
-    found = [path if path == _STDIN else _whole_path(path) for path in files]
+    found = [path if path == _STDIN else Path(whole_path(path, must_exist=True)) for path in files]
     request: dict[str, JsonValue] = {"noViews": no_views, "verify": session.settings.verify}
     total = _Total()
     async with session.client() as client:
@@ -68,20 +66,13 @@ async def import_command(
             with _spooled(path) as there:
                 asked = request | {"path": str(there), "waitAudit": waits}
                 async for record in client.source("lichen.importFile", asked):
-                    meter.show(record, str(path), total.read)
+                    meter.show(record, str(path), total.counts["read"])
                     last = record
             total.add(last, str(path) if len(found) > 1 else "")
     return _report_import(session.out, total, meter)
 
 
 _STDIN = Path("-")
-
-
-def _whole_path(file: Path) -> Path:
-    """Return the whole path: the running peer works in another directory."""
-    if not file.is_file():
-        raise ApiError(Exit.NOT_FOUND.slug, _("There is no file {path}.").format(path=file))
-    return file.absolute()
 
 
 @contextlib.contextmanager
@@ -100,20 +91,17 @@ class _Total:
     """What several files came to."""
 
     def __init__(self) -> None:
-        self.read = self.accepted = self.duplicates = self.refused = 0
-        self.unaudited = self.cut = 0
+        self.counts = dict.fromkeys(("read", "accepted", "duplicates", "refused", "cut"), 0)
+        self.unaudited = 0
         self.told: list[str] = []
 
     def add(self, last: JsonValue, file: str) -> None:
         """Add what one file came to; ``file`` names it where there are several."""
-        self.read += int(number_member(last, "read"))
-        self.accepted += int(number_member(last, "accepted"))
-        self.duplicates += int(number_member(last, "duplicates"))
-        self.refused += int(number_member(last, "refused"))
+        for name in self.counts:
+            self.counts[name] += int(number_member(last, name))
         self.unaudited = int(number_member(last, "unaudited"))
-        self.cut += int(number_member(last, "cut"))
         place = f"{file}: " if file else ""
-        self.told += [place + _refusal_words(each) for each in _list(last, "rejected")]
+        self.told += [place + _refusal_words(each) for each in list_member(last, "rejected")]
 
 
 class _Meter:
@@ -122,7 +110,6 @@ class _Meter:
     def __init__(self, out: Output) -> None:
         self._out = out
         self._began = time.monotonic()
-        self._next = self._began
 
     @property
     def elapsed_s(self) -> float:
@@ -135,9 +122,7 @@ class _Meter:
             assert isinstance(record, dict), "the method tells records"
             self._out.line_of_json(record | {"file": file})
             self._out.flush()
-        elif time.monotonic() >= self._next:
-            interval = PROGRESS_S_TERMINAL if self._out.is_error_tty else PROGRESS_S_PLAIN
-            self._next = time.monotonic() + interval
+        elif self._out.is_progress_due():
             read = before + int(number_member(record, "read"))
             unaudited = int(number_member(record, "unaudited"))
             if unaudited:
@@ -149,7 +134,7 @@ class _Meter:
 
 
 def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
-    read, refused = total.read, total.refused
+    read, refused, cut = total.counts["read"], total.counts["refused"], total.counts["cut"]
     if not out.is_json:
         told = total.told[:REFUSALS_SHOWN_MAX]
         for refusal in told:
@@ -159,29 +144,24 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
                 _("and {count} more rejected").format(count=WORDS.number(refused - len(told)))
             )
         out.end_progress()
-        out.text(
-            _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected").format(
-                read=WORDS.number(read),
-                accepted=WORDS.number(total.accepted),
-                duplicates=WORDS.number(total.duplicates),
-                refused=WORDS.number(refused),
-            )
-        )
+        words = _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected")
+        out.text(with_counts(words, {**total.counts}))
         out.words(
             _("{rate} messages per second").format(rate=WORDS.number(round(read / meter.elapsed_s)))
         )
-        if total.cut:
+        if cut:
             words = ngettext(
                 "{count} feed was cut off before an invalid signature",
                 "{count} feeds were cut off before an invalid signature",
-                total.cut,
+                cut,
             )
-            out.words(words.format(count=WORDS.number(total.cut)))
+            out.words(words.format(count=WORDS.number(cut)))
         elif total.unaudited:
             out.words(_unaudited_words(total.unaudited))
-    if not refused and not total.cut:
+    if not refused and not cut:
         return Exit.DONE
-    return Exit.PARTLY_DONE if total.accepted or total.duplicates else Exit.INVALID
+    is_partly = total.counts["accepted"] or total.counts["duplicates"]
+    return Exit.PARTLY_DONE if is_partly else Exit.INVALID
 
 
 def _unaudited_words(count: int) -> str:
@@ -239,16 +219,11 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
             async for item in _messages(client):
                 session.out.line_of_json(item)
         return
-    try:
-        with _new_file(file, is_replacing=force) as opened:
-            async with session.client() as client:
-                count = await (_write_database if sqlite else _write_lines)(client, opened)
-    except OSError as error:
-        raise ApiError(
-            Exit.FAILED.slug,
-            _("{path} cannot be written: {words}.").format(path=file, words=error.strerror),
-            _("Choose another place, or free up disk space."),
-        ) from error
+    if not force:
+        refuse_existing(file, _("Choose another name, or replace it with --force."))
+    with whole_file(file, is_packed=file.suffix == ".gz") as opened:
+        async with session.client() as client:
+            count = await (_write_database if sqlite else _write_lines)(client, opened)
     session.out.value(
         {"file": str(file), "written": count},
         ngettext(
@@ -283,17 +258,12 @@ async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
 
 
 @contextlib.contextmanager
-def _new_file(path: Path, *, is_replacing: bool) -> Iterator[BinaryIO]:
-    """Open a file that takes its name only when everything is in it and on disk."""
-    if path.exists() and not is_replacing:
-        raise usage_error(
-            _("The file {path} already exists.").format(path=path),
-            _("Choose another name, or replace it with --force."),
-        )
+def whole_file(path: Path, *, is_packed: bool = False) -> Iterator[BinaryIO]:
+    """Open a file that takes its name only when all is in it and on disk. Raises ApiError."""
     scratch = path.with_name(f".{path.name}.{os.getpid()}.new")
     try:
         with scratch.open("xb") as file:
-            if path.suffix == ".gz":
+            if is_packed:
                 with gzip.open(file, "wb") as packed:
                     yield cast("BinaryIO", packed)
             else:
@@ -302,10 +272,15 @@ def _new_file(path: Path, *, is_replacing: bool) -> Iterator[BinaryIO]:
             flush(file.fileno())
         scratch.replace(path)
         flush_folder(path.parent)
+    except OSError as error:
+        raise cannot_write(path, error) from error
     finally:
-        scratch.unlink(missing_ok=True)
+        with contextlib.suppress(OSError):
+            scratch.unlink()
 
 
-def _list(value: JsonValue, key: str) -> list[JsonValue]:
-    found = member(value, key)
-    return found if isinstance(found, list) else []
+def refuse_existing(path: Path, hint: str) -> None:
+    """Raise ApiError if a file is there."""
+    with contextlib.suppress(OSError):  # writing it will say what is the matter
+        if path.exists():
+            raise usage_error(_("The file {path} already exists.").format(path=path), hint)

@@ -17,11 +17,10 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.words import _
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_read, no_file
 
 if TYPE_CHECKING:
     from lichen.feed.identity import Identity
-    from lichen.node.home import Home
 
 OVERRIDE_WORDS = _("this key publishes only here and I have its newest message")
 SECRET_BYTES_MAX = 64 * 1024
@@ -41,12 +40,15 @@ async def import_command(session: Session, secret_file: Path) -> None:
     have been asked what this key has published before. An identity that was created here and has
     published nothing is replaced; the messages stay.
     """
+    from lichen.node.home import make_private_directory, write_secret  # noqa: PLC0415 (slow)
+
     identity = _read_secret(secret_file)
     unused = await _set_aside(session) if session.home.secret.exists() else None
-    secret = _put_secret(session.home, identity)
+    make_private_directory(session.home.directory)
+    write_secret(session.home, identity)
+    secret = session.home.secret
     try:
-        async with session.client() as client:
-            status = await client.call("status")
+        status = await session.call("status")
     except ApiError:
         secret.unlink()
         if unused is not None:
@@ -66,8 +68,7 @@ async def _set_aside(session: Session) -> Path:
     """Make room for another identity if that here has published nothing; return its secret."""
     from lichen.node.home import set_identity_aside  # noqa: PLC0415 (slow, and not for --help)
 
-    async with session.client() as client:
-        status = await client.call("status")
+    status = await session.call("status")
     own = text_member(status, "id")
     # While publishing waits, nobody knows whether this identity has published elsewhere.
     if number_member(status, "ownSequence") or member(status, "isGuarded"):
@@ -83,17 +84,6 @@ async def _set_aside(session: Session) -> Path:
             _("Stop it, and run this command again: the imported identity will replace it."),
         )
     return set_identity_aside(session.home, FeedId(own))
-
-
-def _put_secret(home: "Home", identity: "Identity") -> Path:
-    from lichen.node.home import (  # noqa: PLC0415 (slow, and not for --help)
-        make_private_directory,
-        write_secret,
-    )
-
-    make_private_directory(home.directory)
-    write_secret(home, identity)
-    return home.secret
 
 
 identity_command = section("identity", _("Import an existing identity."), import_command)
@@ -116,8 +106,7 @@ async def allow_publishing_command(session: Session, words: str) -> None:
             _("To confirm, type exactly: {words}").format(words=OVERRIDE_WORDS),
             f'lichen allow-publishing "{OVERRIDE_WORDS}"',
         )
-    async with session.client() as client:
-        await client.call("lichen.liftGuard", words)
+    await session.call("lichen.liftGuard", words)
     session.out.value({"isGuarded": False}, _("Publishing is allowed."))
 
 
@@ -125,22 +114,15 @@ def _read_secret(path: Path) -> "Identity":
     from lichen.feed.identity import SecretError, parse_secret_file  # noqa: PLC0415 (slow)
     from lichen.node.home import keeps_permissions  # noqa: PLC0415
 
+    hint = _("Specify the path of the file named secret of the other program.")
     try:
         with path.open("rb") as file:
             mode = os.fstat(file.fileno()).st_mode
             data = file.read(SECRET_BYTES_MAX + 1)
     except FileNotFoundError as error:
-        raise ApiError(
-            Exit.NOT_FOUND.slug,
-            _("There is no file {path}.").format(path=path),
-            _("Specify the path of the file named secret of the other program."),
-        ) from error
+        raise no_file(path, hint) from error
     except OSError as error:
-        raise ApiError(
-            Exit.FAILED.slug,
-            _("{path} cannot be read: {words}.").format(path=path, words=error.strerror),
-            _("Specify a file that you can read."),
-        ) from error
+        raise cannot_read(path, error, _("Specify a file that you can read.")) from error
     if stat.S_IMODE(mode) & 0o077 and keeps_permissions(path):
         raise ApiError(
             Exit.REFUSED.slug,
@@ -150,8 +132,5 @@ def _read_secret(path: Path) -> "Identity":
     try:
         return parse_secret_file(data[:SECRET_BYTES_MAX])
     except SecretError as error:
-        raise ApiError(
-            Exit.WRONG_KEY.slug,
-            _("{path} is not a secret file: {words}").format(path=path, words=error),
-            _("Specify the path of the file named secret of the other program."),
-        ) from error
+        words = _("{path} is not a secret file: {words}").format(path=path, words=error)
+        raise ApiError(Exit.WRONG_KEY.slug, words, hint) from error

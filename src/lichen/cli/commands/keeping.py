@@ -6,16 +6,22 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import (
+    Session,
+    count_member,
+    list_member,
+    member,
+    number_member,
+    text_member,
+    with_counts,
+)
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
-PROGRESS_S_TERMINAL = 0.2
-PROGRESS_S_PLAIN = 5.0
 ASIDE = "aside"
 """The stage in which a running peer lets go of its folder."""
 RATE_S_MIN = 1.0
@@ -50,8 +56,7 @@ class Meter:
 
     def __init__(self, out: Output) -> None:
         self._out = out
-        self._interval = PROGRESS_S_TERMINAL if out.is_error_tty else PROGRESS_S_PLAIN
-        self._next = time.monotonic() + self._interval
+        out.is_progress_due()  # a short work shows none
         self._stage = ""
         self._began = 0.0
 
@@ -75,9 +80,8 @@ class Meter:
         stage = text_member(record, "stage")
         if stage != self._stage:
             self._stage, self._began = stage, now
-        if now < self._next or not stage:
+        if not stage or not self._out.is_progress_due():
             return
-        self._next = now + self._interval
         done, total = int(number_member(record, "count")), int(number_member(record, "total"))
         self._out.progress(progress_words(stage, done, total, now - self._began))
 
@@ -147,7 +151,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
             session.out.words(_("The peer is running again."))
         elif member(last, "isPeerBack") is False:
             session.out.words(_("The peer has not resumed. Start it: lichen start"))
-    if not _list(report, "damages"):
+    if not list_member(report, "damages"):
         return Exit.DONE
     if healed is None:
         session.out.words(_("To repair it: lichen fsck --heal"))
@@ -157,23 +161,17 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
 
 
 def _show_report(out: Output, report: JsonValue) -> None:
-    damages = _list(report, "damages")
+    damages = list_member(report, "damages")
     for damage in damages[:SHOWN_MAX]:
         out.text(_damage_words(damage))
     hidden = len(damages) - SHOWN_MAX + int(number_member(report, "omitted"))
     if hidden > 0:
         out.text(_("and {count} more problems").format(count=WORDS.number(hidden)))
-    out.text(
-        _(
-            "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
-            "pictures {blobs}"
-        ).format(
-            **{
-                name: WORDS.number(int(number_member(report, name)))
-                for name in ("messages", "feeds", "signatures", "forks", "blobs")
-            }
-        )
+    words = _(
+        "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
+        "pictures {blobs}"
     )
+    out.text(with_counts(words, report))
     if not damages:
         out.words(_("No damage found."))
 
@@ -191,20 +189,15 @@ def _damage_words(damage: JsonValue) -> str:
 
 
 def _show_healed(out: Output, healed: JsonValue) -> None:
-    for cut in _list(healed, "cuts")[:SHOWN_MAX]:
+    for cut in list_member(healed, "cuts")[:SHOWN_MAX]:
         out.text(
             _("{feed} now ends before message {sequence}; peers send the rest again.").format(
                 feed=text_member(cut, "feed"), sequence=int(number_member(cut, "sequence"))
             )
         )
     if member(healed, "is_log_new"):
-        out.text(
-            _("{kept} messages kept, {aside} set aside, {unread} could not be read.").format(
-                kept=WORDS.number(int(number_member(healed, "messages"))),
-                aside=WORDS.number(int(number_member(healed, "aside"))),
-                unread=WORDS.number(int(number_member(healed, "unread"))),
-            )
-        )
+        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.")
+        out.text(with_counts(words, healed, kept=count_member(healed, "messages")))
     if member(healed, "are_views_dropped"):
         out.words(_("The peer rebuilds the views."))
     if text_member(healed, "kept"):
@@ -228,26 +221,21 @@ async def rebuild_command(session: Session, views: tuple[str, ...]) -> None:
     """
     async with session.client() as client:
         began = time.monotonic()
-        next_s = began
         async for record in client.source("lichen.rebuild", {"views": [*views]}):
             if session.out.is_json:
                 session.out.line_of_json(record)
                 session.out.flush()
-                continue
-            now = time.monotonic()
-            if now >= next_s and not member(record, "done"):
-                next_s = now + (
-                    PROGRESS_S_TERMINAL if session.out.is_error_tty else PROGRESS_S_PLAIN
-                )
+            elif not member(record, "done") and session.out.is_progress_due():
                 done, total = _slowest(record)
-                session.out.progress(progress_words("messages", done, total, now - began))
+                elapsed_s = time.monotonic() - began
+                session.out.progress(progress_words("messages", done, total, elapsed_s))
     session.out.words(_("The views are up to date."))
 
 
 def _slowest(record: JsonValue) -> tuple[int, int]:
     found = [
         (int(number_member(view, "folded")), int(number_member(view, "total")))
-        for view in _list(record, "views")
+        for view in list_member(record, "views")
     ]
     return min(found, default=(0, 0))
 
@@ -268,20 +256,14 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
     are left out because they can be rebuilt. Your key is copied only with --with-secret.
     """
-    options: dict[str, JsonValue] = {"path": _whole(dest), "withSecret": with_secret}
+    options: dict[str, JsonValue] = {"path": whole_path(dest), "withSecret": with_secret}
     async with session.keeper() as keeper:
         last = await Meter(session.out).watch(keeper.source("lichen.backup", options))
     out = session.out
     if out.is_json:
         return
-    out.text(
-        _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}").format(
-            messages=WORDS.number(int(number_member(last, "manifest", "messages"))),
-            feeds=WORDS.number(int(number_member(last, "manifest", "feeds"))),
-            blobs=WORDS.number(int(number_member(last, "manifest", "blobs"))),
-            path=dest,
-        )
-    )
+    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
+    out.text(with_counts(words, member(last, "manifest"), path=dest))
     if with_secret:
         out.words(_("Your key is in it: whoever can read this backup can write as you."))
     else:
@@ -312,17 +294,12 @@ async def restore_command(session: Session, src: Path) -> int:
     """
     from lichen.node.api.keeping import restore  # noqa: PLC0415 (slow, and not for --help)
 
-    last = await Meter(session.out).watch(restore(Path(_whole(src)), session.home))
+    last = await Meter(session.out).watch(restore(Path(whole_path(src)), session.home))
     out, damaged = session.out, int(number_member(last, "blobsDamaged"))
     missing = int(number_member(last, "blobsMissing"))
     if not out.is_json:
-        out.text(
-            _("Restored to {path}: messages {messages}, feeds {feeds}").format(
-                messages=WORDS.number(int(number_member(last, "manifest", "messages"))),
-                feeds=WORDS.number(int(number_member(last, "manifest", "feeds"))),
-                path=text_member(last, "directory"),
-            )
-        )
+        words = _("Restored to {path}: messages {messages}, feeds {feeds}")
+        out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
         if damaged:
             out.words(
                 ngettext(
@@ -355,13 +332,3 @@ async def restore_command(session: Session, src: Path) -> int:
         )
         out.words(_("Never start the old peer again: one identity on one device."))
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
-
-
-def _whole(path: Path) -> str:
-    """Return the whole path: the running peer works in another directory."""
-    return str(path.absolute())
-
-
-def _list(value: JsonValue, key: str) -> list[JsonValue]:
-    found = member(value, key)
-    return found if isinstance(found, list) else []

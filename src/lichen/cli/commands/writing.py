@@ -4,7 +4,7 @@ from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
-from lichen.cli.session import Session, text_member
+from lichen.cli.session import Session, list_member, text_member
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.formats import ContentError
@@ -35,15 +35,15 @@ async def publish_command(session: Session, encoding: str | None, is_dry_run: bo
     text = read_stdin(encoding)
     contents = _parse_contents(text.encode())
     if is_dry_run:
-        own = await _own_id(session) if any(map(is_private, contents)) else None
+        is_sealed = any(map(is_private, contents))
+        own = FeedId(text_member(await session.call("whoami"), "id")) if is_sealed else None
         for number, content in enumerate(contents, start=1):
             _check(number, content, own)
             report_published(session.out, {"content": content, "published": False}, "")
         return
     with giving_back(session, "publish", piped=text.rstrip()):
-        async with session.client() as client:
-            published = await client.call("lichen.publishMany", list(contents))
-    for item in published if isinstance(published, list) else []:
+        published = await session.call("lichen.publishMany", list(contents))
+    for item in list_member(published):
         session.out.value(item, text_member(item, "key"))
     session.out.words(
         ngettext("Published {count} message.", "Published {count} messages.", len(contents)).format(
@@ -75,11 +75,6 @@ def _parse_contents(data: bytes) -> list[JsonValue]:
             _("Write one JSON object per line."),
         )
     return contents
-
-
-async def _own_id(session: Session) -> FeedId:
-    async with session.client() as client:
-        return FeedId(text_member(await client.call("whoami"), "id"))
 
 
 def _check(number: int, content: JsonValue, own: FeedId | None) -> None:

@@ -5,7 +5,6 @@ import os
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing, asynccontextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import orjson
 
@@ -14,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.node import limits
 from lichen.node.errors import parse_error, stopped_fault
 from lichen.node.home import Home
-from lichen.node.net.links import Link
+from lichen.node.net.links import Link, LinkOwner
 from lichen.wire.connection import Connection
 from lichen.wire.events import (
     AnswerReceived,
@@ -27,12 +26,9 @@ from lichen.wire.events import (
     OpenCall,
 )
 
-if TYPE_CHECKING:
-    pass
 
-
-class SocketClient:
-    """A client of a running peer (a ``LinkOwner``)."""
+class SocketClient(LinkOwner):
+    """A client of a running peer."""
 
     is_live = True
 
@@ -45,12 +41,6 @@ class SocketClient:
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Not asked: a plain link has no handshake."""
         return True
-
-    def ready(self, link: Link) -> None:
-        """Nothing to prepare."""
-
-    def drained(self, link: Link) -> None:
-        """Nothing waits: calls are small."""
 
     def lost(self, link: Link, reason: str) -> None:
         """Fail every open call."""

@@ -18,6 +18,7 @@ import msgspec
 from lichen import __version__
 from lichen.feed.message import FeedId
 from lichen.node.api.people import explain_failure
+from lichen.node.apps import left_out_of
 from lichen.node.home import keeps_permissions
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxying import find_problem
@@ -78,8 +79,6 @@ def _versions(service: "Service") -> Iterator[Finding]:
 
 
 def _apps(service: "Service") -> Iterator[Finding]:
-    from lichen.node.apps import left_out_of  # noqa: PLC0415 (it knows every method)
-
     for each in left_out_of(service):
         yield Finding("apps", "warn", each.words, each.remedy)
 

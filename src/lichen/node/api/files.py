@@ -79,13 +79,6 @@ def _encoding_fault(text: bytes) -> str | None:
     return None
 
 
-class _Chaining(msgspec.Struct):
-    """A block of lines that is being chained."""
-
-    block: Block
-    chained: asyncio.Future[Chained]
-
-
 class _Sent(msgspec.Struct):
     """A batch that is being decided; ``last_no`` is where the log ended before it."""
 
@@ -170,7 +163,7 @@ async def _chain(service: "Service", file: BufferedIOBase, tally: Tally) -> Asyn
     """
     loop = asyncio.get_running_loop()
     blocks = read_blocks(file)
-    under_way: deque[_Chaining] = deque()
+    under_way: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
     batch, line = Batch(), 0
     fault: Exception | None = None
     is_more = True
@@ -182,11 +175,10 @@ async def _chain(service: "Service", file: BufferedIOBase, tally: Tally) -> Asyn
                 block, fault = None, error
             is_more = block is not None
             if block is not None:
-                under_way.append(_Chaining(block, _chain_block(service, block.lines)))
+                under_way.append((block, _chain_block(service, block.lines)))
             continue
-        chaining = under_way.popleft()
-        chained = await chaining.chained
-        line += batch.add(chaining.block, chained, line, service.format.parse, tally.refuse)
+        oldest, chained = under_way.popleft()
+        line += batch.add(oldest, await chained, line, service.format.parse, tally.refuse)
         if len(batch.messages) >= min(
             max(line // 2, limits.IMPORT_BATCH_FIRST), limits.IMPORT_BATCH
         ):

@@ -6,22 +6,14 @@ are to be looked at. Its lock is held meanwhile.
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Iterator, Mapping
-from contextlib import aclosing, asynccontextmanager, contextmanager
-from pathlib import Path
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, aclosing, asynccontextmanager
 from typing import Protocol
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.api.keeping import (
-    Records,
-    back_up,
-    check,
-    formats_of,
-    needs_healing,
-    store_faults,
-)
+from lichen.node.api.keeping import back_up, check, formats_of, needs_healing
 from lichen.node.client import SocketClient, running_peer
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
@@ -56,23 +48,24 @@ class LoneKeeper:
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Do the work of that name and yield its records. Raises ApiError."""
         options = args[0] if args and isinstance(args[0], dict) else {}
-        works = {"lichen.fsck": self._fsck, "lichen.backup": self._backup}
-        async with aclosing(works[name](options)) as records:
-            async for record in records:
-                yield record
-
-    async def _fsck(self, options: Mapping[str, JsonValue]) -> Records:
-        heals = bool(options.get("heal"))
-        directory = self._home.directory
-        with store_faults(), _locked(directory, is_needed=heals) as is_held:
-            formats = formats_of(directory, self._settings)
-            async for record in check(directory, formats, options, heals=heals, settles=is_held):
-                yield record
-
-    async def _backup(self, options: Mapping[str, JsonValue]) -> Records:
-        with store_faults(), _locked(self._home.directory, is_needed=False):
-            async for record in back_up(self._home.directory, options):
-                yield record
+        directory, heals = self._home.directory, bool(options.get("heal"))
+        with store_faults(), ExitStack() as held:
+            is_held = True
+            try:
+                held.enter_context(DirectoryLock(directory))
+            except (NotWritable, DataDirLocked):
+                # A folder that another command has, or nobody can write, is only read.
+                if heals:
+                    raise
+                is_held = False
+            if name == "lichen.backup":
+                work = back_up(directory, options)
+            else:
+                formats = formats_of(directory, self._settings)
+                work = check(directory, formats, options, heals=heals, settles=is_held)
+            async with aclosing(work) as records:
+                async for record in records:
+                    yield record
 
 
 class Healer:
@@ -103,7 +96,7 @@ class Healer:
                 yield record
             else:
                 return
-        with store_faults(), _held(self._home.directory, HEALER_FILE):
+        with store_faults(), DirectoryLock(self._home.directory, HEALER_FILE):
             yield {"stage": "aside"}
             await self._peer.call("lichen.stepAside")
             await self._alone()
@@ -171,31 +164,3 @@ async def open_keeper(
             N_("Choose the folder with --home."),
         )
     yield LoneKeeper(home, settings)
-
-
-@contextmanager
-def _held(directory: Path, file: str) -> Iterator[None]:
-    lock = DirectoryLock(directory, file)
-    try:
-        yield
-    finally:
-        lock.release()
-
-
-@contextmanager
-def _locked(directory: Path, *, is_needed: bool) -> Iterator[bool]:
-    """Hold the lock of a folder; one that another command has, or nobody can write, is only read.
-
-    Tells whether it is held.
-    """
-    lock: DirectoryLock | None = None
-    try:
-        lock = DirectoryLock(directory)
-    except (NotWritable, DataDirLocked):
-        if is_needed:
-            raise
-    try:
-        yield lock is not None
-    finally:
-        if lock is not None:
-            lock.release()

@@ -8,15 +8,18 @@ is, and last what came of it, with ``done`` set.
 import asyncio
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import aclosing, suppress
 from pathlib import Path
+
+import msgspec
 
 from lichen import __version__
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.app import Item, Method, OwnCall, answer, source, to_json
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.carrying.steps import in_threads
+from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.checking.signatures import SignatureThreads
@@ -109,17 +112,17 @@ async def rebuild(call: OwnCall) -> AsyncIterator[Item]:
             N_("Available: {names}.", names=", ".join(sorted(known))),
         )
     names = [str(name) for name in wanted]
+
+    def progress() -> JsonValue:
+        return [to_json(each) for each in store.views.progress() if each.name in names]
+
     await asyncio.wrap_future(store.rebuild(names))
     folded = asyncio.wrap_future(store.wait_folded(*names))
     while not folded.done():
-        yield {"views": _progress(call, names)}
+        yield {"views": progress()}
         await asyncio.wait({folded}, timeout=REBUILD_TELL_S)
     await folded
-    yield {"views": _progress(call, names), "done": True}
-
-
-def _progress(call: OwnCall, names: list[str]) -> JsonValue:
-    return [to_json(each) for each in call.service.store.views.progress() if each.name in names]
+    yield {"views": progress(), "done": True}
 
 
 async def check(
@@ -220,13 +223,8 @@ def _depth(word: JsonValue) -> Depth:
 
 def _report_json(report: Report) -> JsonValue:
     return {
+        **msgspec.structs.asdict(report),
         "depth": report.depth.name.lower(),
-        "messages": report.messages,
-        "feeds": report.feeds,
-        "signatures": report.signatures,
-        "forks": report.forks,
-        "blobs": report.blobs,
-        "omitted": report.omitted,
         "damages": [
             {
                 "place": damage.place,
@@ -243,32 +241,13 @@ def _report_json(report: Report) -> JsonValue:
 
 async def _drive(work: Iterator[Progress], *, is_gentle: bool = False) -> Records:
     """Do a work in threads, step by step, and yield how far it is; gently: half of the time."""
-    step: asyncio.Future[Progress | None] | None = None
-    try:
-        while True:
-            began = time.monotonic()
-            step = asyncio.ensure_future(asyncio.to_thread(next, work, None))
-            progress = await asyncio.shield(step)
-            if progress is None:
-                return
+    began = time.monotonic()
+    async with aclosing(in_threads(work)) as steps:
+        async for progress in steps:
             yield to_json(progress)
             if is_gentle:
                 await asyncio.sleep(time.monotonic() - began)
-    finally:
-        if step is not None and not step.done():
-            await asyncio.wait({step})
-        close = getattr(work, "close", None)
-        if close is not None:
-            await asyncio.to_thread(close)
-
-
-@contextmanager
-def store_faults() -> Iterator[None]:
-    """Turn faults of the store into those of a call."""
-    try:
-        yield
-    except StoreError as error:
-        raise store_fault(error) from error
+                began = time.monotonic()
 
 
 METHODS: dict[str, Method] = {

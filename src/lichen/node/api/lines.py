@@ -18,9 +18,8 @@ from lichen.feed.lines import LINE_BYTES_MAX, open_line
 from lichen.feed.message import Candidate, MsgId, RawMessage, Rejected
 from lichen.feed.texts import MARK, SAMPLE_BYTES, UTF_8, find_encoding
 from lichen.feed.values import ValueCutter, is_one_a_line
-from lichen.node.errors import ApiError
+from lichen.node.errors import cannot_read
 from lichen.store.checking.work import Chained
-from lichen.words import N_
 
 READ_FAULTS = (OSError, EOFError, zlib.error)
 GZIP_MAGIC = b"\x1f\x8b"
@@ -89,10 +88,7 @@ def open_lines(path: Path) -> BufferedIOBase:
             is_gzip = file.read(2) == GZIP_MAGIC
         return cast("BufferedIOBase", gzip.open(path, "rb") if is_gzip else path.open("rb"))
     except OSError as error:
-        raise ApiError(
-            "not-found" if isinstance(error, FileNotFoundError) else "failed",
-            N_("{path} cannot be read: {words}.", path=path, words=error.strerror),
-        ) from error
+        raise cannot_read(path, error) from error
 
 
 def read_blocks(file: BufferedIOBase) -> Iterator[Block]:
@@ -126,20 +122,16 @@ def _read_text(file: BufferedIOBase) -> Iterator[bytes]:
 def _gather(pieces: Iterator[bytes]) -> Iterator[bytes]:
     """Join pieces to some of ``BLOCK_BYTES`` at least, but the last."""
     gathered = b""
-    fault: Exception | None = None
-    while True:
-        try:
-            piece = next(pieces, None)
-        except READ_FAULTS as error:
-            piece, fault = None, error
-        gathered += piece or b""
-        if piece is None or len(gathered) >= BLOCK_BYTES:
-            yield gathered
-            gathered = b""
-        if fault is not None:
-            raise fault
-        if piece is None:
-            return
+    try:
+        for piece in pieces:
+            gathered += piece
+            if len(gathered) >= BLOCK_BYTES:
+                yield gathered
+                gathered = b""
+    except READ_FAULTS:
+        yield gathered
+        raise
+    yield gathered
 
 
 def _cut_lines(block: bytes, pieces: Iterator[bytes]) -> Iterator[Block]:

@@ -9,7 +9,6 @@ import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, parse_addresses
 from lichen.feed.canonical import JsonValue
-from lichen.feed.content import Contact
 from lichen.feed.invites import Flaw, PeerAddress, parse_invite
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
@@ -60,14 +59,10 @@ async def hops(call: OwnCall) -> JsonValue:
 async def graph(call: OwnCall) -> JsonValue:
     """Return source to target to 1 (follows), -1 (blocks) or -2 (neither any more)."""
     found: dict[str, dict[str, JsonValue]] = {}
-    for contact in await _contacts(call):
+    # Waits for the fold, so not on the event loop.
+    for contact in await asyncio.to_thread(call.service.store.contacts):
         found.setdefault(contact.source, {})[contact.target] = contact.value
     return found  # type: ignore[return-value]
-
-
-async def _contacts(call: OwnCall) -> list[Contact]:
-    # Waits for the fold, so not on the event loop.
-    return await asyncio.get_running_loop().run_in_executor(None, call.service.store.contacts)
 
 
 async def connect(call: OwnCall) -> JsonValue:
@@ -112,16 +107,18 @@ def require_running(service: "Service") -> None:
         )
 
 
+def refuse_blocked(service: "Service", peer: FeedId) -> None:
+    """Raise ApiError if the owner blocks a peer."""
+    if service.shell.brain.graph.value(service.keyring.id, peer) == BLOCKS:
+        hint = N_("Unblock it first: lichen unfollow {peer}", peer=peer)
+        raise ApiError("refused", N_("You block this peer."), hint)
+
+
 def check_peer(service: "Service", peer: FeedId) -> None:
     """Raise ApiError if there can be no connection with a peer."""
     if peer == service.keyring.id:
         raise ApiError("usage", N_("That is your own address."))
-    if service.shell.brain.graph.edges(service.keyring.id).get(peer) == BLOCKS:
-        raise ApiError(
-            "refused",
-            N_("You block this peer."),
-            N_("Unblock it first: lichen unfollow {peer}", peer=peer),
-        )
+    refuse_blocked(service, peer)
     if not service.shell.brain.may_connect(peer):
         raise ApiError(
             "limit",

@@ -25,9 +25,7 @@ async def publish(call: OwnCall) -> Item:
             "usage",
             N_("{method} takes a content and a list of feed ids.", method="private.publish"),
         )
-    (message,) = await call.service.publish([{**content, "recps": recps}])
-    stored = call.service.store.log.get(message.key)
-    assert stored is not None, "a published message is in the log"
+    (stored,) = await call.peer.publish([{**content, "recps": recps}])
     return Encoded(encode_key_value(stored))
 
 
@@ -64,16 +62,15 @@ async def read(call: OwnCall) -> AsyncIterator[Item]:
     steps = [*query]
     order = take_order(steps)
     run_query(steps, ())  # refused before anything is read
-    left = limit if limit and limit > 0 else math.inf
+    most = limit if limit and limit > 0 else None
     asked: dict[str, JsonValue] = {"reverse": options.get("reverse")}
     if order or any(isinstance(step, dict) and "$reduce" in step for step in steps):
         found = [_plain(item) async for item in read_private(OwnCall(call.service, [asked]))]
-        for answer in await asyncio.to_thread(_answer, steps, order, found, bool(asked["reverse"])):
-            if left <= 0:
-                return
-            left -= 1
+        answers = await asyncio.to_thread(_answer, steps, order, found, bool(asked["reverse"]))
+        for answer in answers[:most]:
             yield answer
         return
+    left = most or math.inf
     asked |= {"live": options.get("live"), "old": options.get("old", True)}
     async for item in read_private(OwnCall(call.service, [asked])):
         for answer in run_query(steps, [_plain(item)]):

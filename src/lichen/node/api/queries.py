@@ -13,6 +13,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.node.api.scripted import (
     UNDEFINED,
+    Value,
     compare_kinds,
     is_same,
     is_truthy,
@@ -31,8 +32,6 @@ DEPTH_MAX: Final = 50
 """Levels of one step: each costs a few calls within one another for every message."""
 BY_AUTHOR: Final = (("value", "author"), ("value", "content", "type"), ("timestamp",))
 
-Value = Any
-"""A JSON value or ``UNDEFINED``."""
 Get = Callable[[Value], Value]
 Reduce = Callable[[Value, Value], Value]
 
@@ -116,8 +115,7 @@ def _map(rule: JsonValue, items: Iterable[Value]) -> Iterator[Value]:
 
 
 def _reduce(rule: JsonValue, items: Iterable[Value]) -> Iterator[Value]:
-    reduce = _reducing(rule)
-    return _flat(reduce, items)
+    return _flat(_reducing(rule), items)
 
 
 def _flat(reduce: Reduce, items: Iterable[Value]) -> Iterator[Value]:
@@ -199,7 +197,7 @@ def _mapping(rule: JsonValue) -> Get:
     if not _is_plain_object(rule) or not isinstance(rule, dict):
         return _getting(rule)
     gets = {
-        name: partial(_member_named, name) if each is True else _mapping(each)
+        name: partial(member, name=name) if each is True else _mapping(each)
         for name, each in rule.items()
     }
 
@@ -209,10 +207,6 @@ def _mapping(rule: JsonValue) -> Get:
         return {name: get(value) for name, get in gets.items()}
 
     return change
-
-
-def _member_named(name: str, value: Value) -> Value:
-    return member(value, name)
 
 
 # Reductions

@@ -6,12 +6,10 @@ Each takes what stands behind its name, and the value.
 import math
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
-from lichen.node.api.scripted import UNDEFINED, is_same, is_truthy, number_of, value_at
+from lichen.node.api.scripted import UNDEFINED, Value, is_same, is_truthy, number_of, value_at
 
-Value = Any
-"""A JSON value or ``UNDEFINED``."""
 _TYPES: Final = ((bool, "boolean"), (int, "number"), (float, "number"), (str, "string"))
 
 

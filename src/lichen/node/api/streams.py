@@ -11,7 +11,6 @@ says ``audited: false`` beside its key.
 import asyncio
 import math
 from collections.abc import AsyncIterator, Callable
-from contextlib import suppress
 from functools import partial
 
 import msgspec
@@ -148,13 +147,10 @@ async def _folded(call: OwnCall, *views: str, is_patient: bool) -> None:
 
     Else all has to be in, for whoever goes on after the last number misses what comes before it.
     """
-    store = call.service.store
     if is_patient:
-        await asyncio.wrap_future(store.wait_folded(*views))
-        return
-    with suppress(TimeoutError):
-        newest = asyncio.wrap_future(store.wait_newest(*views))
-        await asyncio.wait_for(newest, limits.FOLD_S_MAX)
+        await asyncio.wrap_future(call.service.store.wait_folded(*views))
+    else:
+        await call.peer.folded(*views)
 
 
 async def _read(

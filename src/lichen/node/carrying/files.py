@@ -19,7 +19,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.gossip.limits import HOPS_LIMIT
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_read, cannot_write, no_file
 from lichen.node.net.blobs import BYTES_MAX
 from lichen.store.disk import flush, flush_folder
 from lichen.store.errors import DISK_FULL, reason_of
@@ -92,23 +92,19 @@ def new_file(path: Path, *, is_replacing: bool) -> Iterator[IO[bytes]]:
         finally:
             Path(scratch).unlink(missing_ok=True)
     except OSError as error:
-        raise ApiError(
-            "limit" if reason_of(error) == DISK_FULL else "failed",
-            N_("{path} cannot be written: {words}.", path=path, words=error.strerror),
-            N_("Choose another place, or free up disk space."),
-        ) from error
+        slug = "limit" if reason_of(error) == DISK_FULL else "failed"
+        raise cannot_write(path, error, slug) from error
 
 
 @contextmanager
 def _opened(path: Path) -> Iterator[IO[bytes]]:
     try:
         if not path.is_file():
-            raise ApiError("not-found", N_("There is no file {path}.", path=path))
+            raise no_file(path)
         with path.open("rb") as file:
             yield file
     except OSError as error:
-        words = N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
-        raise ApiError("failed", words) from error
+        raise cannot_read(path, error) from error
 
 
 def write_clock(path: Path, clock: Clock, *, is_replacing: bool) -> None:

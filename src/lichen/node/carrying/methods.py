@@ -10,11 +10,11 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
-from lichen.node.api.people import BLOCKS
+from lichen.node.api.people import refuse_blocked, require_running
 from lichen.node.app import Item, Method, OwnCall, answer, source, to_json
 from lichen.node.carrying.files import Clock, broken_fault, read_clock, read_head, write_clock
 from lichen.node.carrying.holdings import kept_feeds, network_of, own_clock, refuse_other_network
-from lichen.node.carrying.once import Goal, Once, blocked_fault
+from lichen.node.carrying.once import Goal, Once
 from lichen.node.carrying.packing import Packing
 from lichen.node.carrying.steps import in_threads
 from lichen.node.carrying.unpacking import Unpacking
@@ -48,10 +48,7 @@ def _options(call: OwnCall, kind: type[Options]) -> Options:
 
 async def sync(call: OwnCall) -> AsyncIterator[Item]:
     """Exchange messages once, and tell who has the own feed: ``{timeout, replicas, peers}``."""
-    if call.service.doors is None:
-        raise ApiError(
-            "unreachable", N_("A running peer is needed to connect."), N_("Start one: lichen start")
-        )
+    require_running(call.service)
     async for report in Once(call.service, _options(call, Goal)).run():
         yield to_json(report)
 
@@ -68,8 +65,7 @@ async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
     """Write what a friend lacks into a file: ``{path, clock | recipient, blobs, force}``."""
     service, options = call.service, _options(call, _MakeOptions)
     friend = await asyncio.to_thread(_friends_clock, service, options)
-    if service.shell.brain.graph.value(service.keyring.id, friend.id) == BLOCKS:
-        raise blocked_fault(friend.id)
+    refuse_blocked(service, friend.id)
     await asyncio.wrap_future(service.store.wait_audited())
     packing = Packing(service, Path(options.path), friend, await kept_feeds(service))
     work = packing.run(has_blobs=options.blobs, is_replacing=options.force)

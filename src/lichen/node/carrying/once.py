@@ -18,7 +18,7 @@ from lichen.gossip import events
 from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.status import NodeStatus
 from lichen.node import limits
-from lichen.node.api.people import BLOCKS, parse_peer_address
+from lichen.node.api.people import parse_peer_address, refuse_blocked
 from lichen.node.errors import ApiError
 from lichen.words import N_
 
@@ -97,11 +97,9 @@ class Once:
 
     def _parse_peer(self, text: str) -> tuple[FeedId, str]:
         address, peer = ("", text) if is_feed_id(text) else parse_peer_address(text)
-        own = self._service.keyring.id
-        if peer == own:
+        if peer == self._service.keyring.id:
             raise ApiError("usage", N_("That is your own address."))
-        if self._service.shell.brain.graph.value(own, peer) == BLOCKS:
-            raise blocked_fault(peer)
+        refuse_blocked(self._service, peer)
         return peer, address
 
     def _count_others(self) -> int:
@@ -255,9 +253,3 @@ class Once:
             sent=sum(each.sent for each in seen.values()) - sum(each.sent for each in before),
             reason=reason if state == "unreachable" else None,
         )
-
-
-def blocked_fault(peer: FeedId) -> ApiError:
-    """Return the fault of giving messages to somebody whom the owner blocks."""
-    hint = N_("Unblock it first: lichen unfollow {peer}", peer=peer)
-    return ApiError("refused", N_("You block this peer."), hint)

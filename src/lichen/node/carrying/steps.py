@@ -1,13 +1,13 @@
 """Work on a file, step by step in threads, so that the peer goes on serving meanwhile."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Generator
+from collections.abc import AsyncGenerator, Generator, Iterator
 from typing import TypeVar
 
 Step = TypeVar("Step")
 
 
-async def in_threads(work: Generator[Step, None, None]) -> AsyncGenerator[Step, None]:
+async def in_threads(work: Iterator[Step]) -> AsyncGenerator[Step, None]:
     """Yield what a work yields, which is never None. If the caller leaves, the work is closed."""
     step: asyncio.Future[Step | None] | None = None
     try:
@@ -20,4 +20,5 @@ async def in_threads(work: Generator[Step, None, None]) -> AsyncGenerator[Step, 
     finally:
         if step is not None:
             await asyncio.gather(step, return_exceptions=True)
-        await asyncio.to_thread(work.close)
+        if isinstance(work, Generator):
+            await asyncio.to_thread(work.close)

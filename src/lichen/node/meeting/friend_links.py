@@ -17,7 +17,7 @@ from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId
 from lichen.node.api.people import BLOCKS, FOLLOWS
 from lichen.node.app import to_json
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_faults
 from lichen.store.errors import StoreError
 from lichen.words import N_
 
@@ -133,10 +133,8 @@ class FriendLinks:
     async def _keep(self, given: GivenLink) -> GivenLink:
         self.given[given.id] = given
         value = to_json([*self.given.values()])
-        try:
+        with store_faults():
             local = self._service.store.local
             await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
-        except StoreError as error:
-            raise store_fault(error) from error
         self._service.hub.tell("invite")
         return given

@@ -11,7 +11,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.gossip.calls.part import first_option
 from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.net.links import Link
+from lichen.node.net.links import Link, LinkOwner
 from lichen.wire.events import Answer, BodyType, CallKind, CallReceived, EndCall, MuxrpcEvent
 from lichen.wire.packets import missing_method
 
@@ -34,8 +34,8 @@ class Host(Protocol):
         ...
 
 
-class Guests:
-    """Owns the links of guests (``LinkOwner``)."""
+class Guests(LinkOwner):
+    """Owns the links of guests."""
 
     def __init__(self, host: Host) -> None:
         self.host = host
@@ -76,9 +76,6 @@ class Guests:
         finally:
             del self._uses[link]
         link.flush()
-
-    def drained(self, link: Link) -> None:
-        """Do nothing: one answer fills no pipe."""
 
     def lost(self, link: Link, reason: str) -> None:
         """Forget a link."""

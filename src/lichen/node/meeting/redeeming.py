@@ -13,7 +13,7 @@ from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, quo
 from lichen.node.meeting.friend_links import REFUSALS
 from lichen.node.meeting.guests import INVITE_USE
 from lichen.node.net.dialling import Dialling
-from lichen.node.net.links import Handshakes, Link
+from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.wire.events import CallEnded, CallKind, MuxrpcEvent, OpenCall
 from lichen.wire.packets import missing_method
 from lichen.words import N_
@@ -32,8 +32,8 @@ _REFUSED = {
 }
 
 
-class _Guest:
-    """Owns the one link (``LinkOwner``). ``heard`` gets the answer, or why there is none."""
+class _Guest(LinkOwner):
+    """Owns the one link. ``heard`` gets the answer, or why there is none."""
 
     def __init__(self, own: FeedId) -> None:
         self._args = orjson.dumps([{"feed": own}])
@@ -50,9 +50,6 @@ class _Guest:
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         if event.call == _CALL:
             self.heard.put_nowait(event)
-
-    def drained(self, link: Link) -> None:
-        """Do nothing: one call fills no pipe."""
 
     def lost(self, link: Link, reason: str) -> None:
         self.heard.put_nowait(reason)

@@ -7,6 +7,7 @@ which it came; the brain bounds how much of it can wait there.
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 from lichen.feed.message import BlobId
@@ -15,7 +16,7 @@ from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.app import finish
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, cannot_read, store_faults
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
@@ -61,17 +62,12 @@ class PeerBlobs:
 
     async def add_file(self, path: Path) -> BlobId:
         """Do the same with what is in a file. Raises ApiError, also if it cannot be read."""
-        data = await read_file(path, BYTES_MAX + 1)
-        if len(data) > BYTES_MAX:
-            raise _too_big(len(data))
-        return await self.add(data)
+        return await self.add(await read_file(path, BYTES_MAX + 1))
 
     async def _add(self, data: bytes, *, is_shared: bool) -> BlobId:
         blobs = self._store.blobs
-        try:
+        with store_faults():
             blob = await self._loop.run_in_executor(None, blobs.add, data, BYTES_MAX)
-        except StoreError as error:
-            raise store_fault(error) from error
         if blob != EMPTY_BLOB and self.mark(blob) is None:
             self.set_mark(blob, ADDED if is_shared else BEGUN)
         if is_shared:
@@ -128,12 +124,9 @@ class PeerBlobs:
 
         Raises ApiError if the disk cannot be read.
         """
-        try:
+        with store_faults(), suppress(BlobMissing):
             return await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
-        except BlobMissing:
-            return None
-        except StoreError as error:
-            raise store_fault(error) from error
+        return None
 
     def beginning(self, blob: BlobId, size: int) -> bytes | None:
         """Return the first bytes of a blob, for any thread; None: not here.
@@ -152,10 +145,8 @@ class PeerBlobs:
 
     async def remove(self, blob: BlobId) -> bool:
         """Throw a blob away; tell whether it was here. Raises ApiError."""
-        try:
+        with store_faults():
             was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
-        except StoreError as error:
-            raise store_fault(error) from error
         if self.mark(blob) is not None:
             self.set_mark(blob, None)
         self._deliver(events.BlobRemoved(blob))
@@ -272,7 +263,4 @@ async def read_file(path: Path, bytes_max: int) -> bytes:
     try:
         return await asyncio.to_thread(read)
     except OSError as error:
-        slug = "not-found" if isinstance(error, FileNotFoundError) else "failed"
-        raise ApiError(
-            slug, N_("{path} cannot be read: {words}.", path=path, words=error.strerror)
-        ) from error
+        raise cannot_read(path, error) from error

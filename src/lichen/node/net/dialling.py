@@ -18,7 +18,6 @@ from lichen.node.keyring import Keyring
 from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.node.net.places import dial_reason, find_parts
 from lichen.node.net.transports.transport import AnyAddress, Place, Transport
-from lichen.wire.events import MuxrpcEvent
 
 _OVERTAKEN = "overtaken"
 """Why a link was closed: another place answered first. Nobody is told."""
@@ -45,7 +44,7 @@ class _Candidate(Link):
         super().data_received(data)
 
 
-class Dial:
+class Dial(LinkOwner):
     """One dial of one address. It owns its links until one of them is ready."""
 
     def __init__(self, address: str, peer: FeedId, dialling: "Dialling") -> None:
@@ -90,7 +89,11 @@ class Dial:
                 await asyncio.wait(under_way, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
                 for lookup in [each for each in lookups if each.done()]:
                     del lookups[lookup]
-                    found = _places_of(lookup, reasons)[:room]
+                    try:
+                        found = lookup.result()[:room]
+                    except (OSError, ValueError) as error:
+                        reasons.append(dial_reason(error))
+                        continue
                     room -= len(found)
                     left += found
                 for done in [each for each in tries if each.done()]:
@@ -128,13 +131,10 @@ class Dial:
     def answered(self, first: _Candidate) -> None:
         """Close all others: they have said nothing yet that tells who we are."""
         self._first = first
-        self._close_all_but(first)
+        self.close(first)
 
-    def close(self) -> None:
-        """Close every link that is not ready."""
-        self._close_all_but(None)
-
-    def _close_all_but(self, kept: _Candidate | None) -> None:
+    def close(self, kept: _Candidate | None = None) -> None:
+        """Close every link that is not ready, except ``kept``."""
         for link in list(self._links):
             if link is not kept:
                 self._dialling.handshakes.complete(link)
@@ -154,12 +154,6 @@ class Dial:
         link.owner = self._dialling.owner
         self._dialling.reached(self.peer)
         link.owner.ready(link)
-
-    def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Hear nothing: calls flow only when a link is ready, and then it has another owner."""
-
-    def drained(self, link: Link) -> None:
-        """Do nothing: a handshake fills no pipe."""
 
     def lost(self, link: Link, reason: str) -> None:
         """Give the others their turn again if this was the one that had answered."""
@@ -224,17 +218,6 @@ class Dialling:
         if dial is not None:
             dial.close()
             dial.task.cancel()
-
-
-def _places_of(lookup: "asyncio.Future[list[Place]]", reasons: list[str]) -> list[Place]:
-    """Return what a name led to, or note why it led nowhere."""
-    error = lookup.exception()
-    if error is None:
-        return lookup.result()
-    if not isinstance(error, OSError | ValueError):
-        raise error
-    reasons.append(dial_reason(error))
-    return []
 
 
 def _rank(reason: str) -> int:

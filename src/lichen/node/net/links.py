@@ -23,7 +23,7 @@ from lichen.wire.events import (
 
 
 class LinkOwner(Protocol):
-    """Who hears what a link hears."""
+    """Who hears what a link hears. A subclass leaves out what does not concern it."""
 
     def identified(self, link: "Link", peer: FeedId) -> bool:
         """Say whether this peer may connect; asked before a server's last handshake message.
@@ -34,15 +34,15 @@ class LinkOwner(Protocol):
 
     def ready(self, link: "Link") -> None:
         """Hear that calls may flow."""
-        ...
+        return
 
     def received(self, link: "Link", event: MuxrpcEvent) -> None:
         """Hear one event of the session."""
-        ...
+        return
 
     def drained(self, link: "Link") -> None:
         """Hear that the pipe has room again, or that all that was received has been handed on."""
-        ...
+        return
 
     def lost(self, link: "Link", reason: str) -> None:
         """Hear that the link is gone. Called exactly once."""

@@ -15,8 +15,8 @@ import numpy as np
 from scipy.sparse import csgraph
 
 from lichen.research.chance import Chance, Flags, Ints
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import anybody
 from lichen.research.graphs.random import random_regular
 
@@ -66,10 +66,7 @@ class _Broadcast:
 def run(seed: int, values: Values) -> list[ResultRow]:
     """Broadcast in three ways. Raises Impossible."""
     chance = Chance(seed, "broadcast")
-    try:
-        graph = random_regular(int(values["peers"]), int(values["degree"]), chance)
-    except ImpossibleGraph as error:
-        raise Impossible(str(error)) from error
+    graph = random_regular(int(values["peers"]), int(values["degree"]), chance)
     is_gone = anybody(graph, round(float(values["gone"]) * graph.peers), chance)
     is_gone[0] = False
     rows = []

@@ -18,8 +18,8 @@ import numpy as np
 
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, uncovered
 from lichen.research.chance import Chance, Flags, Floats, Ints
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.orderly import ring
 from lichen.research.graphs.random import random_graph
 
@@ -62,11 +62,8 @@ def run(seed: int, values: Values) -> list[ResultRow]:
 def _world(seed: int, values: Values) -> tuple[Graph, Flags]:
     chance = Chance(seed, "election", "world")
     peers, degree = int(values["peers"]), int(values["degree"])
-    try:
-        is_ring = values["net"] == "ring"
-        graph = ring(peers) if is_ring else random_graph(peers, peers * degree // 2, chance)
-    except ImpossibleGraph as error:
-        raise Impossible(str(error)) from error
+    is_ring = values["net"] == "ring"
+    graph = ring(peers) if is_ring else random_graph(peers, peers * degree // 2, chance)
     return graph, chance.flags(float(values["silent"]), peers)
 
 

@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 from lichen.research.arrays.flood import flood
 from lichen.research.chance import Chance
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import anybody
 from lichen.research.graphs.orderly import ring, tree
 from lichen.research.graphs.random import random_graph, random_regular, scale_free, small_world
@@ -23,10 +23,7 @@ MAKERS: dict[str, Callable[[int, int, Chance], Graph]] = {
 def run(seed: int, values: Values) -> list[ResultRow]:
     """Flood one message through one net. Raises Impossible."""
     chance = Chance(seed, "flood", str(values["graph"]))
-    try:
-        graph = MAKERS[str(values["graph"])](int(values["peers"]), int(values["degree"]), chance)
-    except ImpossibleGraph as error:
-        raise Impossible(str(error)) from error
+    graph = MAKERS[str(values["graph"])](int(values["peers"]), int(values["degree"]), chance)
     is_gone = anybody(graph, round(float(values["gone"]) * graph.peers), chance)
     alive = (~is_gone).nonzero()[0]
     source = int(alive[chance.below(len(alive), 1)[0]])

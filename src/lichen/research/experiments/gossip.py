@@ -25,7 +25,7 @@ from lichen.lab.world.world import World
 from lichen.research import chance as arrays
 from lichen.research.experiments.experiment import Impossible, ResultRow, Values
 from lichen.research.experiments.flooding import MAKERS
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.graphs.graph import Graph
 from lichen.wire.events import Command
 
 LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
@@ -217,10 +217,7 @@ def quantile(ordered: Sequence[float], share: float) -> float:
 def make_graph(seed: int, values: Values) -> Graph:
     """Return who is linked with whom. Raises Impossible."""
     kind, peers = str(values["graph"]), int(values["peers"])
-    try:
-        return MAKERS[kind](peers, int(values["degree"]), arrays.Chance(seed, "gossip", kind))
-    except ImpossibleGraph as error:
-        raise Impossible(str(error)) from error
+    return MAKERS[kind](peers, int(values["degree"]), arrays.Chance(seed, "gossip", kind))
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:

@@ -27,7 +27,7 @@ from lichen.research.experiments.spreading import (
     reach_without,
     sends_each,
 )
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import anybody, best_connected
 from lichen.research.graphs.orderly import clique, ring, star, tree
 from lichen.research.graphs.plane import Plane
@@ -87,11 +87,8 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     rows: list[ResultRow] = []
     for name, kinds in NETS.items():
         chance = Chance(seed, "topology", name)
-        try:
-            nets = kinds(plane, values, chance)
-            graph = next((one for one in nets if plane.length_each(one) <= paid), None)
-        except ImpossibleGraph as error:
-            raise Impossible(str(error)) from error
+        nets = kinds(plane, values, chance)
+        graph = next((one for one in nets if plane.length_each(one) <= paid), None)
         if graph is not None:
             rows.append({"net": name, **_measure(graph, plane, values, chance)})
     if not rows:

@@ -8,9 +8,10 @@ import numpy as np
 from scipy import sparse
 
 from lichen.research.chance import Flags, Ints
+from lichen.research.experiments.experiment import Impossible
 
 
-class ImpossibleGraph(ValueError):  # noqa: N818 (it says what is the matter)
+class ImpossibleGraph(Impossible):
     """Somebody asked for a graph that cannot be: more links than peers, a negative rate."""
 
 

@@ -15,6 +15,7 @@ import time
 from collections import deque
 from collections.abc import Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import chain
 from typing import Protocol
 
 import msgspec
@@ -144,7 +145,8 @@ class Auditor:
         if self._thread.is_alive():
             self._thread.join()
         self._pool.shutdown(cancel_futures=True)
-        self._fail(StoreClosed())
+        waiters, self._waiters = self._waiters, []
+        _answer(waiters, StoreClosed())
 
     def grew(self, count: int, doubted: list[tuple[FeedId, int]]) -> None:
         """Hear how many messages were kept, and which feeds hold one that cannot be true."""
@@ -242,7 +244,7 @@ class Auditor:
         """Yield what waits in errands, each feed in order."""
         errand: list[Piece] = []
         size = 0
-        for piece in self._pieces():
+        for piece in chain.from_iterable(map(self._pieces_of, self._log.unaudited_feeds())):
             errand.append(piece)
             size += piece.last - piece.first + 1
             if size >= ERRAND_MESSAGES:
@@ -250,10 +252,6 @@ class Auditor:
                 errand, size = [], 0
         if errand:
             yield errand
-
-    def _pieces(self) -> Iterator[Piece]:
-        for feed in self._log.unaudited_feeds():
-            yield from self._pieces_of(feed)
 
     def _doubted_errands(self) -> list[list[Piece]]:
         """Return what waits of feeds that are in doubt, which are no longer after this."""
@@ -281,10 +279,6 @@ class Auditor:
         good, self._good = self._good, []
         if good:
             self._register.mark_audited(good).result()
-
-    def _fail(self, error: Exception) -> None:
-        waiters, self._waiters = self._waiters, []
-        _answer(waiters, error)
 
     # In the other threads
 

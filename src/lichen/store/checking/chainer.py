@@ -62,11 +62,6 @@ class Chainer:
     in words if the process was lost.
     """
 
-    __slots__ = (
-        "_changed", "_command", "_feed_format", "_hmac_key", "_is_closing", "_is_lost",
-        "_is_ready", "_on_notice", "_owed", "_process", "_threads", "_waiting",
-    )  # fmt: skip
-
     def __init__(
         self,
         feed_format: FeedFormat,
@@ -85,13 +80,10 @@ class Chainer:
         self._owed: deque[_Request] = deque()
         self._process: subprocess.Popen[bytes] | None = None
         self._threads: tuple[threading.Thread, ...] = ()
-        self._is_ready = self._is_closing = False
+        self.is_ready = False
+        """Whether the process is there and takes requests."""
+        self._is_closing = False
         self._is_lost = cores() < 2 if is_alone is None else is_alone
-
-    @property
-    def is_ready(self) -> bool:
-        """Return whether the process is there and takes requests."""
-        return self._is_ready
 
     def start(self) -> None:
         """Have the process started: there will be much to do."""
@@ -101,7 +93,7 @@ class Chainer:
     def chain_lines(self, block: bytes) -> Future[Chained] | None:
         """Have a block of lines chained. None: do it yourself."""
         with self._changed:
-            if not self._is_ready:
+            if not self.is_ready:
                 return None
             return self._ask(LINES, block, lambda: chain_block(block, self._feed_format))
 
@@ -161,7 +153,7 @@ class Chainer:
         if not is_behind:
             if len(batch) < WORTH_MESSAGES:
                 return None
-            if not self._is_ready:
+            if not self.is_ready:
                 self._start()
                 return None
         texts = [each.data for each in batch]
@@ -201,7 +193,7 @@ class Chainer:
 
     def _lose(self, reason: str) -> None:
         self._is_lost = True
-        self._is_ready = False
+        self.is_ready = False
         if self._on_notice is not None and not self._is_closing:
             self._on_notice(
                 f"The process that reads messages is gone ({reason}); all goes on without it."
@@ -224,15 +216,15 @@ class Chainer:
         """Return what is to be sent next; None: the process may go."""
         with self._changed:
             while process is self._process and not self._is_lost:
-                if self._waiting and self._is_ready:
+                if self._waiting and self.is_ready:
                     request = self._waiting.popleft()
                     self._owed.append(request)
                     return request
                 if self._is_closing and not self._waiting:
                     return None
                 is_told = self._changed.wait(IDLE_S)
-                if not is_told and self._is_ready and not self._waiting and not self._owed:
-                    self._is_ready = False
+                if not is_told and self.is_ready and not self._waiting and not self._owed:
+                    self.is_ready = False
                     return None
         return None
 
@@ -242,7 +234,7 @@ class Chainer:
         with pipe:
             has_begun = _read_answer(pipe) is not None
             with self._changed:
-                self._is_ready = has_begun
+                self.is_ready = has_begun
                 self._changed.notify_all()
             while (body := _read_answer(pipe)) is not None:
                 request = self._owed[0]
@@ -258,7 +250,7 @@ class Chainer:
         process.wait()
         with self._changed:
             self._process = None
-            if self._is_ready or self._owed or self._waiting or not has_begun:
+            if self.is_ready or self._owed or self._waiting or not has_begun:
                 self._lose(f"exit {process.returncode}")
             self._changed.notify_all()
         self._do_what_is_owed()

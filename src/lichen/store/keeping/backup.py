@@ -124,7 +124,8 @@ class Backup:
             if self._copy_blob(path):
                 blobs, blob_bytes = blobs + 1, blob_bytes + size
         if self._has_secret:
-            files[SECRET_FILE] = self._copy_secret()
+            copy_file(self._directory / SECRET_FILE, self._to / SECRET_FILE, 0o400)
+            files[SECRET_FILE] = hash_file(self._to / SECRET_FILE)
         with opening(self._directory / LOG_FILE):
             facts = read_facts(self._to / LOG_FILE)
         manifest = Manifest(
@@ -132,10 +133,7 @@ class Backup:
             version=BACKUP_VERSION,
             created_ms=self._now_ms,
             program=self._program,
-            feed=facts.feed,
-            messages=facts.messages,
-            feeds=facts.feeds,
-            own_sequence=facts.own_sequence,
+            **msgspec.structs.asdict(facts),
             blobs=blobs,
             blob_bytes=blob_bytes,
             has_secret=self._has_secret,
@@ -183,11 +181,6 @@ class Backup:
         except FileNotFoundError:
             return False  # thrown away meanwhile
         return True
-
-    def _copy_secret(self) -> KeptFile:
-        to = self._to / SECRET_FILE
-        copy_file(self._directory / SECRET_FILE, to, 0o400)
-        return hash_file(to)
 
 
 def empty_folder(folder: Path, *but: str) -> None:

@@ -35,7 +35,6 @@ from lichen.store.keeping.walk import SLICE_ROWS, UNREADABLE, Unread, last_numbe
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.log.writer import is_possible
 from lichen.store.schema import Readers, is_absent
-from lichen.store.writer import Job
 from lichen.words import N_, phrase_of
 
 DAMAGES_MAX = 1_000
@@ -69,6 +68,8 @@ class Check:
         self._threads = threads
         self._has_blobs = has_blobs
         self._rows_max = rows_max
+        self._feeds: dict[int, tuple[FeedId, str]] = {}
+        """Id and format of each feed, by its number."""
         self._named: set[FeedId] = set()
 
     def run(self) -> Iterator[Progress]:
@@ -100,28 +101,27 @@ class Check:
         yield Progress("structure", len(SCHEMAS), len(SCHEMAS))
 
     def _log(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
-        feeds = _read_feeds(db)
-        self.report.feeds = len(feeds)
+        for number, feed, name in db.execute("SELECT feed_no, feed, format FROM feeds"):
+            self._feeds[number] = (FeedId(feed), name)
+        self.report.feeds = len(self._feeds)
         with suppress(*UNREADABLE):  # the structure has said it
-            self._facts(db, path, feeds)
+            self._facts(db, path)
         if self.report.depth is Depth.QUICK:
-            self._gaps(db, feeds)
+            self._gaps(db)
         else:
-            yield from self._messages(db, path, feeds)
-            yield from self._forks(db, feeds)
+            yield from self._messages(db, path)
+            yield from self._forks(db)
 
-    def _facts(
-        self, db: apsw.Connection, path: Path, feeds: Mapping[int, tuple[FeedId, str]]
-    ) -> None:
+    def _facts(self, db: apsw.Connection, path: Path) -> None:
         """See whether what the log says of itself can be true."""
-        for feed, name in feeds.values():
+        for feed, name in self._feeds.values():
             if not is_feed_id(feed) or name not in self._formats:
                 self._found(Damage("log", N_("there are messages of a feed that has no id")))
         facts = dict(db.execute("SELECT name, value FROM meta"))
         keys = (facts.get("network_key"), facts.get("hmac_key"))
         if keys != (None, None) and not is_binding(*keys):
             self._found(Damage("log", N_("it does not record which network it belongs to")))
-        if self._is_of_nobody(facts.get("own"), {feed for feed, _ in feeds.values()}):
+        if self._is_of_nobody(facts.get("own"), {feed for feed, _ in self._feeds.values()}):
             self._found(Damage("log", N_("it does not record whose it is")))
         count: int = db.execute("SELECT count(*) FROM messages INDEXED BY messages_by_feed").get
         last, given = last_number(db, path), facts.get("last_no", 0)
@@ -138,24 +138,23 @@ class Check:
         except (OSError, ValueError):
             return False
 
-    def _gaps(self, db: apsw.Connection, feeds: Mapping[int, tuple[FeedId, str]]) -> None:
+    def _gaps(self, db: apsw.Connection) -> None:
         """See by the index alone whether a feed has a gap."""
         for feed_no, count, first, last in db.execute(
             "SELECT feed_no, count(*), min(sequence), max(sequence)"
             " FROM messages INDEXED BY messages_by_feed GROUP BY feed_no"
         ):
             self.report.messages += count
-            if feed_no not in feeds:
+            if feed_no not in self._feeds:
                 self._found(Damage("log", N_("there are messages of a feed that has no id")))
             elif first != 1 or count != last:
                 missing = _first_missing(db, feed_no)
-                self._feed_damage(feeds[feed_no][0], missing, _MISSING)
+                self._feed_damage(self._feeds[feed_no][0], missing, _MISSING)
 
-    def _messages(
-        self, db: apsw.Connection, path: Path, feeds: Mapping[int, tuple[FeedId, str]]
-    ) -> Iterator[Progress]:
+    def _messages(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
         """Read every message and have it judged."""
-        judge = Judge(self._formats, {no: name for no, (_, name) in feeds.items()}, self._threads)
+        names = {no: name for no, (_, name) in self._feeds.items()}
+        judge = Judge(self._formats, names, self._threads)
         checks_signatures = self.report.depth is Depth.FULL
         last = last_number(db, path)
         unread: list[Unread] = []
@@ -164,27 +163,27 @@ class Check:
                 unread.append(rows)
                 continue
             for judged in judge.judge(rows, checks_signatures=checks_signatures):
-                self._note(judged, feeds, judge)
+                self._note(judged, judge)
             self.report.messages += len(rows)
             self.report.signatures = judge.signatures
             yield Progress("messages", rows[-1][0], last)
         if unread:
-            self._note_unread(places(db, unread), feeds)
-        self._note_shorter(db, feeds, judge, last)
+            self._note_unread(places(db, unread))
+        self._note_shorter(db, judge, last)
         if not checks_signatures:
             for head in judge.bad_heads():
                 self._feed_damage(head.author, head.sequence, phrase_of(Reason.SIGNATURE.value))
         self.report.signatures = judge.signatures
         yield Progress("messages", last, last)
 
-    def _note(self, judged: Judged, feeds: Mapping[int, tuple[FeedId, str]], judge: Judge) -> None:
+    def _note(self, judged: Judged, judge: Judge) -> None:
         """Note what is wrong with a message, and where the log contradicts it."""
         _, feed_no, sequence, key, _, data = judged.row
-        feed = feeds[feed_no][0] if feed_no in feeds else judged.author
+        feed = self._feeds[feed_no][0] if feed_no in self._feeds else judged.author
         message = judged.message
         if feed is None:
             self._found(Damage("log", N_("there are messages of a feed that has no id")))
-        elif feed_no not in feeds:
+        elif feed_no not in self._feeds:
             self._feed_damage(feed, sequence, _OTHER_PLACE)
         elif message is not None:
             if (message.author, message.sequence) != (feed, sequence):
@@ -198,26 +197,19 @@ class Check:
         elif judged.reason is not None and judged.reason is not Reason.DEPENDS:
             self._feed_damage(feed, sequence, phrase_of(judged.reason.value))
 
-    def _note_unread(
-        self, first_unread: Mapping[int, int], feeds: Mapping[int, tuple[FeedId, str]]
-    ) -> None:
+    def _note_unread(self, first_unread: Mapping[int, int]) -> None:
         if not first_unread:
             self._found(Damage("log", N_("some messages can be neither read nor identified")))
         for feed_no, sequence in first_unread.items():
-            if feed_no in feeds:
-                self._named.discard(feeds[feed_no][0])  # what follows is missing because of this
-                self._drop(feeds[feed_no][0])
-                self._feed_damage(feeds[feed_no][0], sequence, _UNREADABLE)
+            if feed_no in self._feeds:
+                feed, _ = self._feeds[feed_no]
+                self._named.discard(feed)  # what follows is missing because of this
+                self._drop(feed)
+                self._feed_damage(feed, sequence, _UNREADABLE)
 
-    def _note_shorter(
-        self,
-        db: apsw.Connection,
-        feeds: Mapping[int, tuple[FeedId, str]],
-        judge: Judge,
-        last: int,
-    ) -> None:
+    def _note_shorter(self, db: apsw.Connection, judge: Judge, last: int) -> None:
         """Find feeds whose last messages are in the index alone."""
-        for feed_no, (feed, _) in feeds.items():
+        for feed_no, (feed, _) in self._feeds.items():
             newest = db.execute(
                 "SELECT max(sequence) FROM messages INDEXED BY messages_by_feed"
                 " WHERE feed_no = ? AND received_no <= ?",
@@ -228,15 +220,13 @@ class Check:
             if isinstance(newest, int) and newest > held and feed not in judge.ended:
                 self._feed_damage(feed, held + 1, _MISSING)
 
-    def _forks(
-        self, db: apsw.Connection, feeds: Mapping[int, tuple[FeedId, str]]
-    ) -> Iterator[Progress]:
+    def _forks(self, db: apsw.Connection) -> Iterator[Progress]:
         """Prove every fork again."""
         total: int = db.execute("SELECT count(*) FROM forks").get
         for feed_no, *halves in db.execute(
             "SELECT feed_no, first_key, first_data, second_key, second_data FROM forks"
         ):
-            feed, name = feeds.get(feed_no, (None, ""))
+            feed, name = self._feeds.get(feed_no, (None, ""))
             if not is_fork_proved(halves, self._formats.get(name), feed):
                 self._found(Damage("fork", N_("the proof of the fork is invalid"), feed))
             self.report.forks += 1
@@ -309,22 +299,11 @@ def _local_faults(path: Path) -> list[str]:
             return []
         try:
             with opening(path):
-                Local(db, Readers(path), _do_nothing, lambda: LogEnd(0, ""))
+                # Nothing is written while a file is looked at.
+                Local(db, Readers(path), lambda _job: Future(), lambda: LogEnd(0, ""))
         except StoreError:
             return [phrase_of(DAMAGED)]
     return []
-
-
-def _do_nothing(_job: Job) -> Future[None]:
-    """Nothing is written while a file is looked at."""
-    return Future()
-
-
-def _read_feeds(db: apsw.Connection) -> dict[int, tuple[FeedId, str]]:
-    return {
-        number: (FeedId(feed), name)
-        for number, feed, name in db.execute("SELECT feed_no, feed, format FROM feeds")
-    }
 
 
 def _first_missing(db: apsw.Connection, feed_no: int) -> int:

@@ -3,16 +3,16 @@
 from collections.abc import Mapping
 from contextlib import closing
 from pathlib import Path
-from urllib.parse import quote
 
 import apsw
 import msgspec
 
 from lichen.store.binding import LOG_FILE
-from lichen.store.errors import DAMAGED, NotWritable, reason_of
+from lichen.store.errors import DAMAGED, reason_of
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.log import LOG_SCHEMA
-from lichen.store.schema import BUSY_WAIT_MS_MAX, Schema, refuse_newer
+from lichen.store.looking import open_immutable
+from lichen.store.schema import Schema, connect, refuse_newer
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.tables import VIEWS_SCHEMA
 from lichen.words import N_, phrase_of
@@ -26,9 +26,6 @@ SCHEMAS: Mapping[str, Schema] = {
     VIEWS_FILE: VIEWS_SCHEMA,
     PRIVATE_FILE: msgspec.structs.replace(VIEWS_SCHEMA, name="private"),
 }
-_WAITING = N_(
-    "its newest part is in the -wal file next to it, which can only be read with write access"
-)
 FAULTS_TOLD_MAX = 10
 """Sentences of SQLite about one file: more help nobody."""
 
@@ -39,18 +36,13 @@ def open_for_looking(path: Path) -> apsw.Connection:
     There it can be read only if no write-ahead log waits beside it, which would be passed over;
     else raises ``NotWritable``.
     """
-    db = _open(str(path), apsw.SQLITE_OPEN_READONLY)
+    db = connect(path)
     try:
         db.execute("SELECT count(*) FROM sqlite_schema").fetchall()
-    except apsw.CantOpenError as error:
+    except apsw.CantOpenError:
         # Beside a file in write-ahead mode SQLite makes another one; here that is not possible.
         db.close(True)
-        waiting = Path(f"{path}-wal")
-        if waiting.exists() and waiting.stat().st_size:
-            raise NotWritable(path, _WAITING) from error
-        return _open(
-            f"file:{quote(str(path))}?immutable=1", apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI
-        )
+        return open_immutable(path)
     except apsw.Error:
         pass  # what is read of it will show what is the matter
     return db
@@ -108,9 +100,3 @@ def _columns(db: apsw.Connection) -> set[tuple[str, str]]:
             " WHERE m.type = 'table'"
         )
     )
-
-
-def _open(name: str, flags: int) -> apsw.Connection:
-    db = apsw.Connection(name, flags=flags)
-    db.set_busy_timeout(BUSY_WAIT_MS_MAX)
-    return db

@@ -66,6 +66,8 @@ class Heal:
         self._formats = formats
         self._threads = threads
         self._kept = directory / DAMAGED_FOLDER / time.strftime("%Y-%m-%d-%H%M%S", time.gmtime())
+        self._new_log = directory / "log.new"
+        self._new_local = directory / "local.new"
 
     def run(self, damages: Sequence[Damage]) -> Iterator[Progress]:
         """Mend what a full check found. Raises ``StoreWriteFailed``: the log is as it was."""
@@ -113,14 +115,6 @@ class Heal:
             are_views_dropped=bool(dropped),
             is_guarded=is_guarded,
         )
-
-    @property
-    def _new_log(self) -> Path:
-        return self._directory / "log.new"
-
-    @property
-    def _new_local(self) -> Path:
-        return self._directory / "local.new"
 
     def _begin_rescue(self) -> Rescue:
         log = self._directory / LOG_FILE
@@ -252,23 +246,13 @@ def _join_write_ahead_log(path: Path) -> bool:
     return is_absent(Path(f"{path}-wal"))
 
 
-def _is_sound(table: str, row: tuple[object, ...]) -> bool:
-    """Tell whether a row says something."""
-    decode = _DECODERS.get(table)
-    try:
-        if decode is not None:
-            decode(row[1])
-    except msgspec.MsgspecError:
-        return False
-    return True
-
-
 def _copy_table(old: apsw.Connection, new: apsw.Connection, table: str) -> None:
     """Copy the rows of a table as far as they can be read."""
     names = [row[1] for row in new.execute(f"PRAGMA table_info({table})")]
     columns, marks = ", ".join(names), ",".join("?" * len(names))
     with immediate(new), suppress(*UNREADABLE):
         for row in old.execute(f"SELECT {columns} FROM {table}"):
-            if _is_sound(table, row):
-                with suppress(apsw.ConstraintError):
-                    new.execute(f"INSERT OR REPLACE INTO {table} VALUES({marks})", row)
+            with suppress(apsw.ConstraintError, msgspec.MsgspecError):
+                if table in _DECODERS:
+                    _DECODERS[table](row[1])
+                new.execute(f"INSERT OR REPLACE INTO {table} VALUES({marks})", row)

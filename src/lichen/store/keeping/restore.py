@@ -60,11 +60,14 @@ class Restore:
             if not is_new:
                 self._directory.chmod(0o700)
             lock = DirectoryLock(self._directory)
-        try:
+        with lock:
             self._refuse_unless_empty()
-            yield from self._copy_or_nothing()
-        finally:
-            lock.release()
+            try:
+                with copying_to(self._directory):
+                    yield from self._copy()
+            except (StoreError, GeneratorExit):
+                empty_folder(self._directory, *_LOCKS)
+                raise
 
     def _look(self) -> Iterator[Progress]:
         """See that the backup is whole and can be read by this version."""
@@ -93,14 +96,6 @@ class Restore:
                 N_("The folder {path} is not empty.", path=self._directory),
                 N_("A backup can only be restored into an empty folder: choose one with --home."),
             )
-
-    def _copy_or_nothing(self) -> Iterator[Progress]:
-        try:
-            with copying_to(self._directory):
-                yield from self._copy()
-        except (StoreError, GeneratorExit):
-            empty_folder(self._directory, *_LOCKS)
-            raise
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()

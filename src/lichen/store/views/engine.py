@@ -56,11 +56,6 @@ class _FoldError(Exception):
     """A message made a fold fail where it could not be undone alone."""
 
 
-def _nobody() -> FeedId | None:
-    """Nobody has told yet whose peer this is."""
-    return None
-
-
 class FoldEngine:
     """Owns one file of views. All but ``changes``, ``progress`` and ``shows`` is for the writer.
 
@@ -77,7 +72,7 @@ class FoldEngine:
         log: Log,
         views: Sequence[View],
         on_notice: Callable[[str], None],
-        own: Callable[[], FeedId | None] = _nobody,
+        own: Callable[[], FeedId | None] = lambda: None,
         on_fault: Callable[[StoreError], None] | None = None,
         *,
         near: Callable[[], list[list[FeedId]]] | None = None,

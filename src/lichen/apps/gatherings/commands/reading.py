@@ -8,7 +8,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -54,7 +54,7 @@ async def show_command(session: Session, gathering: str) -> None:
         one = await client.call("gatherings.get", {"id": await resolve(client, gathering, MESSAGE)})
         host, names = text_member(one, "host"), Names(client)
         editors, attendees = (
-            [str(feed) for feed in _items(member(one, role))] for role in ("editors", "attendees")
+            [str(feed) for feed in list_member(one, role)] for role in ("editors", "attendees")
         )
         await names.learn([host, *editors, *attendees])
         await tell_missing(session.out, client)
@@ -95,7 +95,7 @@ async def reminders_command(session: Session, before: str | None, dismiss: bool)
     """List the gatherings you attend that start soon or have started."""
     asked: list[JsonValue] = [{"before": before, "dismiss": dismiss}] if before or dismiss else []
     async with session.client() as client:
-        found = _items(await client.call("gatherings.reminders", *asked))
+        found = list_member(await client.call("gatherings.reminders", *asked))
         await tell_missing(session.out, client)
     _table(session.out, found)
     if not found:
@@ -142,10 +142,6 @@ def _table(out: Output, gatherings: list[JsonValue]) -> None:
             for each in gatherings
         ]
         out.table((_("ID"), _("START"), _("ATTENDEES"), _("YOU"), _("TITLE")), rows)
-
-
-def _items(value: JsonValue) -> list[JsonValue]:
-    return value if isinstance(value, list) else []
 
 
 def _time(gathering: JsonValue, name: str) -> int | None:

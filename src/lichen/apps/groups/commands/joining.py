@@ -8,8 +8,8 @@ import click
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
-from lichen.cli.private_groups import called, find_group, find_invitation, items
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.private_groups import called, find_group, find_invitation
+from lichen.cli.session import Session, list_member, text_member
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
@@ -73,7 +73,7 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
         found = await find_group(client, group)
         ref, feeds = text_member(found, "id"), await _feeds(client, people)
         request: JsonValue = {"group": ref, "people": feeds, "text": text}
-        members = items(await client.call("groups.invite", request))
+        members = list_member(await client.call("groups.invite", request))
         names = Names(client)
         await names.learn(text_member(each, "id") for each in members)
         for each in members:
@@ -138,7 +138,7 @@ async def _feeds(client: "Client", people: Iterable[str]) -> list[JsonValue]:
 
 async def _tell_members(session: Session, client: "Client", group: JsonValue) -> None:
     """Say who can read what is written in a group."""
-    refs, names = [str(each) for each in items(member(group, "members"))], Names(client)
+    refs, names = [str(each) for each in list_member(group, "members")], Names(client)
     await names.learn(refs)
     session.out.words(called(group, names))
     words = _("Members: {people}").format(people=", ".join(map(names.name, refs)))

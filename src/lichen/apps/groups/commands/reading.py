@@ -8,9 +8,9 @@ from lichen.cli.command import OPENS_DATA, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.private_groups import called, find_group, items
+from lichen.cli.private_groups import called, find_group
 from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -32,13 +32,13 @@ async def list_command(session: Session) -> None:
     invitation, as groups.invitations gives it, and one for each group, as groups.list does.
     """
     async with session.client() as client:
-        invitations = items(await client.call("groups.invitations"))
-        groups = items(await client.call("groups.list"))
+        invitations = list_member(await client.call("groups.invitations"))
+        groups = list_member(await client.call("groups.list"))
         names = Names(client)
         await names.learn(
             str(ref)
             for each in (*invitations, *groups)
-            for ref in (*items(member(each, "members"))[:3], text_member(each, "invitedBy"))
+            for ref in (*list_member(each, "members")[:3], text_member(each, "invitedBy"))
             if ref
         )
         for each in invitations:
@@ -117,7 +117,7 @@ async def show_command(session: Session, group: str, thread: str | None, limit: 
 
 
 async def _show_members(session: Session, client: "Client", group: JsonValue, names: Names) -> None:
-    members = items(await client.call("groups.members", {"group": text_member(group, "id")}))
+    members = list_member(await client.call("groups.members", {"group": text_member(group, "id")}))
     refs = [text_member(each, name) for each in members for name in ("id", "invitedBy")]
     await names.learn(filter(None, refs))
     session.out.words(called(group, names))
@@ -136,7 +136,7 @@ async def _show_threads(
     is_empty = True
     async for thread in client.source("groups.threads", request):
         is_empty = False
-        messages = items(member(thread, "messages"))
+        messages = list_member(thread, "messages")
         await names.learn(text_member(each, "author") for each in messages)
         left_out = int(number_member(thread, "count")) - len(messages)
         parts = [_message(each, names, session) for each in messages]

@@ -3,16 +3,11 @@
 import asyncio
 
 from lichen.apps.groups import writing
-from lichen.apps.groups.pages.shared import (
-    chosen_in,
-    message_at,
-    path_of,
-    show_choice,
-    show_inviting,
-)
+from lichen.apps.groups.pages.shared import message_at, path_of, show_choice, show_inviting
 from lichen.node.errors import ApiError
 from lichen.node.groups import Invitation
 from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.typed import chosen_in
 
 
 async def begin(visit: Visit) -> Answer:

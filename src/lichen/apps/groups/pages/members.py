@@ -3,10 +3,11 @@
 import asyncio
 
 from lichen.apps.groups import reading, writing
-from lichen.apps.groups.pages.shared import chosen_in, group_at, path_of, show_inviting
+from lichen.apps.groups.pages.shared import group_at, path_of, show_inviting
 from lichen.apps.groups.reading import Group
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.typed import chosen_in
 
 
 async def show(visit: Visit) -> Answer:

@@ -10,14 +10,8 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.groups import reading, writing
-from lichen.apps.groups.drafting import (
-    Draft,
-    drop_draft,
-    find_draft,
-    keep_draft,
-)
 from lichen.apps.groups.pages.joining import invitation_at
-from lichen.apps.groups.pages.shared import group_at, message_at, number_in, path_of
+from lichen.apps.groups.pages.shared import group_at, message_at, path_of
 from lichen.apps.groups.reading import Group, Place, Thread
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
@@ -28,16 +22,16 @@ from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.typed import WORD_CHARACTERS_MAX, new_word
+from lichen.node.typed import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
 from lichen.people.mentioning import Resolved
 from lichen.store.errors import StoreError
 from lichen.text.beginning import first_words
 
 
-class Typed(msgspec.Struct, frozen=True):
+class Form(msgspec.Struct, frozen=True):
     """What a form to write in holds when it is shown, and why it is shown again."""
 
-    draft: Draft
+    draft: Typed
     said: Resolved = Resolved("")
     """The text with whom it names."""
     is_preview: bool = False
@@ -74,7 +68,7 @@ async def show_group(visit: Visit) -> Answer:
     return await _show_group(visit, await group_at(visit))
 
 
-async def _show_group(visit: Visit, group: Group, typed: Typed | None = None) -> Answer:
+async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> Answer:
     typed = typed or await _begun(visit, group)
     peer, before = visit.peer, _place_in(visit.query.get("before", ""))
     found = await asyncio.to_thread(reading.read_threads, peer, group, before)
@@ -99,9 +93,7 @@ async def show_thread(visit: Visit) -> Answer:
     return await _show_thread(visit, await group_at(visit), message_at(visit, "thread"))
 
 
-async def _show_thread(
-    visit: Visit, group: Group, key: MsgId, typed: Typed | None = None
-) -> Answer:
+async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | None = None) -> Answer:
     typed = typed or await _begun(visit, group, key)
     peer, before = visit.peer, number_in(visit.query, "before")
     found = await asyncio.to_thread(reading.read_thread, peer, group, key, before=before)
@@ -124,7 +116,7 @@ async def _show_thread(
 
 
 async def _frame_of(
-    visit: Visit, group: Group, threads: Iterable[Thread], typed: Typed
+    visit: Visit, group: Group, threads: Iterable[Thread], typed: Form
 ) -> dict[str, object]:
     """Return what every page with messages of a group shows around them."""
     people: set[FeedId] = {*group.first_members}
@@ -148,42 +140,42 @@ async def write_in_group(visit: Visit) -> Answer:
             reading.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
         return Moved(path_of(group.info.root))
     written = await _write(visit, group)
-    return await _show_group(visit, group, written) if isinstance(written, Typed) else written
+    return await _show_group(visit, group, written) if isinstance(written, Form) else written
 
 
 async def write_in_thread(visit: Visit) -> Answer:
     """Answer in a thread, or show how that will look."""
     group, thread = await group_at(visit), message_at(visit, "thread")
     written = await _write(visit, group, thread)
-    if isinstance(written, Typed):
+    if isinstance(written, Form):
         return await _show_thread(visit, group, thread, written)
     return written
 
 
-async def _begun(visit: Visit, group: Group, thread: MsgId | None = None) -> Typed:
+async def _begun(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
     """Return what was typed there before and is not sent yet; else an empty form."""
     peer = visit.peer
-    draft = await asyncio.to_thread(find_draft, peer, group, thread)
+    draft = await asyncio.to_thread(_drafts(peer).at, {"group": group.info.id, "thread": thread})
     if draft is not None:
         # The peer may have ended between sending a message and forgetting its draft.
         if not await _find_sent(visit, group, thread, draft):
-            return Typed(draft)
+            return Form(draft)
         with suppress(StoreError):
-            drop_draft(peer, draft.word, {})
-    return Typed(Draft("", "", peer.log.received(peer.id)))
+            _drafts(peer).drop(draft.word, {})
+    return Form(Typed("", "", since=peer.log.received(peer.id)))
 
 
-async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Typed:
+async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Form:
     """Publish what a form holds, once; or return it for the person to look at again."""
-    draft = _draft_in(visit)
+    draft = _draft_in(visit, group, thread)
     try:
         written = await attach_files(visit, is_private=True)
         draft = msgspec.structs.replace(draft, text=written.text)
         with suppress(StoreError):  # too long, or the disk is full: the page that answers holds it
-            keep_draft(visit.peer, group, thread, draft, visit.form, visit.now * 1000)
+            _drafts(visit.peer).keep(draft, visit.form, visit.now * 1000)
         is_preview = visit.form.get("act") == "preview" or written.has_new
         if is_preview and not draft.text.strip():
-            return Typed(draft)
+            return Form(draft)
         key = None
         if not is_preview and "since" in visit.form:
             key = await _find_sent(visit, group, thread, draft)
@@ -191,25 +183,29 @@ async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Mov
             choices = choices_in(visit.form)
             letter = await writing.prepare(visit.peer, group, draft.text, thread, choices)
             if is_preview or letter.said.open_names:
-                return Typed(draft, letter.said, is_preview, is_asked=not is_preview)
+                return Form(draft, letter.said, is_preview, is_asked=not is_preview)
             key = (await writing.send(visit.peer, group, letter)).key
     except ApiError as fault:
-        return Typed(draft, fault=fault)
+        return Form(draft, fault=fault)
     # It is sent: a draft that cannot be dropped must not make anybody send it again.
     with suppress(StoreError):
-        drop_draft(visit.peer, draft.word, visit.form)
+        _drafts(visit.peer).drop(draft.word, visit.form)
     return Moved(f"{path_of(group.info.root, thread)}#m-{segment_of(key)}")
 
 
-def _draft_in(visit: Visit) -> Draft:
+def _drafts(peer: Peer) -> FormDrafts:
+    return FormDrafts(peer.private.drafts, "group")
+
+
+def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> Typed:
     """Return what a form holds."""
     form = visit.form
     word, since = form.get("draft", "")[:WORD_CHARACTERS_MAX], number_in(form, "since")
-    return Draft(word, form.get("text", ""), since or 0)
+    return Typed(word, form.get("text", ""), {"group": group.info.id, "thread": thread}, since or 0)
 
 
 async def _find_sent(
-    visit: Visit, group: Group, thread: MsgId | None, draft: Draft
+    visit: Visit, group: Group, thread: MsgId | None, draft: Typed
 ) -> MsgId | None:
     find = writing.find_sent
     return await asyncio.to_thread(find, visit.peer, group, thread, draft.text, draft.since)
@@ -217,12 +213,13 @@ async def _find_sent(
 
 async def keep(visit: Visit) -> Answer:
     """Keep what is typed so far; what was sent in the meantime is no draft. Raises StoreError."""
-    group, draft = await group_at(visit), _draft_in(visit)
+    group = await group_at(visit)
     thread = message_at(visit, "thread") if "thread" in visit.path else None
+    draft = _draft_in(visit, group, thread)
     if await _find_sent(visit, group, thread, draft) is None:
-        keep_draft(visit.peer, group, thread, draft, visit.form, visit.now * 1000)
+        _drafts(visit.peer).keep(draft, visit.form, visit.now * 1000)
     else:
-        drop_draft(visit.peer, draft.word, visit.form)
+        _drafts(visit.peer).drop(draft.word, visit.form)
     return Sent(b"", "text/plain")
 
 

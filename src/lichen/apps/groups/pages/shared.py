@@ -6,7 +6,6 @@ group is sent by forms, so that no address holds it.
 
 import asyncio
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 
 from lichen.apps.groups.reading import Group, find_group, read_thread
 from lichen.apps.groups.writing import folded
@@ -15,17 +14,12 @@ from lichen.feed.posts import parse_said
 from lichen.node.errors import ApiError
 from lichen.node.groups import INVITED_MAX
 from lichen.node.page import Answer, Shown, Visit
-from lichen.node.paths import feed_of, message_of, segment_of
+from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
+from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
 from lichen.people.choosing import people_called
 from lichen.words import Phrase
-
-CHOSEN = "to-"
-"""How the field of a chosen person begins; the person follows."""
-NAME_TYPED_MAX = 500
-"""Characters of what is typed to find somebody: a name, an id or an address."""
-NUMBER_DIGITS_MAX = 16
 
 
 def path_of(root: MsgId, thread: MsgId | None = None) -> str:
@@ -70,23 +64,6 @@ async def group_at(visit: Visit) -> Group:
             visit.words.gettext("A member can invite you; the invitation appears under Groups."),
         )
     return group
-
-
-def number_in(fields: Mapping[str, str], name: str) -> int | None:
-    """Return the whole number that a field holds; None if it holds something else."""
-    text = fields.get(name, "")
-    is_number = text.isascii() and text.isdigit() and len(text) <= NUMBER_DIGITS_MAX
-    return int(text) if is_number else None
-
-
-def chosen_in(form: Mapping[str, str]) -> list[FeedId]:
-    """Return whom a form has chosen, in the order of its fields."""
-    chosen = []
-    for field in form:
-        with suppress(ValueError):
-            if field.startswith(CHOSEN):
-                chosen.append(feed_of(field.removeprefix(CHOSEN)))
-    return list(dict.fromkeys(chosen))
 
 
 async def show_choice(

@@ -5,16 +5,16 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.apps.private.rules import shown_ms
 from lichen.cli.command import OPENS_DATA, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.people.rules import believable_ms
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
@@ -66,8 +66,7 @@ async def private_command(
 
 
 async def _show_all(session: Session, client: "Client", limit: int) -> bool:
-    answer = await client.call("private.conversations", {"limit": limit})
-    listed = answer if isinstance(answer, list) else []
+    listed = list_member(await client.call("private.conversations", {"limit": limit}))
     names = Names(client)
     await names.learn(ref for each in listed for ref in _refs(each))
     for each in listed:
@@ -101,8 +100,7 @@ async def _show_one(session: Session, client: "Client", people: Sequence[str], l
 
 
 def _refs(conversation: JsonValue) -> list[str]:
-    people = member(conversation, "people")
-    return [str(each) for each in people] if isinstance(people, list) else []
+    return [str(each) for each in list_member(conversation, "people")]
 
 
 def _summary(conversation: JsonValue, names: Names) -> str:
@@ -118,4 +116,4 @@ def _summary(conversation: JsonValue, names: Names) -> str:
 
 def _written(message: JsonValue) -> str:
     claimed_ms, received_ms = (number_member(message, each) for each in ("timestamp", "received"))
-    return local_time(shown_ms(claimed_ms, received_ms))
+    return local_time(believable_ms(claimed_ms, received_ms))

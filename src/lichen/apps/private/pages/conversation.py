@@ -11,7 +11,7 @@ import msgspec
 
 from lichen.apps.private import drafting, reading, writing
 from lichen.apps.private.drafting import Draft
-from lichen.apps.private.pages.paths import number_in, path_of, people_at, people_in
+from lichen.apps.private.pages.paths import path_of, people_at, people_in
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
-from lichen.node.typed import WORD_CHARACTERS_MAX, new_word
+from lichen.node.typed import WORD_CHARACTERS_MAX, new_word, number_in
 from lichen.people.mentioning import Resolved, resolve
 from lichen.store.errors import StoreError
 

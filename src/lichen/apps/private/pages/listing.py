@@ -4,10 +4,11 @@ import asyncio
 
 from lichen.apps.private import reading, writing
 from lichen.apps.private.drafting import drafts_of
-from lichen.apps.private.pages.paths import number_in, path_of
+from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.typed import number_in
 
 DRAFTS_LISTED_MAX = 20
 

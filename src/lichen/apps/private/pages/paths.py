@@ -1,6 +1,6 @@
-"""What stands in the addresses of these pages: people, and numbers of messages."""
+"""What stands in the addresses of these pages: people."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 
 from lichen.apps.private.reading import read_conversation, read_message
 from lichen.apps.private.rules import others_of
@@ -13,7 +13,6 @@ from lichen.node.private import Opened
 
 BETWEEN = "."
 """What stands between people in the address of a conversation."""
-NUMBER_DIGITS_MAX = 16
 
 
 def path_of(people: Iterable[FeedId]) -> str:
@@ -44,10 +43,3 @@ def people_at(visit: Visit) -> tuple[FeedId, ...]:
         raise ApiError(
             "not-found", visit.words.gettext("This address is incomplete or mistyped.")
         ) from error
-
-
-def number_in(fields: Mapping[str, str], name: str) -> int | None:
-    """Return the number in a field; None if there is none."""
-    text = fields.get(name, "")
-    is_number = text.isascii() and text.isdigit() and len(text) <= NUMBER_DIGITS_MAX
-    return int(text) if is_number else None

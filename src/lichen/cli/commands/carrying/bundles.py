@@ -4,12 +4,11 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, section
-from lichen.cli.commands.carrying.records import count_in, items_in
+from lichen.cli.command import OPENS_DATA, command, section, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session, count_member, list_member, member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -41,8 +40,7 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
 
     It names the feeds that you keep and the files that you lack, and contains no messages.
     """
-    async with session.client() as client:
-        made = await client.call("lichen.makeClock", {"path": _whole(file), "force": force})
+    made = await session.call("lichen.makeClock", {"path": whole_path(file), "force": force})
     session.out.value(made, _("Your clock is in {path}").format(path=file))
     session.out.flush()
     session.out.words(_("Your friend continues with: lichen bundle make FILE --clock CLOCK"))
@@ -88,8 +86,8 @@ async def make_command(
     record: JsonValue = None
     async with session.client() as client:
         request: JsonValue = {
-            "path": _whole(file),
-            "clock": _whole(clock) if clock else None,
+            "path": whole_path(file),
+            "clock": whole_path(clock) if clock else None,
             "recipient": await resolve(client, friend, FEED) if friend else None,
             "blobs": not no_blobs,
             "force": force,
@@ -121,7 +119,7 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
     """
     out = session.out
     record: JsonValue = None
-    request: JsonValue = {"path": _whole(file), "force": force}
+    request: JsonValue = {"path": whole_path(file), "force": force}
     async with session.client() as client:
         async for record in client.source("lichen.readBundle", request):
             if member(record, "done"):
@@ -140,28 +138,21 @@ def _report_read(out: Output, record: JsonValue) -> None:
     out.flush()
     for name, words in _LEFT_OUT.items():
         if member(record, name):
-            out.words(words.format(count=count_in(record, name), maker=member(record, "maker")))
-    for fault in items_in(record, "rejected"):
+            out.words(words.format(count=count_member(record, name), maker=member(record, "maker")))
+    for fault in list_member(record, "rejected"):
         place = _("{author}, message {sequence}").format(
-            author=short_id(text_member(fault, "author")), sequence=count_in(fault, "sequence")
+            author=short_id(text_member(fault, "author")), sequence=count_member(fault, "sequence")
         )
         out.words(f"{place}: {_(text_member(fault, 'reason'))}")
 
 
 def _packed(record: JsonValue) -> str:
-    words = _("Messages: {messages}. Feeds: {feeds}. Files: {blobs}.")
-    return words.format_map({key: count_in(record, key) for key in ("messages", "feeds", "blobs")})
+    return with_counts(_("Messages: {messages}. Feeds: {feeds}. Files: {blobs}."), record)
 
 
 def _unpacked(record: JsonValue) -> str:
     words = _("New messages: {accepted}. Already here: {duplicates}. New files: {blobs}.")
-    keys = ("accepted", "duplicates", "blobs")
-    return words.format_map({key: count_in(record, key) for key in keys})
-
-
-def _whole(file: Path) -> str:
-    """Return the whole path: the running peer works in another directory."""
-    return str(file.absolute())
+    return with_counts(words, record)
 
 
 bundle_command = section(

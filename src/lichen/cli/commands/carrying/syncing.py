@@ -6,11 +6,18 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import OPENS_DATA, command
-from lichen.cli.commands.carrying.records import count_in, items_in
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
-from lichen.cli.session import Session, log_to_stderr, member, text_member
+from lichen.cli.session import (
+    Session,
+    count_member,
+    list_member,
+    log_to_stderr,
+    member,
+    text_member,
+    with_counts,
+)
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import clean_pasted, feed_in
@@ -91,9 +98,9 @@ async def sync_command(
             if out.is_error_tty:
                 out.progress(_summary(report))
         names = Names(client)
-        await names.learn(text_member(peer, "id") for peer in items_in(report, "peers"))
+        await names.learn(text_member(peer, "id") for peer in list_member(report, "peers"))
     out.end_progress()
-    if not out.is_json and items_in(report, "peers"):
+    if not out.is_json and list_member(report, "peers"):
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
@@ -112,21 +119,19 @@ def _summary(report: JsonValue) -> str:
         words = _("New messages: {received}. You have published nothing yet.")
     else:
         words = _("New messages: {received}. Peers that have all of yours: {replicas}.")
-    return words.format(
-        received=count_in(report, "received"), replicas=count_in(report, "replicas")
-    )
+    return with_counts(words, report)
 
 
 def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
     rows = [
         [
             names.name(text_member(peer, "id")),
-            f"{count_in(peer, 'sequence')}/{count_in(report, 'sequence')}",
-            count_in(peer, "received"),
-            count_in(peer, "sent"),
+            f"{count_member(peer, 'sequence')}/{count_member(report, 'sequence')}",
+            count_member(peer, "received"),
+            count_member(peer, "sent"),
             _STATES.get(text_member(peer, "state")) or _unreached(text_member(peer, "reason")),
         ]
-        for peer in items_in(report, "peers")
+        for peer in list_member(report, "peers")
     ]
     out.table([_("Peer"), _("Has of yours"), _("Received"), _("Sent"), _("State")], rows)
 
@@ -147,10 +152,10 @@ def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
         hint = _("Try again later, or add a peer that follows you: lichen sync --peer ADDRESS")
     if text_member(report, "outcome") == Exit.UNREACHABLE.slug:
         return _("No peer that keeps messages was reached."), hint
-    if lacking := ", ".join(names.name(str(peer)) for peer in items_in(report, "lacking")):
+    if lacking := ", ".join(names.name(str(peer)) for peer in list_member(report, "lacking")):
         return _("Your newest message was not confirmed by {names}.").format(names=lacking), hint
     if not member(report, "isCaughtUp"):
         return _("The time ran out before everything was exchanged."), hint
     words = _("Too few peers have your newest message: {count} of {wanted}.")
-    count, wanted = count_in(report, "replicas"), count_in(report, "replicasWanted")
+    count, wanted = count_member(report, "replicas"), count_member(report, "replicasWanted")
     return words.format(count=count, wanted=wanted), hint

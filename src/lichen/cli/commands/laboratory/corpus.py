@@ -9,7 +9,7 @@ from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_write
 
 
 @command(
@@ -44,11 +44,7 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
             _("Choose another folder."),
         ) from error
     except OSError as error:
-        raise ApiError(
-            Exit.FAILED.slug,
-            _("{path} cannot be written: {words}.").format(path=out, words=error.strerror),
-            _("Choose another place, or free up disk space."),
-        ) from error
+        raise cannot_write(out, error) from error
     session.out.value(
         {"folder": str(out), **msgspec.to_builtins(summary)},
         _("{count} messages of {authors} people written to {path}").format(

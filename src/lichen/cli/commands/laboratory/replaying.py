@@ -12,7 +12,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import _
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, no_file
 
 if TYPE_CHECKING:
     from lichen.feed.canonical import JsonValue
@@ -88,11 +88,7 @@ def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
     try:
         return [read_plan(path)]
     except FileNotFoundError as error:
-        raise ApiError(
-            Exit.NOT_FOUND.slug,
-            _("There is no file {path}.").format(path=path),
-            _("lichen lab replay SEED needs no file."),
-        ) from error
+        raise no_file(path, _("lichen lab replay SEED needs no file.")) from error
     except (OSError, ValueError) as error:
         raise ApiError(
             Exit.FAILED.slug,

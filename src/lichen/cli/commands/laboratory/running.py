@@ -4,8 +4,10 @@ An experiment's options come from its parameters: a new one in the catalogue is 
 """
 
 import math
+import os
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,7 +20,7 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_write
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Experiment, Impossible, Parameter
 from lichen.research.extras import missing, one_thread_each
@@ -26,6 +28,15 @@ from lichen.research.reproduce.catalogue import NAMES, PAGES
 
 if TYPE_CHECKING:
     from lichen.research.experiments.experiment import ResultRow, Run
+
+
+jobs_option = click.option(
+    "--jobs",
+    type=click.IntRange(1, 1024),
+    default=os.cpu_count() or 1,
+    show_default=_("all cores"),
+    help=_("Number of processes to use."),
+)
 
 
 def need_libraries() -> None:
@@ -71,19 +82,22 @@ def _described(experiment: Experiment) -> dict[str, JsonValue]:
     return {"name": experiment.name, "title": experiment.title, "parameters": parameters}
 
 
-def _seed_option() -> click.Option:
-    return click.Option(
-        ["--seed"],
+def _run_command(experiment: Experiment) -> LichenCommand:
+    """Return ``lab run NAME`` with an option for each parameter."""
+
+    @click.option(
+        "--seed",
         type=click.IntRange(min=0),
         default=1,
         show_default=True,
         help=_("The same seed gives the same bytes."),
     )
-
-
-def _run_command(experiment: Experiment) -> LichenCommand:
-    """Return ``lab run NAME`` with an option for each parameter."""
-
+    @click.option(
+        "--report",
+        type=click.Path(path_type=Path, dir_okay=False),
+        metavar="FILE",
+        help=_("Also write a page with pictures."),
+    )
     def run(session: Session, seed: int, report: Path | None, **given: str) -> None:
         need_libraries()
         from lichen.research.experiments.experiment import perform  # noqa: PLC0415 (see above)
@@ -112,17 +126,8 @@ def _run_command(experiment: Experiment) -> LichenCommand:
         exits=(Exit.NOT_INSTALLED,),
         sets=(),
     )(run)
-    made.params = [*flags, _seed_option(), _report_option(), *made.params]
+    made.params = [*flags, *made.params]
     return made
-
-
-def _report_option() -> click.Option:
-    return click.Option(
-        ["--report"],
-        type=click.Path(path_type=Path, dir_okay=False),
-        metavar="FILE",
-        help=_("Also write a page with pictures."),
-    )
 
 
 def parameter_option(one: Parameter, more: str) -> click.Option:
@@ -146,9 +151,7 @@ def _show_run(out: Output, run: "Run") -> None:
     rows: Sequence[ResultRow] = run.results
     out.table(columns, [[figure(row[name], WORDS) for name in columns] for row in rows])
     for row in rows:
-        if isinstance(row.get("reached_at"), list):
-            counts = row["reached_at"]
-            assert isinstance(counts, list), "just looked"
+        if isinstance(counts := row.get("reached_at"), list):
             hops = "  ".join(f"{hop}: {count}" for hop, count in enumerate(counts))
             out.text(_("Reached at hop  {hops}").format(hops=hops))
     out.text(_("hash {hash}").format(hash=run.hash))
@@ -181,27 +184,16 @@ def write_report_of(out: Output, path: Path, runs: "Sequence[Run]") -> None:
     out.words(_("Pictures: {path}").format(path=path))
 
 
-def cannot_write(path: Path, error: OSError) -> ApiError:
-    """Return the fault of a place that takes no files."""
-    return ApiError(
-        Exit.FAILED.slug,
-        _("{path} cannot be written: {words}.").format(path=path, words=error.strerror),
-        _("Choose another place, or free up disk space."),
-    )
-
-
-class words_for_impossible:  # noqa: N801 (used as a statement)
-    """Turns parameters that cannot be into a fault of usage."""
-
-    def __enter__(self) -> None:
-        return None
-
-    def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
-        if isinstance(error, Impossible):
-            raise usage_error(
-                _("This is not possible: {words}.").format(words=error),
-                _("lichen lab run NAME --help names the parameters and their defaults."),
-            ) from error
+@contextmanager
+def words_for_impossible() -> Iterator[None]:
+    """Turn parameters that cannot be into a fault of usage."""
+    try:
+        yield
+    except Impossible as error:
+        raise usage_error(
+            _("This is not possible: {words}.").format(words=error),
+            _("lichen lab run NAME --help names the parameters and their defaults."),
+        ) from error
 
 
 run_section = section(

@@ -1,6 +1,5 @@
 """``lab sweep``: an experiment over seeds and parameters, on all cores or on a Dask cluster."""
 
-import os
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,7 +10,7 @@ import msgspec
 
 from lichen.cli.command import LichenCommand, command, section
 from lichen.cli.commands.laboratory.running import (
-    cannot_write,
+    jobs_option,
     need_libraries,
     parameter_option,
     words_for_impossible,
@@ -21,12 +20,12 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, cannot_write
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Experiment, Value
 
 if TYPE_CHECKING:
-    from lichen.research.sweeps import Failed, Results, Task
+    from lichen.research.sweeps import Results, Task
 
 BAR_CELLS = 24
 QUIET_S = 5.0
@@ -36,6 +35,21 @@ QUIET_S = 5.0
 def _sweep_command(experiment: Experiment) -> LichenCommand:
     """Return ``lab sweep NAME``: every parameter takes a list."""
 
+    @click.option(
+        "--seeds", default="1-10", show_default=True, help=_("Seeds, such as 7, 1-20 or 1,2,5-9.")
+    )
+    @click.option(
+        "--out",
+        type=click.Path(path_type=Path, file_okay=False),
+        default="lab-results",
+        show_default=True,
+        metavar="FOLDER",
+        help=_("Store the results and the page with pictures here."),
+    )
+    @jobs_option
+    @click.option(
+        "--scheduler", metavar="ADDRESS", help=_("Compute on the workers of this Dask scheduler.")
+    )
     def run(
         session: Session,
         seeds: str,
@@ -77,47 +91,8 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
         sets=(),
     )(run)
     more = " " + _("Separate several values with commas.")
-    made.params = [
-        *(parameter_option(one, more) for one in experiment.parameters),
-        *_sweep_options(),
-        *made.params,
-    ]
+    made.params[:0] = [parameter_option(one, more) for one in experiment.parameters]
     return made
-
-
-def _sweep_options() -> list[click.Option]:
-    return [
-        click.Option(
-            ["--seeds"],
-            default="1-10",
-            show_default=True,
-            help=_("Seeds, such as 7, 1-20 or 1,2,5-9."),
-        ),
-        click.Option(
-            ["--out"],
-            type=click.Path(path_type=Path, file_okay=False),
-            default="lab-results",
-            show_default=True,
-            metavar="FOLDER",
-            help=_("Store the results and the page with pictures here."),
-        ),
-        _jobs_option(),
-        click.Option(
-            ["--scheduler"],
-            metavar="ADDRESS",
-            help=_("Compute on the workers of this Dask scheduler."),
-        ),
-    ]
-
-
-def _jobs_option() -> click.Option:
-    return click.Option(
-        ["--jobs"],
-        type=click.IntRange(1, 1024),
-        default=os.cpu_count() or 1,
-        show_default=_("all cores"),
-        help=_("Number of processes to use."),
-    )
 
 
 def _sweep(
@@ -139,37 +114,20 @@ def _sweep(
             if isinstance(outcome, Failed):
                 refused.append(outcome)
             bar.step()
-    except ClusterFault as error:
-        raise ApiError(
-            Exit.UNREACHABLE.slug,
-            _("{words}; {count} runs are kept.").format(
-                words=WORDS.tell(error.args[0]), count=WORDS.number(len(results.runs))
-            ),
-            _("Start it, check the address, or omit --scheduler."),
-        ) from error
-    except WorkerLost as error:
-        raise ApiError(
-            Exit.FAILED.slug,
-            _("{words}; {count} runs are kept.").format(
-                words=WORDS.tell(error.args[0]), count=WORDS.number(len(results.runs))
-            ),
-            _("Memory may have run out: try fewer --jobs, then run the same command again."),
-        ) from error
+    except (ClusterFault, WorkerLost) as error:
+        words = _("{words}; {count} runs are kept.").format(
+            words=WORDS.tell(error.args[0]), count=WORDS.number(len(results.runs))
+        )
+        if isinstance(error, ClusterFault):
+            hint = _("Start it, check the address, or omit --scheduler.")
+            raise ApiError(Exit.UNREACHABLE.slug, words, hint) from error
+        hint = _("Memory may have run out: try fewer --jobs, then run the same command again.")
+        raise ApiError(Exit.FAILED.slug, words, hint) from error
     except OSError as error:
         raise cannot_write(folder, error) from error
     except KeyboardInterrupt:
         out.words(_("Interrupted. Finished runs are kept; run the same command again to continue."))
         raise
-    return _end_sweep(out, tasks, results, folder, refused)
-
-
-def _end_sweep(
-    out: Output,
-    tasks: "Sequence[Task]",
-    results: "Results",
-    folder: Path,
-    refused: "Sequence[Failed]",
-) -> int:
     results.put_in_order()
     made = results.of(tasks)
     for run in made:

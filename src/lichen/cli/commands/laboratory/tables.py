@@ -1,6 +1,5 @@
 """``lab reproduce``: published tables, computed again."""
 
-import os
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -8,7 +7,7 @@ import click
 import msgspec
 
 from lichen.cli.command import command, usage_error
-from lichen.cli.commands.laboratory.running import need_libraries
+from lichen.cli.commands.laboratory.running import jobs_option, need_libraries
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
@@ -37,13 +36,7 @@ MARKS = _(
 )
 @click.option("--all", "is_all", is_flag=True, help=_("Every table."))
 @click.option("--seed", type=click.IntRange(min=0), default=1, show_default=True)
-@click.option(
-    "--jobs",
-    type=click.IntRange(1, 1024),
-    default=os.cpu_count() or 1,
-    show_default=_("all cores"),
-    help=_("Number of processes to use."),
-)
+@jobs_option
 @click.argument("tables", nargs=-1, metavar="[TABLE]...")
 def reproduce_command(
     session: Session, is_all: bool, seed: int, jobs: int, tables: tuple[str, ...]

@@ -8,7 +8,7 @@ import click
 
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.commands.meeting.joining import ASKS_OTHERS
-from lichen.cli.commands.meeting.listing import list_rows
+from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.session import Session, number_member, text_member
@@ -52,8 +52,7 @@ async def friend_command(
     The link works once, and only while both peers are running. Whoever has it can use it, so send
     it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
     """
-    async with session.client() as client:
-        answer = await client.call("invite.friend", options)
+    answer = await session.call("invite.friend", options)
     link, out = text_member(answer, "link"), session.out
     if qr and not out.is_json:
         lines = qr_lines(link)
@@ -98,8 +97,7 @@ async def list_command(session: Session) -> None:
 @click.argument("link", metavar="ID")
 async def revoke_command(session: Session, link: str) -> None:
     """Make a friend link useless. This does not unfollow somebody who has used it."""
-    async with session.client() as client:
-        answer = await client.call("invite.revoke", link)
+    answer = await session.call("invite.revoke", link)
     session.out.value(answer, text_member(answer, "id"))
 
 

@@ -4,7 +4,7 @@ import click
 
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.commands.meeting.joining import ASKS_OTHERS
-from lichen.cli.commands.meeting.listing import list_rows
+from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.session import Session, member, number_member, text_member
@@ -115,8 +115,7 @@ async def leave_command(session: Session, room: str) -> None:
 
 
 async def _ask(session: Session, shown: str, method: str, *args: JsonValue) -> None:
-    async with session.client() as client:
-        answer = await client.call(method, *args)
+    answer = await session.call(method, *args)
     session.out.value(answer, text_member(answer, shown))
 
 

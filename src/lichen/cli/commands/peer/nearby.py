@@ -4,10 +4,11 @@ import click
 
 from lichen.cli import ids
 from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.rendering import failure_words
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.words import _, ngettext
 from lichen.feed.canonical import JsonValue
 
@@ -29,33 +30,21 @@ async def nearby_command(session: Session) -> None:
     Peers you follow are connected automatically; you decide about the others. "Signed" means that
     the peer itself announced the address; otherwise, anybody could have done so.
     """
-    async with session.client() as client:
-        answer = await client.call("lichen.nearby")
-        found = answer if isinstance(answer, list) else []
-        if session.out.is_json:
-            for each in found:
-                session.out.line_of_json(each)
-            return
-        if not found:
-            words = _("No peers found nearby.") if client.is_live else _("No peer is running here.")
-            next_step = "lichen lan" if client.is_live else "lichen start"
-            session.out.words(words + " " + _("Next: {command}").format(command=next_step))
-            return
-        names = Names(client)
-        await names.learn(text_member(each, "peer") for each in found)
-    session.out.table(
-        [_("PEER"), _("SIGNED"), _("SEEN"), _("ADDRESS")],
-        [
-            [
-                names.name(text_member(each, "peer")),
-                _("yes") if member(each, "is_verified") else _("no"),
-                _seconds_ago(number_member(each, "seen_s_ago")),
-                text_member(each, "address"),
-            ]
-            for each in found
-        ],
-    )
-    session.out.words(_("Next: {command}").format(command="lichen connect ADDRESS"))
+
+    def row(each: JsonValue, names: Names) -> list[str]:
+        return [
+            names.name(text_member(each, "peer")),
+            _("yes") if member(each, "is_verified") else _("no"),
+            _seconds_ago(number_member(each, "seen_s_ago")),
+            text_member(each, "address"),
+        ]
+
+    header = [_("PEER"), _("SIGNED"), _("SEEN"), _("ADDRESS")]
+    empty = _("No peers found nearby.") + " " + _("Next: {command}").format(command="lichen lan")
+    if await list_rows(
+        session, "lichen.nearby", header=header, row=row, empty=empty, needs_peer=True
+    ):
+        session.out.words(_("Next: {command}").format(command="lichen connect ADDRESS"))
 
 
 def _seconds_ago(seconds: float) -> str:
@@ -75,39 +64,21 @@ async def lan_command(session: Session, mode: str | None) -> None:
     session.out.value(answer, str(_MODE_WORDS.get(text_member(answer, "mode"), "")))
     if not client.is_live:
         session.out.words(_("No peer is running here; this takes effect at the next start."))
-    problems = member(answer, "problems")
-    for problem in problems if isinstance(problems, list) else ():
+    for problem in list_member(answer, "problems"):
         session.out.words(str(problem))
 
 
 @command("addresses", examples=("lichen addresses", "lichen addresses --json | jq -r .address"))
 async def addresses_command(session: Session) -> None:
     """List the known addresses of peers and their state. With --json, one per line."""
-    async with session.client() as client:
-        answer = await client.call("conn.addresses")
-        found = answer if isinstance(answer, list) else []
-        if session.out.is_json:
-            for each in found:
-                session.out.line_of_json(each)
-            return
-        if not found:
-            words = _("No known addresses. Next: {command}")
-            session.out.words(words.format(command="lichen connect ADDRESS"))
-            return
-        names = Names(client)
-        await names.learn(text_member(each, "peer") for each in found)
-    session.out.table(
-        [_("PEER"), _("SOURCE"), _("STATE"), _("ADDRESS")],
-        [
-            [
-                names.name(text_member(each, "peer")),
-                text_member(each, "source"),
-                _state_words(each),
-                text_member(each, "address"),
-            ]
-            for each in found
-        ],
-    )
+
+    def row(each: JsonValue, names: Names) -> list[str]:
+        name = names.name(text_member(each, "peer"))
+        return [name, text_member(each, "source"), _state_words(each), text_member(each, "address")]
+
+    header = [_("PEER"), _("SOURCE"), _("STATE"), _("ADDRESS")]
+    empty = _("No known addresses. Next: {command}").format(command="lichen connect ADDRESS")
+    await list_rows(session, "conn.addresses", header=header, row=row, empty=empty)
 
 
 def _state_words(address: JsonValue) -> str:
@@ -150,6 +121,5 @@ async def disconnect_command(session: Session, peer: str) -> None:
 @click.argument("address")
 async def forget_command(session: Session, address: str) -> None:
     """Remove an address from the address book. An open connection to it stays open."""
-    async with session.client() as client:
-        answer = await client.call("conn.forget", address)
+    answer = await session.call("conn.forget", address)
     session.out.value(answer, text_member(answer, "address"))

@@ -24,8 +24,7 @@ async def proxy_command(session: Session, address: str | None) -> None:
     All outgoing connections and name lookups use the proxy, and fail if it does not work. Your peer
     is not announced on the local network. Onion addresses need Tor as the proxy.
     """
-    async with session.client() as client:
-        answer = await client.call("lichen.proxy", *([] if address is None else [address]))
+    answer = await session.call("lichen.proxy", *([] if address is None else [address]))
     proxy, problem = text_member(answer, "proxy"), text_member(answer, "problem")
     session.out.value(answer, proxy or "off")
     if problem:

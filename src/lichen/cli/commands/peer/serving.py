@@ -4,14 +4,7 @@ import asyncio
 import importlib
 import sys
 from collections.abc import AsyncIterator, Mapping
-from contextlib import (
-    AbstractAsyncContextManager,
-    asynccontextmanager,
-    nullcontext,
-    redirect_stderr,
-    suppress,
-)
-from functools import partial
+from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
 from typing import TYPE_CHECKING
 
 import click
@@ -103,7 +96,7 @@ def start_command(
             apps,
             announce=run.hearing.announce,
             on_ready=run.ready,
-            face=_no_face if no_web else run.face,
+            face=nullcontext if no_web else run.face,
             tell=lambda words: session.out.words(WORDS.tell(words)),
         )
 
@@ -142,9 +135,7 @@ class _Run:
         """Run the web app beside the peer, and say where it is."""
         loop, out = asyncio.get_running_loop(), self._out
         # Imported in a thread: the peer is serving already, and others shall not wait for us.
-        web = await loop.run_in_executor(
-            None, partial(importlib.import_module, "lichen.web.server")
-        )
+        web = await asyncio.to_thread(importlib.import_module, "lichen.web.server")
         async with web.open_web(service, self._web_port) as server:
             self._web_port = server.port  # pages find it there again
             told = {"topic": "web", "origin": server.origin}
@@ -160,10 +151,6 @@ class _Run:
                     out.words(_("No browser could be opened. This link works once, for a minute:"))
                     out.words(link.url)
             yield
-
-
-def _no_face(_service: "Service") -> AbstractAsyncContextManager[object]:
-    return nullcontext()
 
 
 async def _pour(out: Output, line: bytes) -> None:

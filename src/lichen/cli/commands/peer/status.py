@@ -3,11 +3,20 @@
 import click
 
 from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.folding import progress_words
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
-from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.session import (
+    Session,
+    count_member,
+    list_member,
+    member,
+    number_member,
+    text_member,
+    with_counts,
+)
 from lichen.cli.terminal import text_width
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
@@ -22,16 +31,14 @@ _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 @command("whoami", examples=("lichen whoami", "lichen whoami --json | jq -r .id"))
 async def whoami_command(session: Session) -> None:
     """Print your feed id. It is public: give it to people who want to follow you."""
-    async with session.client() as client:
-        answer = await client.call("whoami")
+    answer = await session.call("whoami")
     session.out.value(answer, text_member(answer, "id"))
 
 
 @command("status", examples=("lichen status", "lichen status --json | jq .messages"))
 async def status_command(session: Session) -> None:
     """Show a summary of identity, log, addresses and connections."""
-    async with session.client() as client:
-        answer = await client.call("status")
+    answer = await session.call("status")
     if session.out.is_json:
         session.out.line_of_json(answer)
         return
@@ -44,19 +51,11 @@ async def status_command(session: Session) -> None:
 
 
 def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
-    addresses = member(answer, "addresses")
-    peers = member(answer, "network", "peers")
+    words = _("messages {messages}, feeds {feeds}, of your own {own}")
     rows = [
         (_("identity"), text_member(answer, "id")),
         (_("directory"), text_member(answer, "directory")),
-        (
-            _("log"),
-            _("messages {messages}, feeds {feeds}, of your own {own}").format(
-                messages=WORDS.number(int(number_member(answer, "messages"))),
-                feeds=WORDS.number(int(number_member(answer, "feeds"))),
-                own=WORDS.number(int(number_member(answer, "ownSequence"))),
-            ),
-        ),
+        (_("log"), with_counts(words, answer, own=count_member(answer, "ownSequence"))),
         (_("hops"), str(int(number_member(answer, "hops")))),
     ]
     behind = member(answer, "folding")
@@ -64,8 +63,7 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows.append((_("indexed"), progress_words(behind)))
     waiting = int(number_member(answer, "unaudited"))
     if waiting:
-        pace = member(answer, "audit")
-        rate = round(number_member(answer, "audit", "rate")) if isinstance(pace, dict) else 0
+        rate = round(number_member(answer, "audit", "rate"))
         words = ngettext(
             "{n} message still to be checked; {rate} per second",
             "{n} messages still to be checked; {rate} per second",
@@ -74,8 +72,7 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows.append(
             (_("signatures"), words.format(n=WORDS.number(waiting), rate=WORDS.number(rate)))
         )
-    doubted = member(answer, "distrustedPeers")
-    if isinstance(doubted, list) and doubted:
+    if doubted := list_member(answer, "distrustedPeers"):
         words = ngettext(
             "{n} peer once sent messages with invalid signatures; everything it sends is now "
             "fully checked. What to do: lichen doctor",
@@ -85,12 +82,11 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         )
         rows.append((_("distrusted"), words.format(n=WORDS.number(len(doubted)))))
         rows += [("", str(peer)) for peer in doubted]
-    if isinstance(addresses, list):
-        rows += [(_("address"), str(address)) for address in addresses]
+    rows += [(_("address"), str(address)) for address in list_member(answer, "addresses")]
     if member(answer, "proxy"):
         rows.append((_("proxy"), text_member(answer, "proxy")))
     if member(answer, "isRunning"):
-        count = len(peers) if isinstance(peers, list) else 0
+        count = len(list_member(answer, "network", "peers"))
         rows.append(
             (_("connected"), ngettext("{n} peer", "{n} peers", count).format(n=WORDS.number(count)))
         )
@@ -103,8 +99,7 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows.append((_("disk"), words.format(reason=WORDS.tell(phrase_of(damage)))))
     if member(answer, "isGuarded"):
         rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
-    forked = member(answer, "forkedFeeds")
-    if isinstance(forked, list) and forked:
+    if forked := list_member(answer, "forkedFeeds"):
         rows.append(
             (
                 _("forked"),
@@ -121,33 +116,20 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
 @command("peers", examples=("lichen peers", "lichen peers --json | jq -r .peer"))
 async def peers_command(session: Session) -> None:
     """List the connected peers. With --json, one per line."""
-    async with session.client() as client:
-        answer = await client.call("conn.peers")
-        peers = answer if isinstance(answer, list) else []
-        if session.out.is_json:
-            for peer in peers:
-                session.out.line_of_json(peer)
-            return
-        if not peers:
-            words = _("No connected peers.") if client.is_live else _("No peer is running here.")
-            next_step = "lichen connect ADDRESS" if client.is_live else "lichen start"
-            session.out.words(words + " " + _("Next: {command}").format(command=next_step))
-            return
-        names = Names(client)
-        await names.learn(text_member(peer, "peer") for peer in peers)
-    session.out.table(
-        [_("PEER"), _("DIRECTION"), _("RECEIVED"), _("SENT"), _("ADDRESS")],
-        [
-            [
-                names.name(text_member(peer, "peer")),
-                _("outgoing") if member(peer, "is_client") else _("incoming"),
-                WORDS.number(int(number_member(peer, "messages_received"))),
-                WORDS.number(int(number_member(peer, "messages_sent"))),
-                text_member(peer, "address"),
-            ]
-            for peer in peers
-        ],
-    )
+
+    def row(peer: JsonValue, names: Names) -> list[str]:
+        return [
+            names.name(text_member(peer, "peer")),
+            _("outgoing") if member(peer, "is_client") else _("incoming"),
+            count_member(peer, "messages_received"),
+            count_member(peer, "messages_sent"),
+            text_member(peer, "address"),
+        ]
+
+    header = [_("PEER"), _("DIRECTION"), _("RECEIVED"), _("SENT"), _("ADDRESS")]
+    next_step = _("Next: {command}").format(command="lichen connect ADDRESS")
+    empty = _("No connected peers.") + " " + next_step
+    await list_rows(session, "conn.peers", header=header, row=row, empty=empty, needs_peer=True)
 
 
 @command(
@@ -165,8 +147,7 @@ async def connect_command(session: Session, address: str) -> None:
     The address is the one that the other peer prints: host, port and key. You exchange the messages
     of people whom you, or people you follow, follow.
     """
-    async with session.client() as client:
-        answer = await client.call("conn.connect", address)
+    answer = await session.call("conn.connect", address)
     peer = text_member(answer, "peer")
     session.out.value(answer, peer)
     session.out.words(_("Connected. Next: lichen follow {peer}").format(peer=peer))
@@ -198,8 +179,7 @@ async def hops_command(session: Session, number: int | None) -> None:
 
     0: only your own; 1: those you follow; 2: also those whom they follow; and so on.
     """
-    async with session.client() as client:
-        answer = await client.call("lichen.setHops", *([] if number is None else [number]))
+    answer = await session.call("lichen.setHops", *([] if number is None else [number]))
     session.out.value({"hops": answer}, str(answer))
 
 
@@ -213,8 +193,7 @@ async def doctor_command(session: Session) -> int:
     Exit code 1 if anything failed; warnings do not count.
     """
     try:
-        async with session.client() as client:
-            answer = await client.call("lichen.doctor")
+        answer = await session.call("lichen.doctor")
     except ApiError as error:
         message, hint = error.told(WORDS)
         _show_finding(
@@ -227,7 +206,7 @@ async def doctor_command(session: Session) -> int:
             },
         )
         return error.exit_code
-    findings = answer if isinstance(answer, list) else []
+    findings = list_member(answer)
     for finding in findings:
         _show_finding(session.out, _told(finding))
     if any(text_member(finding, "verdict") == "fail" for finding in findings):
@@ -260,6 +239,5 @@ def _show_finding(out: Output, finding: JsonValue) -> None:
     remedy = text_member(finding, "remedy")
     if remedy:
         out.text(f"      {remedy}")
-    feeds = member(finding, "feeds")
-    for feed in feeds if isinstance(feeds, list) else []:
+    for feed in list_member(finding, "feeds"):
         out.text(f"      {feed}")

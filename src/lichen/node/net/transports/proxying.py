@@ -4,10 +4,9 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from lichen.gossip import events
-from lichen.node.errors import store_fault
+from lichen.node.errors import store_faults
 from lichen.node.net.transports.route import open_proxy
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
-from lichen.store.errors import StoreError
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -35,10 +34,8 @@ async def set_proxy(service: "Service", text: str) -> None:
 
 async def _save(service: "Service", text: str) -> None:
     # Durable: a peer that forgot its proxy in a power cut would dial directly.
-    try:
+    with store_faults():
         await asyncio.wrap_future(service.store.local.set_setting(SETTING, text, is_durable=True))
-    except StoreError as error:
-        raise store_fault(error) from error
 
 
 async def find_problem(proxy: Proxy) -> str | None:

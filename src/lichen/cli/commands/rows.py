@@ -3,7 +3,8 @@
 from collections.abc import Callable, Sequence
 
 from lichen.cli.ids import Names
-from lichen.cli.session import Session, text_member
+from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
 
@@ -15,11 +16,14 @@ async def list_rows(
     row: Callable[[JsonValue, Names], Sequence[str]],
     empty: str,
     who: str = "peer",
-) -> None:
-    """Print the answer of a method; ``who`` is the member whose name the rows need."""
+    needs_peer: bool = False,
+) -> bool:
+    """Print the answer of a method; tell whether it has rows.
+
+    ``who`` is the member whose name the rows need. ``needs_peer``: only a running peer has any.
+    """
     async with session.client() as client:
-        answer = await client.call(method, *args)
-        found = answer if isinstance(answer, list) else []
+        found = list_member(await client.call(method, *args))
         if session.out.is_json:
             for each in found:
                 session.out.line_of_json(each)
@@ -27,5 +31,9 @@ async def list_rows(
             names = Names(client)
             await names.learn(filter(None, (text_member(each, who) for each in found)))
             session.out.table(header, [row(each, names) for each in found])
+        elif needs_peer and not client.is_live:
+            next_step = _("Next: {command}").format(command="lichen start")
+            session.out.words(_("No peer is running here.") + " " + next_step)
         else:
             session.out.words(empty)
+    return bool(found)
