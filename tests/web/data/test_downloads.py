@@ -105,3 +105,15 @@ def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> N
         assert records[-1]["manifest"]["own_sequence"] == 1
 
     visit(scene)
+
+
+def test_an_article_is_in_the_archive_with_its_text(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        text = "Clay and straw.\n\n" * 600 + "*Dry*"
+        await house.call("articles.publish", {"title": "An oven", "text": text})
+        files = await download(house)
+        assert b"<em>Dry</em>" in files["index.html"]
+        (post,) = (data for name, data in files.items() if name.startswith("posts/"))
+        assert post.decode().endswith(f"# An oven\n\n{text}\n")
+
+    visit(scene)

@@ -16,8 +16,11 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from html import escape
 
+from msgspec.structs import replace
+
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_key_bytes, is_blob_id
+from lichen.feed.texts import TextError, decode_text
 from lichen.feed.uris import to_uri
 from lichen.node.attachments.attaching import open_file
 from lichen.node.attachments.kinds import FIRST_BYTES, media_type
@@ -28,6 +31,7 @@ from lichen.people.names import own_fields_for
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 from lichen.store.log import Log, Stored
+from lichen.text.pieces import readable_pieces
 from lichen.text.references import parse_target
 from lichen.web.text.markdown import render
 
@@ -77,7 +81,7 @@ def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
 
 
 def _is_shown(entry: Entry) -> bool:
-    return entry.type == "post" and entry.change != "deleted"
+    return entry.type in {"post", "blog"} and entry.change != "deleted"
 
 
 class _Written(io.RawIOBase):
@@ -156,7 +160,17 @@ class _Archive:
                 yield stored
 
     def _posts(self) -> Iterator[Entry]:
-        return filter(_is_shown, map(read_entry, self._messages()))
+        for entry in filter(_is_shown, map(read_entry, self._messages())):
+            yield self._with_text(entry) if entry.type == "blog" else entry
+
+    def _with_text(self, article: Entry) -> Entry:
+        """Return an article as a post: its title, then its text or else its summary."""
+        title, text, blob = map(article.content.get, ("title", "summary", "blog"))
+        if is_blob_id(blob) and (data := self._links.read(blob, "")):
+            with suppress(TextError):
+                text = decode_text(data)
+        head = f"# {title}\n\n" if title else ""
+        return replace(article, text=f"{head}{text or ''}")
 
     def _json(self) -> Iterator[bytes]:
         yield b"["
@@ -205,7 +219,8 @@ class _Archive:
                 return found[0]
             return f'<a href="{found[1]}">{found[2].replace("<", "&lt;") or found[1]}</a>'
 
-        return f'<div dir="auto">{_MEDIA.sub(show, render(text, self._links))}</div>'
+        html = "".join(render(piece, self._links) for piece in readable_pieces(text))
+        return f'<div dir="auto">{_MEDIA.sub(show, html)}</div>'
 
     def _markdown(self, post: Entry) -> str:
         def lead(found: re.Match[str]) -> str:
