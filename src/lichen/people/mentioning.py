@@ -16,8 +16,9 @@ from lichen.people.acquaintances import Acquaintance, acquaintances
 from lichen.people.names import names_of, private_names
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.store.records import Records
+from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
-from lichen.text.names import Place, link_names, places_in
+from lichen.text.names import Place, link_names, places_in, unlink_names
 from lichen.text.reading import links_in
 
 CANDIDATES_MAX = 20
@@ -135,6 +136,14 @@ def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
                 done = end
                 break
     return "".join([*pieces, text[done:]])
+
+
+def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
+    """Tell whether a typed text became this one, with its links, public names and emoji."""
+    private = private_names(store, viewer)
+    meant = {private[feed]: feed for feed in _LINK_TO_FEED.findall(sent) if feed in private}
+    texts = {typed, resolve(store, viewer, typed, meant).text} if meant else {typed}
+    return unlink_names(sent) in map(unlink_names, [*texts, *map(with_emoji, texts)])
 
 
 def _bare(name: str) -> str:

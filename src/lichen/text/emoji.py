@@ -4,6 +4,7 @@ import re
 from functools import cache
 
 from lichen.text.names import among_words
+from lichen.text.pieces import split_text
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 _NAME = re.compile(r":([\w+-]+):")
@@ -13,6 +14,12 @@ _NAMES = re.compile(r"(?<![A-Za-z0-9:/=\\])(?::[\w+-]+:)+(?![A-Za-z0-9:])")
 
 def with_emoji(text: str) -> str:
     """Return a text with emoji for their names, except in code, in links and after a backslash."""
+    if len(text) <= TEXT_CHARACTERS_MAX:
+        return _in_piece(text)
+    return "".join(map(_in_piece, split_text(text)))
+
+
+def _in_piece(text: str) -> str:
     rows = list(_NAMES.finditer(text)) if len(text) <= TEXT_CHARACTERS_MAX else []
     if not rows:
         return text

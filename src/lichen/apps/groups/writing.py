@@ -20,11 +20,10 @@ from lichen.node.errors import ApiError
 from lichen.node.groups import INVITED_MAX
 from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, resolve
+from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
-from lichen.text.names import unlink_names
 from lichen.words import N_
 
 SAID_LOOKED_AT_MAX = 100
@@ -150,12 +149,12 @@ def find_sent(
 
     A form whose answer got lost is sent again, also after the peer was started anew.
     """
-    last, typed = peer.log.received(peer.id), unlink_names(text)
+    last = peer.log.received(peer.id)
     for sequence in range(last, max(since, last - SAID_LOOKED_AT_MAX), -1):
         stored = peer.log.at(peer.id, sequence)
         opened = None if stored is None else peer.private.get(stored.key)
         if opened is not None and group_of(opened.content) == group.info.id:
             said = parse_said(opened.content)
-            if said is not None and (unlink_names(said.text), said.root) == (typed, thread):
+            if said and said.root == thread and was_typed_as(peer, peer.id, said.text, text):
                 return opened.stored.key
     return None

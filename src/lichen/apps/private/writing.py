@@ -16,9 +16,8 @@ from lichen.node.errors import ApiError
 from lichen.node.fitting import check_sealed
 from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, resolve
+from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.store.log import Stored
-from lichen.text.names import unlink_names
 from lichen.words import N_
 
 SAID_LOOKED_AT_MAX = 100
@@ -116,10 +115,9 @@ def find_sent(peer: Peer, others: Collection[FeedId], text: str, since: int) -> 
     A form whose answer got lost is sent again, also after the peer was started anew.
     """
     last, people = peer.log.received(peer.id), frozenset({peer.id, *others})
-    typed = unlink_names(text)
     for sequence in range(last, max(since, last - SAID_LOOKED_AT_MAX), -1):
         stored = peer.log.at(peer.id, sequence)
         found = None if stored is None else read_message(peer, stored.key, people)
-        if found is not None and unlink_names(found.said.text) == typed:
+        if found is not None and was_typed_as(peer, peer.id, found.said.text, text):
             return found.key
     return None
