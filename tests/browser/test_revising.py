@@ -47,6 +47,9 @@ def test_edit_tag_bookmark_write_and_delete(
     page.goto(f"{other.origin}/articles/write")
     for label in ("Title", "Summary"):
         page.get_by_label(label).fill(HOSTILE)
+    page.get_by_label("Your text").fill(":seedl")
+    page.get_by_role("option", name=":seedling:").click()
+    expect(page.get_by_label("Your text")).to_have_value("🌱 ")
     with page.expect_response(lambda sent: "lastword" in (sent.request.post_data or "")):
         page.get_by_label("Your text").fill(f"## Clay\n\n{HOSTILE} lastword")
     look_at("/articles/write")

@@ -96,6 +96,7 @@ def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
         _("not checked yet"): member(item, "audited") is False,
         _("edited"): member(item, "edited"),
         _("deleted by its author"): member(item, "deleted"),
+        _("look-alike"): member(item, "looksLike"),
     }
     return "  ".join(
         [

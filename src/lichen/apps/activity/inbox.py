@@ -194,20 +194,20 @@ _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
 """By the lock that guards it, which every ``Peer`` of one running peer shares."""
 
 
-async def inbox_of(peer: Peer) -> Inbox:
+async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
     """Return the inbox as it is now. Nothing is read if nothing has changed."""
     await peer.folded(IndexView.name)
     await peer.private.folded(FactsView.name)
     # A page does not wait long for its number. The work goes on, so that the next one has it.
-    return await finish(_collected(peer))
+    return await finish(_collected(peer, shows_hidden))
 
 
-async def _collected(peer: Peer) -> Inbox:
-    lock = peer.alone("activity")
+async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
+    lock = peer.alone("activity.hidden" if shows_hidden else "activity")
     async with lock:
         basis = _Basis(
             peer.views.folded(IndexView.name),
-            circle_of(peer, peer.id),
+            Circle(peer.id) if shows_hidden else circle_of(peer, peer.id),
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,
         )

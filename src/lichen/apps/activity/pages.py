@@ -32,10 +32,16 @@ async def show_activity(visit: Visit) -> Answer:
     """Show a page of events. If all that are unread are on it, they count as read from now on."""
     peer, kind = visit.peer, visit.query.get("kind", "")
     kinds, before = reading.parse_kinds(kind), _number_in(visit.query, "before")
-    inbox = await inbox_of(peer)
+    shows_hidden = "hidden" in visit.query
+    inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = reading.unread_by_kind(peer, inbox)
     events = reading.newest(inbox.events, kinds, PAGE_ITEMS + 1, before)
-    items = await asyncio.to_thread(reading.items_of, peer, events[:PAGE_ITEMS], fresh)
+    items = await asyncio.to_thread(
+        reading.items_of, peer, events[:PAGE_ITEMS], fresh, shows_hidden=shows_hidden
+    )
+    causes = await asyncio.to_thread(reading.causes_of, peer, items) if shows_hidden else {}
+    named = {feed for why in causes.values() for feed in why.named}
+    circle = circle_of(peer, peer.id)
     counts = {each: len(fresh[each]) for each in KINDS}
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
@@ -54,7 +60,10 @@ async def show_activity(visit: Visit) -> Answer:
             "newest_no": inbox.newest_no,
             "is_first": not before,
             "older": events[PAGE_ITEMS - 1].received_no if len(events) > PAGE_ITEMS else None,
-            "faces": await peer.faces(each.author for each in items),
+            "causes": causes,
+            "shows_hidden": shows_hidden,
+            "may_hide": bool(circle.hidden or circle.choices.words or circle.choices.threads),
+            "faces": await peer.faces(named.union(each.author for each in items)),
         },
     )
 

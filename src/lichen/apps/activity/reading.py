@@ -18,7 +18,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.circle import Circle, circle_of
+from lichen.people.hiding.rules import Cause
 from lichen.store.views.rows import decode_row
 from lichen.words import N_
 
@@ -96,11 +97,16 @@ def newest(
 
 
 def items_of(
-    peer: Peer, events: Sequence[Event], fresh: Mapping[str, Sequence[Event]]
+    peer: Peer,
+    events: Sequence[Event],
+    fresh: Mapping[str, Sequence[Event]],
+    *,
+    shows_hidden: bool = False,
 ) -> list[Item]:
     """Read the messages of events; ``fresh`` holds the unread ones."""
     messages = {each.received_no: each for each in peer.log.at_numbers([*map(NUMBER, events)])}
-    texts = excerpts(peer, {each.concern.subject for each in events if each.concern.subject})
+    subjects = {each.concern.subject for each in events if each.concern.subject}
+    texts = excerpts(peer, subjects, shows_hidden=shows_hidden)
     return [
         Item(
             kind=event.concern.kind,
@@ -121,9 +127,22 @@ def items_of(
     ]
 
 
-def excerpts(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, str]:
+def causes_of(peer: Peer, items: Sequence[Item]) -> dict[MsgId, Cause]:
+    """Return which items are normally hidden, and why."""
+    circle, threads = circle_of(peer, peer.id), {each.key: each.thread for each in items}
+    return {
+        row.key: why
+        for row in map(decode_row, peer.log.with_keys(threads).values())
+        if isinstance(row.content, dict)
+        and (why := circle.cause_of(row.feed, row.content, threads[row.key]))
+    }
+
+
+def excerpts(
+    peer: Peer, keys: Collection[MsgId], *, shows_hidden: bool = False
+) -> dict[MsgId, str]:
     """Return the first words of those messages that are here, unless they are hidden."""
-    circle = circle_of(peer, peer.id)
+    circle = Circle(peer.id) if shows_hidden else circle_of(peer, peer.id)
     return {
         row.key: excerpt_of(row.content)
         for row in map(decode_row, peer.log.with_keys(keys).values())

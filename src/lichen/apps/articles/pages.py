@@ -2,7 +2,7 @@
 
 import asyncio
 
-from lichen.apps.articles.reading import find_article, list_articles, read_text
+from lichen.apps.articles.reading import cause_of, find_article, list_articles, read_text
 from lichen.apps.articles.writing import publish_article
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
@@ -20,22 +20,34 @@ def path_of(key: str) -> str:
 
 
 async def show_articles(visit: Visit) -> Answer:
-    """List articles."""
-    await visit.peer.folded()
-    articles, older = await asyncio.to_thread(list_articles, visit.peer, number_in(visit, "before"))
-    faces = await visit.peer.faces(each.author for each in articles)
-    return Shown("articles/all.html", {"articles": articles, "older": older, "faces": faces})
+    """List articles; with ``?hidden`` also the hidden ones, and why they are."""
+    peer, before, shows_hidden = visit.peer, number_in(visit, "before"), "hidden" in visit.query
+    await peer.folded()
+    found, older = await asyncio.to_thread(list_articles, peer, before, shows_hidden=shows_hidden)
+    circle = circle_of(peer, peer.id)
+    causes = {each.id: why for each in found if (why := cause_of(circle, each))}
+    named = {feed for why in causes.values() for feed in why.named}
+    data = {
+        "articles": found,
+        "older": older,
+        "causes": causes,
+        "shows_hidden": shows_hidden,
+        "may_hide": bool(circle.hidden or circle.choices.words),
+        "faces": await peer.faces(named.union(each.author for each in found)),
+    }
+    return Shown("articles/all.html", data)
 
 
 async def show_article(visit: Visit) -> Answer:
     """Show an article; with ``?anyway`` also that of a stranger or of somebody hidden."""
     peer, asks = visit.peer, "anyway" in visit.query
     article = await find_article(peer, message_at(visit))
-    if not asks and article.author in circle_of(peer, peer.id).hidden:
-        return Shown("articles/hidden.html", {"author": article.author})
+    cause = cause_of(circle_of(peer, peer.id), article)
+    faces = await peer.faces([article.author, *(cause.named if cause else ())])
+    if cause and cause.feed and not asks:
+        return Shown("articles/hidden.html", {"cause": cause, "faces": faces})
     state, text = await read_text(peer, article, asks=asks)
-    faces = await peer.faces([article.author])
-    data = {"article": article, "state": state, "text": text, "faces": faces}
+    data = {"article": article, "state": state, "text": text, "cause": cause, "faces": faces}
     return Shown("articles/one.html", data)
 
 

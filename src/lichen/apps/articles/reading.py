@@ -12,7 +12,8 @@ from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.posts.asking import find_entry
 from lichen.node.posts.entries import Entry, read_entry
-from lichen.people.circle import circle_of
+from lichen.people.circle import Circle, circle_of
+from lichen.people.hiding.rules import Cause
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.words import N_
 
@@ -47,17 +48,26 @@ async def find_article(peer: Peer, key: JsonValue) -> Article:
     return _article(peer, entry)
 
 
-def list_articles(peer: Peer, before: int | None) -> tuple[list[Article], int | None]:
+def list_articles(
+    peer: Peer, before: int | None, *, shows_hidden: bool = False
+) -> tuple[list[Article], int | None]:
     """Return a page of articles, last received first, and where the next one begins."""
-    hidden = circle_of(peer, peer.id).hidden
+    circle = circle_of(peer, peer.id)
     messages = peer.views.by_type(TYPE, Page(LOOKED_AT_MAX, before=before or EVERYTHING))
     found: list[Article] = []
     for entry in map(read_entry, messages):
-        if entry.feed not in hidden and entry.change != "deleted":
+        is_shown = shows_hidden or not circle.cause_of(entry.feed, entry.content)
+        if is_shown and entry.change != "deleted":
             if len(found) == PAGE_ARTICLES:
                 return found, entry.received_no + 1
             found.append(_article(peer, entry))
     return found, messages[-1].received_no if len(messages) == LOOKED_AT_MAX else None
+
+
+def cause_of(circle: Circle, article: Article) -> Cause | None:
+    """Return why lists leave an article out."""
+    said = f"{article.title}\n{article.summary}\n{article.content_warning}"
+    return circle.cause_of(article.author, {"text": said})
 
 
 async def read_text(peer: Peer, article: Article, *, asks: bool = False) -> tuple[State, str]:

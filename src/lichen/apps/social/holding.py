@@ -33,11 +33,25 @@ class Hold:
     """One post. It is pending until it is ``stored``, has a ``fault``, or is stopped.
 
     ``gist`` is equal for forms that say the same. ``due_s`` is of the wall clock, for pages.
+    ``text`` is what will be signed; the draft has what was typed.
     """
 
-    __slots__ = ("_sign", "_signing", "_timer", "due_s", "fault", "gist", "is_pending", "stored")
+    __slots__ = (
+        "_sign",
+        "_signing",
+        "_timer",
+        "due_s",
+        "fault",
+        "gist",
+        "is_pending",
+        "stored",
+        "text",
+    )
 
-    def __init__(self, gist: str, wait_s: float, sign: Callable[[], Awaitable[Stored]]) -> None:
+    def __init__(
+        self, gist: str, wait_s: float, sign: Callable[[], Awaitable[Stored]], text: str = ""
+    ) -> None:
+        self.text = text
         self.gist = gist
         self.due_s = time.time() + wait_s
         self.is_pending = True

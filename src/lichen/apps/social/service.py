@@ -28,6 +28,7 @@ from lichen.node.peer import Peer
 from lichen.people import abouts
 from lichen.people import names as known_names
 from lichen.people.circle import BLOCKS, FOLLOWS, circle_of
+from lichen.people.faces import faces
 from lichen.words import N_, Phrase
 
 NAMES_ASKED_MAX = 1000
@@ -40,7 +41,7 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
 
     A message that is referred to but not here is ``{"key", "isMissing": true}``. What blocked
     feeds wrote is left out; other hidden messages are ``{"key", "hidden": cause}``.
-    ``{id, hidden: true}`` gives all.
+    ``{id, hidden: true}`` gives all. ``looksLike``: for whom the author can be mistaken.
     """
     key = _ref_argument(call, is_msg_id, N_("message"))
     await folded(call.peer)
@@ -50,11 +51,13 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
     if not entries:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
     circle = circle_of(store, store.id)
+    seen = faces(store, store.id, {each.feed for each in entries}, circle=circle)
     for item in threads.with_gaps(store, root, entries):
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
         elif not (why := circle.cause_of(item.feed, item.content)) or call.options().get("hidden"):
-            yield Encoded(encode_for_program(store.log, item.stored))
+            data, twin = encode_for_program(store.log, item.stored), seen[item.feed].looks_like
+            yield Encoded(data[:-1] + f',"looksLike":"{twin}"}}'.encode() if twin else data)
         elif item.feed not in circle.blocks:
             yield {"key": item.key, "hidden": to_json(why)}
 

@@ -21,6 +21,7 @@ async def offered(house: Any, typed: str, present: str = "") -> list[str]:
 
 def test_names_become_emoji() -> None:
     assert with_emoji(":Seedling: *:+1::tada:* `:+1:` 好:germany:") == "🌱 *👍🎉* `:+1:` 好🇩🇪"
+    assert with_emoji("An article.\n\n" * 1000 + ":seedling:").endswith("🌱")
 
 
 @pytest.mark.parametrize(
@@ -46,6 +47,7 @@ def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> Non
         for person, name in zip(people, names, strict=True):
             person.write(type="about", about=person.id, name=name)
         friend.write(type="post", text="x", channel="garden")
+        blocked.write(type="post", text="x", channel="garbage")
         await house.call("social.follow", {"id": friend.id})
         await house.call("social.block", {"id": blocked.id})
         await house.receive(*people)
@@ -62,7 +64,7 @@ def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> Non
         for typed in ("", "#", "an", '@"*\0', "@" + "x" * 100_000):
             assert await offered(house, typed) == []
 
-        await house.call("social.setName", {"id": friend.id, "name": "Landlady"})
+        await house.call("social.setPrivateName", {"id": friend.id, "name": "Landlady"})
         await house.receive()
         assert await offered(house, "@landl") == [anna], "the viewer's name for her is not written"
 

@@ -6,6 +6,7 @@ from contextlib import suppress
 from urllib.parse import quote
 
 from lichen.apps.social.pages.shared import viewer_of
+from lichen.apps.social.reading.hidden import named_by
 from lichen.apps.social.search.asking import Asked
 from lichen.apps.social.search.people import ID_LETTERS_MIN, channels_beginning, people_called
 from lichen.apps.social.search.query import ALIASES, EXAMPLES, OPERATORS, Complaint
@@ -22,6 +23,7 @@ from lichen.feed.refs import (
 from lichen.feed.uris import from_uri
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
+from lichen.people.circle import circle_of
 from lichen.people.names import feeds_named
 
 QUERY_CHARACTERS_MAX = 500
@@ -68,7 +70,7 @@ async def show_search(visit: Visit) -> Answer:
             # Whose id begins so is known once it is sorted in who follows whom; a page is soon.
             with suppress(TimeoutError):
                 data |= await asyncio.wait_for(_beside(visit, query), SLOW_S_MAX)
-    return Shown("social/search.html", data | {"faces": await _faces(visit, data)})
+    return Shown("social/search.html", data | await _about_people(visit, data))
 
 
 def place_of(query: str) -> str | None:
@@ -101,8 +103,9 @@ def _is_question(query: str) -> bool:
 async def _answer_question(visit: Visit, query: str, after: str) -> Asked | Complaint | None:
     """Return what fits; None if that takes too long."""
     patience_s = PATIENCE_S_MAX if "wait" in visit.query else SLOW_S_MAX
+    asking = answer_question(visit.peer, query, after=after, shows_hidden="hidden" in visit.query)
     try:
-        return await asyncio.wait_for(answer_question(visit.peer, query, after=after), patience_s)
+        return await asyncio.wait_for(asking, patience_s)
     except TimeoutError:
         return None
 
@@ -143,11 +146,19 @@ async def _beginning(visit: Visit, query: str, kind: str) -> list[str]:
     return (await visit.peer.ids_beginning(query, kind))[:FOUND_MAX]
 
 
-async def _faces(visit: Visit, data: dict[str, object]) -> object:
+async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, object]:
+    """Return the faces of those who were found, and why some of them are hidden."""
     people = data["people"]
     assert isinstance(people, dict), "people are listed by id"
     named = set(people)
     asked = data["asked"]
     if isinstance(asked, Asked):
         named |= {found.entry.feed for found in asked.answer.found}
-    return await visit.peer.faces(named)
+    circle = circle_of(visit.peer, visit.peer.id)
+    causes = {feed: why for feed in named if (why := circle.cause_of(feed))}
+    return {
+        "causes": causes,
+        "shows_hidden": "hidden" in visit.query,
+        "may_hide": bool(circle.hidden) and isinstance(asked, Asked) and not asked.query.is_private,
+        "faces": await visit.peer.faces(named | named_by(causes.values())),
+    }

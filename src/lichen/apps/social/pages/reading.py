@@ -243,13 +243,15 @@ async def show_message(visit: Visit) -> Answer:
         return await show_missing(visit, key)
     if "reactions" in visit.query:
         return await show_reactions(visit, key)
-    is_deleted = read_entry(stored).change == "deleted"
-    text = "" if is_deleted else encode_indented(parse_json(stored.signed.data))
+    entry = read_entry(stored)
+    cause = circle_of(visit.peer, viewer_of(visit)).cause_of(entry.feed, entry.content)
+    text = "" if entry.change == "deleted" else encode_indented(parse_json(stored.signed.data))
     return Shown(
         "social/message.html",
         {
             "stored": stored,
+            "cause": cause,
             "text": text.encode("utf-8", "backslashreplace").decode(),
-            "faces": await visit.peer.faces([stored.feed]),
+            "faces": await visit.peer.faces([stored.feed, *(cause.named if cause else ())]),
         },
     )

@@ -51,14 +51,17 @@ def list_channels(store: Records, circle: Circle, before: int | None = None) -> 
         (before or store.log.last_no + 1, PAGE_CHANNELS - 1),
     )
     newest = dict(msgspec.convert(rows, list[tuple[str, int]]))
-    names = [
-        name for name in newest if name not in own and not circle.cause_of(None, {"channel": name})
-    ]
     return Channels(
         [] if before else _counted(store, circle, own, True),
-        [each for each in _counted(store, circle, names, False) if each.posts],
+        shown_channels(store, circle, [name for name in newest if name not in own]),
         min(newest.values()) if len(newest) >= PAGE_CHANNELS else None,
     )
+
+
+def shown_channels(store: Records, circle: Circle, names: Sequence[str]) -> list[Channel]:
+    """Return those channels that are not muted, and in which not only hidden people write."""
+    names = [name for name in names if not circle.cause_of(None, {"channel": name})]
+    return [each for each in _counted(store, circle, names, False) if each.posts]
 
 
 def _counted(store: Records, circle: Circle, names: Sequence[str], is_own: bool) -> list[Channel]:

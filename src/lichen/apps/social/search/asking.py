@@ -44,6 +44,7 @@ def ask(
     after: str = "",
     limit: int = LIMIT_DEFAULT,
     private: PrivateMessages | None = None,
+    shows_hidden: bool = False,
 ) -> Asked | Complaint:
     """Answer a question as it was typed. Days are those of this machine's zone.
 
@@ -56,6 +57,10 @@ def ask(
         return query
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
     circle = circle_of(store, viewer)
+    if query.is_private:  # mutes and the blocks of others hide public messages only
+        circle = Circle(viewer, circle.follows, circle.blocks)
+    elif shows_hidden:
+        circle = circle.showing_all()
     answer = answer_query(
         store,
         viewer,

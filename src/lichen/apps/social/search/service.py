@@ -22,7 +22,12 @@ VIEWS = (SearchView.name, NamesView.name, "contacts")
 
 
 async def answer_question(
-    peer: Peer, text: str, *, after: str = "", limit: int = LIMIT_DEFAULT
+    peer: Peer,
+    text: str,
+    *,
+    after: str = "",
+    limit: int = LIMIT_DEFAULT,
+    shows_hidden: bool = False,
 ) -> Asked | Complaint:
     """Answer a question as it was typed, without holding up the peer."""
     # For all views: whoever waits for some of them has these folded first, and from the oldest on.
@@ -30,7 +35,15 @@ async def answer_question(
     if asks_for_private(text):
         await peer.private.folded(PrivateSearchView.name)
     return await asyncio.to_thread(
-        ask, peer, peer.id, text, time.time(), after=after, limit=limit, private=peer.private
+        ask,
+        peer,
+        peer.id,
+        text,
+        time.time(),
+        after=after,
+        limit=limit,
+        private=peer.private,
+        shows_hidden=shows_hidden,
     )
 
 

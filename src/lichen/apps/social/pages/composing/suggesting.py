@@ -12,6 +12,7 @@ from itertools import islice
 
 import msgspec
 
+from lichen.apps.social.reading.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Sent, Visit
@@ -63,6 +64,8 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     for feed in feeds:
         face, name = seen[feed], _public_name(visit, feed)
         hints = [f"{feed[:ID_CHARACTERS]}…"]
+        if face.looks_like:
+            hints.insert(0, words.gettext("look-alike"))
         if feed not in circle.follows:
             hints.append(words.gettext("not followed"))
         if face.name not in {name, None}:
@@ -95,10 +98,11 @@ def _public_name(visit: Visit, feed: FeedId) -> str:
 
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
-    for channel in channels_beginning(visit.peer, typed):
-        tag = f"#{channel}"
+    peer = visit.peer
+    for each in shown_channels(peer, circle_of(peer, peer.id), channels_beginning(peer, typed)):
+        tag = f"#{each.name}"
         # A stranger's channel may have a name that is something else in a text.
-        if tag.isprintable() and [link.target.to for link in links_in(tag)] == [channel]:
+        if tag.isprintable() and [link.target.to for link in links_in(tag)] == [each.name]:
             yield Suggestion(tag, tag)
 
 

@@ -36,6 +36,7 @@ class Held(msgspec.Struct, frozen=True):
     fault: ApiError | None = None
     left_s: int = 0
     due: str = ""
+    text: str = ""
 
 
 def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -> str:
@@ -43,7 +44,7 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
 
     Its draft gets a place of its own, so that the form can be used for another text meanwhile.
     """
-    peer, gist = visit.peer, repeats.gist_of(visit.form, root)
+    peer, gist, text = visit.peer, repeats.gist_of(visit.form, root), str(content["text"])
     if word := repeats.find_held(visit, root):
         return word
     holding.make_room(peer)
@@ -55,12 +56,12 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
     async def sign() -> Stored:
         (stored,) = await peer.publish([content])
         with suppress(StoreError):  # it is published, and must not be shown as failed
-            share_files(peer.blobs, str(content["text"]))
+            share_files(peer.blobs, text)
         with suppress(StoreError):
             drafts.drop(visit, place)
         return stored
 
-    holding.holds_of(peer)[word] = holding.Hold(gist, holding.wait_of(peer), sign)
+    holding.holds_of(peer)[word] = holding.Hold(gist, holding.wait_of(peer), sign, text)
     return word
 
 
@@ -81,7 +82,9 @@ def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
         return Held(word, "published", path_of_post(hold.stored.key))
     if hold is not None and hold.is_pending:
         due = time.strftime("%H:%M:%S", time.localtime(hold.due_s))
-        return Held(word, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due)
+        return Held(
+            word, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due, text=hold.text
+        )
     if draft is None:
         return Held(word, "unknown")
     if drafts.HELD not in draft.fields:
