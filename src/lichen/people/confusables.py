@@ -5,7 +5,6 @@ The table is that of the package confusable-homoglyphs. It is read when the firs
 
 import unicodedata
 from functools import cache, lru_cache
-from importlib.resources import files
 
 import msgspec
 
@@ -44,6 +43,8 @@ def shapes_of(name: str | None) -> frozenset[str]:
 @cache
 def _prototypes() -> dict[int, str]:
     """Return each sign beyond ASCII with the text that stands for all that resemble it."""
+    from importlib.resources import files  # noqa: PLC0415 (no start needs it)
+
     data = files("confusable_homoglyphs").joinpath("confusables.json").read_bytes()
     twins = msgspec.json.decode(data, type=dict[str, list[_Twin]])
 

@@ -13,11 +13,10 @@ from types import MappingProxyType
 import apsw
 import orjson
 
-from lichen.feed.canonical import encode_string
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.ingest.values import Unaudited
-from lichen.store.log.marks import feed_mark, message_mark
+from lichen.store.log.marks import feed_mark, message_mark, type_pattern
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
 from lichen.store.log.values import Revised, Stored, StoredFork
@@ -254,11 +253,9 @@ class Log:
         always is their own: a quick sieve, not an answer.
         """
         sieve = ""
-        marks: list[bytes] = []
+        marks = [type_pattern(kind) for kind in types or ()]
         if types is not None:
-            sieve = f"AND ({' OR '.join(['instr(data, ?)'] * len(types)) or 'FALSE'})"
-            # Stored text is canonical, so a member has one spelling.
-            marks = [b'"type":' + encode_string(kind).encode() for kind in types]
+            sieve = f"AND ({' OR '.join(['CAST(data AS TEXT) GLOB ?'] * len(types)) or 'FALSE'})"
         with self._readers.lend() as db:
             yield from self._stored(
                 db.execute(

@@ -135,6 +135,7 @@ def links_in(content: dict[str, JsonValue]) -> Iterator[tuple[str, str]]:
             if 52 <= len(value) <= 53 and (is_ref := _IS_REF.get(value[0])) and is_ref(value):
                 yield value, path[:REL_CHARACTERS_MAX]
         elif isinstance(value, dict):
-            waiting.extend((f"{path}.{key}", item) for key, item in value.items())
+            for key, item in value.items():
+                waiting.append((f"{path}.{key}", item))
         elif isinstance(value, list):
             waiting.extend((path, item) for item in value)

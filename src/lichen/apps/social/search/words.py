@@ -13,7 +13,7 @@ sign for private use, which is taken out of every text.
 import re
 import unicodedata
 from collections.abc import Mapping, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 
 from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
@@ -38,7 +38,7 @@ _MARKS = re.compile(
     "\u0640\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u1ab0-\u1aff"
     "\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]+"
 )
-_WITHOUT_SPACES = re.compile(
+_WITHOUT_SPACES = (
     "([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
     "\uf900-\ufaff\U00020000-\U0003ffff])"
 )
@@ -90,6 +90,8 @@ def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
                 channels.add(normalize_channel(mention.link) or "")
             elif is_feed_id(mention.link):
                 people.add(FeedId(mention.link))
+    if not (channels or people):
+        return facets
     facets += [channel_facet(one) for one in sorted(channels - {""})[:FACETS_OF_A_KIND_MAX]]
     facets += [mention_facet(one) for one in sorted(people)[:FACETS_OF_A_KIND_MAX]]
     return facets
@@ -132,7 +134,7 @@ def is_sayable(text: str) -> bool:
 
 def is_dense(text: str) -> bool:
     """Tell whether a text is of a script where one sign says as much as a syllable or a word."""
-    return _WITHOUT_SPACES.search(text) is not None
+    return not text.isascii() and _without_spaces().search(text) is not None
 
 
 def named_text(content: Mapping[str, JsonValue]) -> str:
@@ -152,11 +154,16 @@ def folded_with_places(text: str) -> tuple[str, Sequence[int]]:
     return folded, [place for place, sign in enumerate(signs) for _ in sign]
 
 
+@cache
+def _without_spaces() -> re.Pattern[str]:
+    return re.compile(_WITHOUT_SPACES)  # takes 5 ms, so not at the start
+
+
 def _fold(text: str) -> str:
     text = _MARKS.sub("", unicodedata.normalize("NFKD", text))
     text = unicodedata.normalize("NFC", text).casefold().replace(_FACET, " ")
     # Parted with the signs kept and joined by spaces: half the time of putting spaces around each.
-    return " ".join(_WITHOUT_SPACES.split(text))
+    return " ".join(_without_spaces().split(text))
 
 
 class _FoldedSigns(dict[str, str]):

@@ -2,7 +2,6 @@
 
 import os
 import sys
-import webbrowser
 from pathlib import Path
 
 
@@ -17,6 +16,8 @@ def open_file(file: Path) -> bool:
     """Open a file in the browser; tell whether one was found. May take a while."""
     if not has_screen():
         return False
+    import webbrowser  # noqa: PLC0415 (most starts open none)
+
     try:
         return webbrowser.open(file.as_uri())
     except (webbrowser.Error, OSError):
