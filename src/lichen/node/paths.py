@@ -7,6 +7,7 @@ the ids themselves, 32 bytes have exactly one spelling; any other segment is ref
 
 import re
 from binascii import a2b_base64
+from functools import lru_cache
 
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import (
@@ -19,9 +20,13 @@ from lichen.feed.refs import (
     msg_id_from_bytes,
 )
 
+SEGMENTS_KEPT_MAX = 256
+"""Ids whose segments are remembered: a page links each of its ids about eight times."""
+
 _match_segment = re.compile(r"[A-Za-z0-9_-]{42}[AEIMQUYcgkosw048]").fullmatch
 
 
+@lru_cache(SEGMENTS_KEPT_MAX)
 def segment_of(ref: str) -> str:
     """Return the path segment of a classic feed's, message's or blob's id."""
     if not (is_feed_id(ref) or is_msg_id(ref) or is_blob_id(ref)):

@@ -201,8 +201,9 @@ def lookalikes(
     who call themselves so, or whom the viewer does.
     """
     circle = circle or circle_of(store, viewer)
-    face = faces(store, viewer, [feed], circle=circle)[feed]
-    shapes = shapes_of(face.name)
+    own = ranked_names(store, circle, [feed])
+    twin = _known_twins(store, circle, own).get(feed)
+    shapes = shapes_of(own[feed][0].text if own[feed] else None)
     rows = store.views.read(
         "SELECT subject FROM (SELECT subject, author FROM abouts INDEXED BY abouts_by_skeleton"
         "  WHERE field = 'name' AND skeleton IN (SELECT value FROM json_each(?1))"
@@ -212,11 +213,11 @@ def lookalikes(
         " ORDER BY min(author != subject AND author != ?3), subject LIMIT ?4",
         (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
-    others = {each for (each,) in [*rows, (face.looks_like,)] if is_feed_id(each)}
+    others = {each for (each,) in [*rows, (twin,)] if is_feed_id(each)}
     names = ranked_names(store, circle, others)
     return [
         Lookalike(other, name.text)
         for other in nearest(others, circle)
         for name in names[other][:1]
-        if other == face.looks_like or shapes & shapes_of(name.text)
+        if other == twin or shapes & shapes_of(name.text)
     ]

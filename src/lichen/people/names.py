@@ -7,18 +7,19 @@ machine is made with ``is_public``.
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from heapq import merge
 from itertools import groupby, islice
-from typing import Protocol, runtime_checkable
+from typing import Any, Protocol, TypeGuard
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.rules import (
+    AGREEING_MIN,
     NAME_CHARACTERS_MAX,
     Claim,
     Name,
     name_skeleton,
     plain_name,
-    rank_names,
+    rank_users,
 )
 from lichen.store.records import Records
 from lichen.text.lines import clean_line
@@ -31,7 +32,6 @@ CLAIMS_MAX = 20_000
 """Claims of strangers read for one page: a hundred feeds, each named by two hundred."""
 
 
-@runtime_checkable
 class Acquainted(Protocol):
     """A store that knows names which are in no public view: a peer."""
 
@@ -44,14 +44,19 @@ class Acquainted(Protocol):
         ...
 
 
+def _is_acquainted(store: object) -> TypeGuard[Acquainted]:
+    # isinstance() with a protocol takes as long as a query.
+    return hasattr(store, "private_names") and hasattr(store, "introductions")
+
+
 def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
     """Return the viewer's private names, as far as this store may read them."""
-    return store.private_names() if isinstance(store, Acquainted) and viewer == store.own() else {}
+    return store.private_names() if viewer == store.own() and _is_acquainted(store) else {}
 
 
 def introduced(store: Records, field: str) -> dict[str, str]:
     """Return what strangers have told of a field of theirs."""
-    known = store.introductions() if isinstance(store, Acquainted) else {}
+    known = store.introductions() if _is_acquainted(store) else {}
     return {feed: said[field] for feed, said in known.items() if said.get(field)}
 
 
@@ -73,11 +78,12 @@ def ranked_names(
 ) -> dict[str, list[Name]]:
     """Return the names of each subject, first the one that counts.
 
-    What strangers say is read only where nobody nearer says anything, or with ``is_complete``.
+    Names of the source ``others`` are given only where no other public name counts, or with
+    ``is_complete``.
     """
     if not subjects:
         return {}
-    claims: dict[str, dict[object, object]] = {subject: {} for subject in subjects}
+    claims: dict[str, dict[Any, Any]] = {subject: {} for subject in subjects}
     for subject, name in introduced(store, "name").items():
         if subject in claims:
             claims[subject][subject] = name
@@ -90,16 +96,22 @@ def ranked_names(
         claims[str(about)][author] = value
     private = {} if is_public else private_names(store, circle.viewer)
 
-    def rank(subject: str) -> list[Name]:
-        owner = _owner(store, subject)
-        said = [
-            claim_of(author, value, is_line=True)
-            for author, value in claims[subject].items()
-            if author == owner or author not in circle.hidden
-        ]
-        return rank_names(said, circle.viewer, circle.follows, owner, private.get(subject))
+    def rank(subject: str, *, is_whole: bool) -> list[Name]:
+        owner, viewer, hidden = _owner(store, subject), circle.viewer, circle.hidden
+        users: dict[str, list[FeedId]] = {}
+        for author, value in claims[subject].items():
+            counts = value and (author == owner or author not in hidden)
+            if counts and (text := clean_line(value, NAME_CHARACTERS_MAX)):
+                users.setdefault(text, []).append(author)
+        if not is_whole:
+            users = {
+                text: by
+                for text, by in users.items()
+                if len(by) >= AGREEING_MIN or owner in by or viewer in by
+            }
+        return rank_users(users, viewer, circle.follows, owner, private.get(subject))
 
-    found = {subject: rank(subject) for subject in claims}
+    found = {subject: rank(subject, is_whole=False) for subject in claims}
     unsettled = [
         subject
         for subject, names in found.items()
@@ -112,7 +124,7 @@ def ranked_names(
             (as_list(unsettled), CLAIMS_MAX),
         ):
             claims[str(about)][author] = value
-    return found | {subject: rank(subject) for subject in unsettled}
+    return found | {subject: rank(subject, is_whole=True) for subject in unsettled}
 
 
 def names_of(

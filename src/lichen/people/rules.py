@@ -2,7 +2,7 @@
 
 import unicodedata
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Literal
 
 import msgspec
@@ -17,6 +17,7 @@ AGREEING_MIN = 2
 
 Source = Literal["private", "mine", "circle", "owner", "others"]
 """Whose word a name is, in the order in which they count."""
+_PUBLIC: tuple[Source, ...] = ("mine", "circle", "owner", "others")
 
 # Letters and digits that most typefaces draw nearly alike, each as the one it is compared by.
 _LOOKS_LIKE = str.maketrans(
@@ -61,18 +62,25 @@ def rank_names(
     for claim in claims:
         if claim.value:
             users.setdefault(claim.value, set()).add(claim.author)
+    return rank_users(users, viewer, follows, owner, private)
+
+
+def rank_users(
+    users: Mapping[str, Collection[FeedId]],
+    viewer: FeedId,
+    follows: Collection[FeedId],
+    owner: FeedId | None,
+    private: str | None = None,
+) -> list[Name]:
+    """Do what ``rank_names`` does, from the users of each name."""
     ranked = []
     for text, by in users.items():
-        votes = sum(each in follows and each != owner for each in by)
-        reasons: dict[Source, bool] = {
-            "mine": viewer in by,
-            "circle": votes >= AGREEING_MIN,
-            "owner": owner in by,
-            "others": True,
-        }
-        step, source = next(each for each in enumerate(reasons) if reasons[each[1]])
-        nearest = sorted(by, key=lambda each: (each != viewer, each not in follows, each))
-        name = Name(text, source, tuple(nearest))
+        votes = len([each for each in by if each in follows and each != owner])
+        step = (viewer in by, votes >= AGREEING_MIN, owner in by, True).index(True)
+        nearest = by
+        if len(by) > 1:
+            nearest = sorted(by, key=lambda each: (each != viewer, each not in follows, each))
+        name = Name(text, _PUBLIC[step], tuple(nearest))
         ranked.append(((step, -votes, owner not in by, -len(by), text), name))
     public = [name for _, name in sorted(ranked)]
     return [Name(private, "private", (viewer,)), *public] if private else public

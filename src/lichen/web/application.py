@@ -233,7 +233,7 @@ class Application:
         if isinstance(answer, Download):
             return _download(answer, request)
         path = _path_of(request) if request is not None else ""
-        frame = await self._framing.frame(visit, path)
+        frame = await self._framing.frame(visit, path, answer.data.get("faces"))
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
         return Response(html, answer.status, media_type="text/html")
 

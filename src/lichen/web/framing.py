@@ -73,13 +73,16 @@ class Framing:
             feed_url=partial(feed_url, self._service.store.local, origin),
         )
 
-    async def frame(self, visit: OwnVisit, path: str) -> Frame:
-        """Return what stands around a page; without a path, around one for whoever is outside."""
+    async def frame(self, visit: OwnVisit, path: str, known: object = None) -> Frame:
+        """Return what stands around a page; without a path, around one for whoever is outside.
+
+        ``known``: the faces that the page has read.
+        """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
-            own_face=self._own_face(),
+            own_face=self._own_face(known),
             path=path,
             places=await self._places.tabs(visit, path) if path else (),
             now=visit.now,
@@ -96,8 +99,10 @@ class Framing:
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
         )
 
-    def _own_face(self) -> Face:
+    def _own_face(self, known: object) -> Face:
         own = self._service.keyring.id
+        if isinstance(known, dict) and isinstance(face := known.get(own), Face):
+            return face
         try:
             face = faces(self._service.store, own, [own])[own]
         except StoreError:

@@ -34,7 +34,9 @@ class Places:
 
     async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
         """Return the places as the page at a path shows them."""
-        numbers = await asyncio.gather(*(self._number(place, visit) for place in self._places))
+        watched = {place.watch: place for place in self._places if place.watch}
+        found = await asyncio.gather(*(self._number(place, visit) for place in watched.values()))
+        numbers = dict(zip(watched, found, strict=True))
         here = path.partition("?")[0]
         return [
             Tab(
@@ -42,16 +44,17 @@ class Places:
                 visit.words.tell(place.label),
                 place.icon,
                 place.watch,
-                number,
+                numbers.get(place.watch, 0),
                 here == place.path or (place.path != "/" and here.startswith(f"{place.path}/")),
             )
-            for place, number in zip(self._places, numbers, strict=True)
+            for place in self._places
         ]
 
     async def _number(self, place: Place, visit: OwnVisit) -> int:
         """Return the number beside a place; 0 if it takes longer than a page can wait."""
         for watch, asking in self._live.questions([place.watch], visit).values():
             with suppress(TimeoutError):
-                answer = await asyncio.wait_for(ask(watch, asking), limits.NUMBER_S_MAX)
+                async with asyncio.timeout(limits.NUMBER_S_MAX):
+                    answer = await ask(watch, asking)
                 return int(answer) if answer is not None and answer.isdigit() else 0
         return 0

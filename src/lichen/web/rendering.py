@@ -39,6 +39,8 @@ from lichen.web.text.length import folded_at
 from lichen.web.text.links import PATHS
 from lichen.web.text.markdown import join_pieces, render
 from lichen.web.text.rendered import RenderCache
+from lichen.web.text.templates import Environment, translators
+from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
 from lichen.words import LANGUAGES, Words
 from lichen.words.languages import PSEUDO
 
@@ -117,7 +119,7 @@ class Renderer:
         return made
 
     def _make_environment(self, words: Words) -> jinja2.Environment:
-        made = jinja2.Environment(
+        made = Environment(
             loader=self._loader,
             autoescape=True,
             undefined=jinja2.StrictUndefined,
@@ -132,7 +134,7 @@ class Renderer:
             words.gettext, words.ngettext, newstyle=True, pgettext=words.pgettext
         )
         made.globals |= {
-            "ngettext": partial(ngettext, words),
+            **translators(words),
             "words": words,
             "languages": offered_languages(words),
             "letters_of": letters_of,
@@ -201,12 +203,6 @@ def offered_languages(words: Words) -> dict[str, str]:
 def json_units(text: str) -> int:
     """Return how much of a message's room a text takes: UTF-16 code units of its JSON string."""
     return len(encode_string(text).encode("utf-16-le", "surrogatepass")) // 2 - 2
-
-
-def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
-    """Return the form of a text that fits a number, which stands in it as ``%(num)s``."""
-    text = Markup(words.ngettext(one, many, n))  # noqa: S704 (of a catalogue of ours)
-    return text % {"num": words.number(n), **values}
 
 
 @jinja2.pass_context

@@ -234,6 +234,7 @@ def _date_and_time(tag: str, then: dt.datetime) -> str:
     return pattern.replace("{1}", date).replace("{0}", format_time(then, "short", locale=locale))
 
 
+@lru_cache(TEXTS_KEPT_MAX, typed=True)
 def _decimal(tag: str, n: float) -> str:
     from babel.numbers import format_decimal  # noqa: PLC0415 (slow to import)
 

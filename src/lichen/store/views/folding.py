@@ -23,7 +23,7 @@ class Folding:
     thread, all else is for the writer.
     """
 
-    __slots__ = ("_first", "_is_held", "_submit", "_waiting", "further")
+    __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "further")
 
     def __init__(
         self, first: Callable[[], FoldEngine], submit: Callable[[Callable[[], None]], Future[None]]
@@ -31,6 +31,7 @@ class Folding:
         self._first = first
         self._submit = submit
         self._is_held = False
+        self._names: list[frozenset[str]] | None = None
         self._waiting: list[Wanted] = []
         self.further: dict[str, FoldEngine] = {}
 
@@ -54,6 +55,7 @@ class Folding:
             on_rows=self.fold_soon,
             on_written=file.on_written,
         )
+        self._names = None
         return engine
 
     def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
@@ -61,10 +63,10 @@ class Folding:
 
         Rows of further files can take long, and nobody waits for them who does not name them.
         """
-        known = {each.name for engine in self._engines() for each in engine.progress()}
-        assert known.issuperset(names), "no view has such a name"
-        first = (each.name for each in self._first().progress())
-        wanted = Wanted(frozenset(names or first), interval, Future())
+        if self._names is None:
+            self._names = [frozenset(v.name for v in each.progress()) for each in self._engines()]
+        assert not set(names).difference(*self._names), "no view has such a name"
+        wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
         if self._is_shown(wanted):
             wanted.answer()
         else:

@@ -12,16 +12,20 @@ LINE_CHARACTERS = {"wide": 70, "narrow": 34}
 PICTURE_LINES = 8
 """Lines that each picture after the first counts as. A single one is no reason to fold."""
 
-_TAG = re.compile(r"</t[dh]>\n|<[^>]*>")
-_BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]")
+_TAG = re.compile(r"<(?:/t[dh]>\n|[^>]*>)")
+_BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
 
 
 def folded_at(markup: str) -> str:
     """Return the widest page on which a text is folded: ``wide``, ``narrow``, or empty for none."""
     text = _TAG.sub("", markup)
-    lines = (text if text.isascii() else _BROAD.sub("..", text)).split("\n")
+    lines = [
+        len(line) if line.isascii() else 2 * len(line) - len(_BROAD.sub("", line))
+        for line in text.split("\n")
+        if line
+    ]
     others = PICTURE_LINES * max(0, markup.count("<img ") - 1) + markup.count("<p>") // 3
     for page, characters in LINE_CHARACTERS.items():
-        if others + sum(-(-len(line) // characters) for line in lines) > LINES_MAX:
+        if others + sum(-(-length // characters) for length in lines) > LINES_MAX:
             return page
     return ""

@@ -61,11 +61,9 @@ async def show_profile(visit: Visit) -> Answer:
     """Show a person: names, words, how we relate, threads or replies."""
     if visit.query.get("kind") in people.KINDS_OF_OTHERS:
         return await show_people(visit)
-    store, own, feed = visit.peer, viewer_of(visit), feed_at(visit)
+    store, feed = visit.peer, feed_at(visit)
     await folded(visit)
-    circle = await asyncio.to_thread(circle_of, store, own)
-    profile = await asyncio.to_thread(profiles.open_profile, store, own, feed, circle=circle)
-    twins = await asyncio.to_thread(profiles.lookalikes, store, own, feed, circle=circle)
+    circle, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = number_in(visit, "before")
     is_replies = visit.query.get("show") == "replies"
     written, named = await (_replies if is_replies else _threads)(visit, circle, feed, before)
@@ -88,6 +86,15 @@ async def show_profile(visit: Visit) -> Answer:
             "faces": await visit.peer.faces(named),
         },
     )
+
+
+def _person(
+    visit: Visit, feed: FeedId
+) -> tuple[Circle, profiles.Profile, list[profiles.Lookalike]]:
+    store, own = visit.peer, viewer_of(visit)
+    circle = circle_of(store, own)
+    profile = profiles.open_profile(store, own, feed, circle=circle)
+    return circle, profile, profiles.lookalikes(store, own, feed, circle=circle)
 
 
 _Written = tuple[dict[str, object], set[FeedId]]

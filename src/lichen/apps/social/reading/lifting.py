@@ -6,7 +6,7 @@ grows step by step, first of all posts and then of those who count alone, so sil
 
 import heapq
 from collections.abc import Collection, Iterator, Sequence
-from itertools import chain, islice
+from itertools import chain, islice, repeat
 
 import msgspec
 
@@ -25,6 +25,8 @@ GROWTH = 4
 """Each step looks at so many times as much as the one before."""
 CHUNK_ROWS = 60
 """Posts of channels, or threads of a feed, looked at in one go."""
+CHUNK_ROWS_FIRST = 16
+"""The same for the first go, which mostly is the only one."""
 CHECKED_AT_ONCE = 16
 """Threads of which it is asked at once whether an earlier page has them."""
 
@@ -105,10 +107,10 @@ def _chunks(
 ) -> Iterator[Found]:
     """Yield all rows of a query that ends with two numbers and a limit."""
     end = store.log.last_no + 1 if before is None else before
-    while True:
-        rows = store.views.read(sql, (*asked, after, end, CHUNK_ROWS))
+    for limit in chain([CHUNK_ROWS_FIRST], repeat(CHUNK_ROWS)):
+        rows = store.views.read(sql, (*asked, after, end, limit))
         yield from map(_found, rows)
-        if len(rows) < CHUNK_ROWS:
+        if len(rows) < limit:
             return
         end = _found(rows[-1])[1]
 

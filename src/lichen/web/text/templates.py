@@ -1,0 +1,83 @@
+"""Jinja2 with less work for each call and each value: a page has a thousand of both."""
+
+from collections.abc import Callable
+from functools import lru_cache
+from types import BuiltinFunctionType, FunctionType, MethodType
+from typing import Any
+
+import jinja2
+import markupsafe
+from jinja2.compiler import CodeGenerator, Frame
+from jinja2.nodes import Template
+from jinja2.runtime import Context, Macro
+from markupsafe import Markup
+
+from lichen.words.words import TEXTS_KEPT_MAX, Words
+
+
+def translators(words: Words) -> dict[str, Callable[..., Markup]]:
+    """Return ``_`` and ``ngettext`` for the templates of a language. Values are escaped."""
+
+    def gettext(text: str, /, **values: object) -> Markup:
+        told = words.gettext(text)
+        return Markup(told) % values if values else _filled(told)  # noqa: S704 (of our catalogue)
+
+    def counted(one: str, many: str, n: int, /, **values: object) -> Markup:
+        return ngettext(words, one, many, n, **values)
+
+    return {"_": gettext, "ngettext": counted}
+
+
+def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
+    """Return the form of a text that fits a number, which stands in it as ``%(num)s``."""
+    told, num = words.ngettext(one, many, n), words.number(n)
+    if not values:
+        return _filled(told, num=num)
+    return Markup(told) % {"num": num, **values}  # noqa: S704 (of our catalogue)
+
+
+@lru_cache(TEXTS_KEPT_MAX)
+def _filled(told: str, **values: str) -> Markup:
+    return Markup(told) % values  # noqa: S704 (of our catalogue)
+
+
+def escape(value: object) -> Markup:
+    """Escape as MarkupSafe does, which would copy what is markup already."""
+    return value if type(value) is Markup else markupsafe.escape(value)
+
+
+class _Generator(CodeGenerator):
+    def visit_Template(self, node: Template, frame: Frame | None = None) -> None:  # noqa: N802
+        super().visit_Template(node, frame)
+        self.writeline(f"from {__name__} import escape")
+
+
+_FUNCTIONS = frozenset({FunctionType, MethodType, BuiltinFunctionType, type(_filled)})
+
+
+class _Context(Context):
+    def call(
+        self,
+        called: Any,
+        /,
+        *args: Any,
+        _loop_vars: object = None,
+        _block_vars: object = None,
+        **named: Any,
+    ) -> Any:
+        """Call macros and plain functions without searching for what they want to be passed."""
+        kind = type(called)
+        if kind is Macro:
+            return called(self.eval_ctx, *args, **named)
+        if kind in _FUNCTIONS:
+            function = called.__func__ if kind is MethodType else called
+            if not hasattr(function, "jinja_pass_arg"):
+                return called(*args, **named)
+        return super().call(called, *args, _loop_vars=_loop_vars, _block_vars=_block_vars, **named)
+
+
+class Environment(jinja2.Environment):
+    """Renders the same text as its base class."""
+
+    code_generator_class = _Generator
+    context_class = _Context
