@@ -5,11 +5,14 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import apsw
+import orjson
 import pytest
 
 from lichen.feed.message import Message
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.store.log import LOG_SCHEMA, Log, LogWriter, feed_mark, message_mark
+from lichen.store.log.marks import type_pattern
 from lichen.store.log.reader import _BY_KEY
 from lichen.store.schema import open_for_writing
 from lichen.store.store import Store
@@ -31,6 +34,14 @@ def test_message_is_found_by_id_and_by_place(store: Store, author: MakeAuthor) -
     assert store.log.get(ada.messages[3].key) is None
     assert store.log.at(ada.id, 4) is None
     assert store.log.at(author(2).id, 1) is None
+
+
+@pytest.mark.parametrize("kind", ["post", "po*t", "po?t", "[p]ost", 'p"\\st', "pöst"])
+def test_pattern_of_a_type_fits_no_other(kind: str) -> None:
+    db = apsw.Connection(":memory:")
+    for other in (kind, "post", "posts", "Post"):
+        asked = (orjson.dumps({"type": other}), type_pattern(kind))
+        assert db.execute("SELECT CAST(? AS TEXT) GLOB ?", asked).get == (other == kind)
 
 
 def test_run_gives_what_fits_and_always_one(store: Store, author: MakeAuthor) -> None:

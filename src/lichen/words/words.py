@@ -6,8 +6,9 @@ because the command line must begin at once.
 """
 
 import datetime as dt
+from collections.abc import Callable
 from copy import copy
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 from lichen.words.bidi import isolate, isolate_parts
@@ -222,16 +223,23 @@ def _date(tag: str, date: dt.date, *, has_year: bool) -> str:
 
 @lru_cache(TEXTS_KEPT_MAX)
 def _date_and_time(tag: str, then: dt.datetime) -> str:
-    from babel.dates import (  # noqa: PLC0415 (slow to import)
-        format_date,
-        format_time,
-        get_datetime_format,
-    )
+    return _moment_writer(tag)(then)
 
-    locale = _locale(tag)
-    pattern = str(get_datetime_format("long", locale)).replace("'", "")
-    date = format_date(then.date(), "long", locale)
-    return pattern.replace("{1}", date).replace("{0}", format_time(then, "short", locale=locale))
+
+@cache
+def _moment_writer(tag: str) -> Callable[[dt.datetime], str]:
+    """Look up the patterns of a language once: that takes longer than filling them in."""
+    from babel import Locale, dates  # noqa: PLC0415 (slow to import)
+
+    locale = Locale.parse(_locale(tag))
+    both = str(dates.get_datetime_format("long", locale)).replace("'", "")
+    date, time = dates.get_date_format("long", locale), dates.get_time_format("short", locale)
+
+    def write(then: dt.datetime) -> str:
+        with_date = both.replace("{1}", date.apply(then.date(), locale))
+        return with_date.replace("{0}", time.apply(then.time(), locale))
+
+    return write
 
 
 @lru_cache(TEXTS_KEPT_MAX, typed=True)
