@@ -17,7 +17,7 @@ from collections.abc import Iterator, Sequence
 
 import apsw
 
-from lichen.apps.social.content import channels_of, parse_place, parse_post, parse_vote
+from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -134,13 +134,10 @@ class ChannelsView:
         for row in rows:
             if row.type == "channel":
                 _fold_subscription(db, row)
-            post = parse_post(row.content) if _may_name_channels(row.content) else None
-            if post is not None:
-                thread, feed = message_mark(post.root or row.key), feed_mark(row.feed)
-                found += [
-                    (channel, row.received_no, thread, feed)
-                    for channel in channels_of(post)[:CHANNELS_OF_POST_MAX]
-                ]
+            elif isinstance(row.content, dict) and (channels := _channels_in(row.content)):
+                root = parse_place({"root": row.content.get("root")}).root
+                thread, feed = message_mark(root or row.key), feed_mark(row.feed)
+                found += [(channel, row.received_no, thread, feed) for channel in channels]
         if found:
             db.executemany(_ADD_TO_CHANNEL, found)
             db.executemany(_SET_NEWEST, dict(sorted(each[:2] for each in found)).items())
@@ -179,9 +176,16 @@ def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
             db.execute(_SET_SUBSCRIPTION, (feed_mark(row.feed), name, row.sequence, is_on))
 
 
-def _may_name_channels(content: JsonValue) -> bool:
-    """Tell whether a content has to be read for its channels: most have none."""
-    return isinstance(content, dict) and bool(content.get("channel") or content.get("mentions"))
+def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
+    """Return the channels of a post, and read no more of it than that takes."""
+    channel, mentions = content.get("channel"), content.get("mentions")
+    if not (channel or mentions) or content.get("type") != "post":
+        return ()
+    name = normalize_channel(channel) if isinstance(channel, str) else None
+    if not mentions:
+        return (name,) if name else ()
+    post = Post(text="", channel=name, mentions=parse_mentions(mentions))
+    return channels_of(post)[:CHANNELS_OF_POST_MAX]
 
 
 def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId, int]]:

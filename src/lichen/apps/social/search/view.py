@@ -23,7 +23,13 @@ from typing import cast
 import apsw
 from msgspec.structs import replace
 
-from lichen.apps.social.search.words import TOKENIZER, facets_of, indexed_text, named_text
+from lichen.apps.social.search.words import (
+    TEXT_MEMBERS,
+    TOKENIZER,
+    facets_of,
+    indexed_text,
+    named_text,
+)
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
 from lichen.feed.revisions import DELETION, REVISES, Content, revise
@@ -38,6 +44,7 @@ AUTHOR_BYTES = 6
 SPAN_BITS = 12
 """Messages of one stretch, as a power of two: a million make some 250 stretches."""
 
+_SAYING = frozenset(TEXT_MEMBERS)
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
 _ADD_NAME = "INSERT OR REPLACE INTO search_names(rowid, named) VALUES (?, ?)"
 _ADD_TIME = "INSERT OR REPLACE INTO {}_times(received_no, written_s, author) VALUES (?, ?, ?)"
@@ -101,7 +108,7 @@ class SearchView:
         """Add what messages say. In order of number: FTS5 writes a segment at each step back."""
         found, times, named = [], [], []
         for row in rows:
-            if isinstance(row.content, dict):
+            if isinstance(row.content, dict) and not _SAYING.isdisjoint(row.content):
                 said, name = indexed_text(row.content), named_text(row.content)
                 if said:
                     facets = facets_of(row.feed, row.content)
