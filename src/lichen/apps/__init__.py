@@ -12,6 +12,7 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.groups",
     "lichen.apps.activity",
     "lichen.apps.gatherings",
+    "lichen.apps.git",
     # One line for each app that comes with Lichen.
 )
 

@@ -1,0 +1,1 @@
+"""Git repositories in the messages and blobs of git-ssb."""

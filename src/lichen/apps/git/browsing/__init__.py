@@ -1,0 +1,1 @@
+"""Reading the trees, commits and diffs of a bare repository."""

@@ -1,0 +1,9 @@
+"""Git repositories in a terminal."""
+
+from lichen.cli.app import Commands
+from lichen.cli.words import _
+
+COMMANDS = Commands(
+    {_("Write"): {"git": ("git", _("Git repositories, issues and pull requests."))}},
+    lines={"git-repo": "lines", "git-update": "lines"},
+)

@@ -1,0 +1,139 @@
+"""The messages of repositories, as git-ssb (npm: ssb-git-repo) writes them.
+
+Reading is tolerant: a member of the wrong kind counts as absent, and so does a ref whose name git
+or a terminal would misread.
+"""
+
+import re
+from collections.abc import Mapping
+from typing import TypeGuard
+
+import msgspec
+
+from lichen.apps.git.limits import MAINTAINERS_MAX, REF_BYTES_MAX
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+
+Content = dict[str, JsonValue]
+Refs = dict[str, str | None]
+"""Names of refs to object ids; None deletes."""
+
+HEADS = "refs/heads/"
+PROPOSALS = "refs/proposals/"
+REQUESTS = "refs/for/"
+_EMPTY_PACK = "&47hwmsDkBO4rXpJgiKY4dfJDoGB7oL/7wiimQsZL5wI=.sha256"
+_SHA = re.compile(r"(?!0{40})[0-9a-f]{40}")
+_NOT_IN_REF = re.compile(r"[ ~^:?*\[\\]|\.\.|@\{|/[/.]|\.lock(/|$)|[/.]$|^refs/[^/]+/-")
+_JOINERS = dict.fromkeys((0x200C, 0x200D))
+
+
+class File(msgspec.Struct, frozen=True):
+    """A pack or an index in a blob. ``key``: what decrypts it, in base64."""
+
+    link: BlobId
+    key: str = ""
+
+
+class Update(msgspec.Struct, frozen=True):
+    """A ``git-update``. It ``needs`` the packs of some updates, and comes ``after`` some."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    claimed_ms: float = 0
+    refs: Refs = {}
+    after: tuple[MsgId, ...] = ()
+    needs: tuple[MsgId, ...] = ()
+    packs: tuple[File, ...] = ()
+    indexes: tuple[File, ...] = ()
+    head: str | None = None
+    is_partial: bool = False
+    """More messages of the same push follow."""
+
+
+class Named(msgspec.Struct, frozen=True):
+    """A ``git-maintainers``: whose pushes count for its author, and how many must agree."""
+
+    people: tuple[FeedId, ...] = ()
+    threshold: int | None = None
+
+
+def is_sha(value: object) -> TypeGuard[str]:
+    """Tell whether this is the full id of a git object."""
+    return isinstance(value, str) and _SHA.fullmatch(value) is not None
+
+
+def is_ref_name(name: object) -> TypeGuard[str]:
+    """Tell whether a ref may have this name: git's rules, no options, nothing invisible."""
+    return (
+        isinstance(name, str)
+        and name.startswith("refs/")
+        and name.count("/") > 1
+        and not name.startswith((PROPOSALS, REQUESTS))
+        and name != f"{HEADS}HEAD"
+        and name.translate(_JOINERS).isprintable()
+        and len(name.encode()) <= REF_BYTES_MAX
+        and _NOT_IN_REF.search(name) is None
+    )
+
+
+def parse_update(
+    key: MsgId, author: FeedId, sequence: int, claimed_ms: float, content: Mapping[str, JsonValue]
+) -> Update:
+    """Read a ``git-update``."""
+    said, head = content.get("refs"), content.get("head")
+    refs: Refs = {}
+    for name, sha in said.items() if isinstance(said, dict) else ():
+        if is_ref_name(name) and (sha is None or is_sha(sha)):
+            refs[name] = sha
+    needs = _messages(content.get("repoBranch"))
+    if "refsBranch" not in content:  # the first schema
+        needs += _messages(content.get("branch"))
+    return Update(
+        key,
+        author,
+        sequence,
+        claimed_ms,
+        refs,
+        after=(*needs, *_messages(content.get("refsBranch"))),
+        needs=needs,
+        packs=_files(content.get("packs")),
+        indexes=_files(content.get("indexes")),
+        head=head if is_ref_name(head) and head.startswith(HEADS) else None,
+        is_partial=content.get("partial") is True,
+    )
+
+
+def parse_named(content: Mapping[str, JsonValue]) -> Named:
+    """Read a ``git-maintainers``."""
+    people = dict.fromkeys(filter(is_feed_id, listed(content.get("maintainers"))))
+    threshold = content.get("threshold")
+    return Named(
+        tuple(people)[:MAINTAINERS_MAX],
+        threshold if type(threshold) is int and threshold > 0 else None,
+    )
+
+
+def is_star(content: Mapping[str, JsonValue]) -> bool:
+    """Tell whether a vote is given, not taken back."""
+    vote = content.get("vote")
+    value = vote.get("value") if isinstance(vote, dict) else None
+    return isinstance(value, int | float) and value > 0
+
+
+def listed(value: JsonValue) -> list[JsonValue]:
+    """Return a member that may be a list, one item, or absent, as a list."""
+    return value if isinstance(value, list) else [] if value is None else [value]
+
+
+def _messages(value: JsonValue) -> tuple[MsgId, ...]:
+    return tuple(filter(is_msg_id, listed(value)))
+
+
+def _files(value: JsonValue) -> tuple[File, ...]:
+    return tuple(
+        File(link, str(each.get("key") or ""))
+        for each in listed(value)
+        if isinstance(each, dict) and is_blob_id(link := each.get("link")) and link != _EMPTY_PACK
+    )

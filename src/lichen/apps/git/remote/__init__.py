@@ -1,0 +1,1 @@
+"""The remote helper, and what turns a push into messages and blobs."""

@@ -1,0 +1,161 @@
+"""``git-remote-ssb``: the program that git starts for an ``ssb://`` URL (gitremote-helpers(7)).
+
+It asks the peer for a bare repository and connects git to git's own programs there. It starts for
+every fetch, so it imports the store and the apps only if no peer runs.
+"""
+
+import asyncio
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from lichen.apps.git.remote.receiving import receiving
+from lichen.node.api.calling import running_peer
+from lichen.node.errors import ApiError
+from lichen.node.home import Settings, find_home
+from lichen.node.logs import log
+from lichen.words import N_, language_of_environment, parse_phrase, words_for
+
+if TYPE_CHECKING:
+    from lichen.node.client import Client
+
+
+def main() -> None:
+    """Serve one command of git."""
+    os.umask(0o077)
+    try:
+        if len(sys.argv) != 3:
+            _say(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
+            sys.exit(2)
+        _serve(sys.argv[2])
+    except ApiError as error:
+        _say(error.message, error.hint)
+        sys.exit(error.exit_code)
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except BrokenPipeError:  # git has ended
+        sys.exit(1)
+
+
+def _serve(url: str) -> None:
+    is_quiet = False
+    # Unbuffered: what follows ``connect`` is for git's own program.
+    with os.fdopen(0, "rb", buffering=0, closefd=False) as commands:
+        while words := commands.readline().decode("utf-8", "replace").split():
+            match words:
+                case ["capabilities"]:
+                    os.write(1, b"connect\noption\n\n")
+                case ["option", "verbosity", level]:
+                    is_quiet = level == "0"
+                    os.write(1, b"ok\n")
+                case ["connect", "git-receive-pack"]:
+                    asyncio.run(_push(url, is_quiet))
+                    return
+                case ["connect", "git-upload-pack" | "git-upload-archive" as service]:
+                    path = asyncio.run(_fetch(url, is_quiet))
+                    os.write(1, b"\n")
+                    command = ["git", service.removeprefix("git-"), str(path)]
+                    os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
+                case _:
+                    os.write(1, b"unsupported\n")
+
+
+@asynccontextmanager
+async def _connect() -> AsyncIterator["Client"]:
+    home = find_home(os.environ.get("LICHEN_HOME") or _configured_home())
+    log.to_stderr("warning")
+    async with running_peer(home) as running:
+        if running is not None:
+            yield running
+            return
+    if not home.secret.exists():
+        raise ApiError(
+            "no-identity",
+            N_("There is no Lichen data in {path}.", path=home.directory),
+            N_("Run lichen start first, or set LICHEN_HOME."),
+        )
+    from lichen.apps import all_apps  # noqa: PLC0415 (slow, and only if no peer runs)
+    from lichen.node.client import open_client  # noqa: PLC0415
+
+    async with open_client(home, Settings(), all_apps()) as client:
+        yield client
+
+
+def _configured_home() -> str:
+    command = ("git", "config", "lichen.home")
+    return os.fsdecode(subprocess.run(command, capture_output=True, check=False).stdout).strip()  # noqa: S603 (fixed)
+
+
+async def _open(client: "Client", url: str, is_quiet: bool, *, is_push: bool) -> Path:
+    wait = os.environ.get("LICHEN_GIT_WAIT", "")
+    state: Any = {}
+    async for state in client.source(
+        "git.open", {"repo": url, "push": is_push, "wait": int(wait) if wait.isdecimal() else None}
+    ):
+        _say(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
+    return Path(state["path"])
+
+
+async def _fetch(url: str, is_quiet: bool) -> Path:
+    async with _connect() as client:
+        return await _open(client, url, is_quiet, is_push=False)
+
+
+async def _push(url: str, is_quiet: bool) -> None:
+    async with _connect() as client:
+        path = await _open(client, url, is_quiet, is_push=True)
+        try:
+            os.write(1, b"\n")
+            with receiving(path, _environment()) as hook:
+                commands, options = hook.receive()
+                if commands:
+                    asked = {
+                        "repo": url,
+                        "path": str(path),
+                        "commands": commands,
+                        "options": options,
+                    }
+                    hook.write(await _publish(client, asked, is_quiet))
+        finally:
+            shutil.rmtree(path, ignore_errors=True)
+
+
+async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> list[str]:
+    """Have the peer publish a push; return the report for git."""
+    names = [name for _old, _new, name in asked["commands"]]
+    try:
+        done: Any = await client.call("git.push", asked)
+    except ApiError as error:
+        _say(error.message, error.hint)
+        return [f"ng {name} {error.slug}" for name in names]
+    if not is_quiet:
+        _say(*done["notes"])
+    report = []
+    for name in names:
+        report.append(f"ok {name}")
+        if name in done["reported"]:
+            report.append(f"option refname {done['reported'][name]}")
+    return report
+
+
+def _environment() -> dict[str, str]:
+    """Return the environment without what points git to the user's repository and settings."""
+    kept = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith("GIT_") or name == "GIT_EXEC_PATH"
+    }
+    return kept | {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
+
+
+def _say(*phrases: object) -> None:
+    for phrase in filter(None, phrases):
+        words = words_for(language_of_environment(os.environ))
+        text = words.tell(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")
+        harmless = "".join(sign if sign.isprintable() else " " for sign in text)
+        sys.stderr.write(f"lichen: {harmless}\n")

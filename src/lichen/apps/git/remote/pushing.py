@@ -1,0 +1,146 @@
+"""A push, from git or from within the peer: what it may change, and what is said about it."""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from lichen.apps.git import rules
+from lichen.apps.git.content import HEADS, REQUESTS, Content, Refs, is_ref_name, is_sha
+from lichen.apps.git.issues.pushing import before_push
+from lichen.apps.git.remote.push import Push
+from lichen.apps.git.remote.sending import send
+from lichen.apps.git.repos import bare, checking, reading
+from lichen.apps.git.repos.keeping import keep
+from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.reading import Repo
+from lichen.feed.message import FeedId
+from lichen.node.app import finish
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+
+def decides(mirror: Mirror, own: FeedId) -> bool:
+    """Tell whether an own push alone moves a ref."""
+    return own in mirror.trust.counted and mirror.trust.threshold == 1
+
+
+def pushable_refs(mirror: Mirror, own: FeedId) -> dict[str, str]:
+    """Return the refs that an own push changes: one's own values, where it does not decide."""
+    if decides(mirror, own):
+        return mirror.refs
+    mine = mirror.decided.pushed.get(own, {})
+    return mirror.refs | {name: str(claim.sha) for name, claim in mine.items()}
+
+
+async def publish_push(
+    peer: Peer,
+    repo: Repo,
+    path: Path,
+    refs: Mapping[str, str | None],
+    *,
+    expected: Mapping[str, str | None] | None = None,
+    options: Mapping[str, str] | None = None,
+    members: Content | None = None,
+) -> Push:
+    """Publish new values of refs, whose objects are in the repository at ``path``.
+
+    ``expected``: values that refs must still have. It goes on if the caller is cancelled. Raises
+    ApiError.
+    """
+
+    async def run() -> Push:
+        async with peer.alone(f"git.push {repo.id}"):
+            await reading.folded(peer)
+            push = Push(
+                await keep(peer, repo), path, {}, {}, {**(options or {})}, {**(members or {})}
+            )
+            for name, sha in refs.items():
+                (push.requests if name.startswith(REQUESTS) else push.refs)[name] = sha
+            with bare.disk_faults():
+                await _push(peer, push, expected or {})
+            return push
+
+    return await finish(run())
+
+
+async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None]) -> None:
+    mirror = push.mirror
+    before = pushable_refs(mirror, peer.id)
+    for name, sha in expected.items():
+        if sha != mirror.refs.get(name) and before.get(name) not in {sha, push.refs.get(name)}:
+            words = N_("{name} has changed in the meantime.", name=name)
+            raise ApiError("refused", words, N_("Fetch, and try again."))
+    direct = list(push.refs)
+    await before_push(peer, push)
+    _check_names(before, push.refs)
+    behind = {claim.name for claim in mirror.decided.behind}
+    push.refs = {
+        name: sha for name, sha in push.refs.items() if before.get(name) != sha or name in behind
+    }
+    if push.refs:
+        _set_head(peer, push, {**before, **push.refs})
+        if decides(mirror, peer.id):
+            await _restate(push)
+        await send(peer, push)
+        push.notes.append(N_("Published as {id}", id=push.published[-1]))
+        after = await open_mirror(peer, mirror.repo)
+        if any(after.refs.get(name) != push.refs[name] for name in direct if name in push.refs):
+            push.notes += _why_not_moved(after, peer.id)
+    for step in push.afterwards:
+        await step()
+
+
+def _check_names(before: Mapping[str, str], refs: Refs) -> None:
+    for name, sha in refs.items():
+        if not is_ref_name(name) or not (sha is None or is_sha(sha)):
+            words = N_("{name} is not allowed as the name of a ref.", name=clean_line(name, 100))
+            raise ApiError("invalid", words)
+    names = {name for name, sha in {**before, **refs}.items() if sha}
+    for name, other in rules.clashing(names).items():
+        if name in refs or other in refs:
+            raise ApiError(
+                "invalid", N_("Git cannot have both {name} and {other}.", name=name, other=other)
+            )
+
+
+def _set_head(peer: Peer, push: Push, refs: Refs) -> None:
+    """Say the default branch: with the first branch, or with the option ``head``."""
+    names = {name for name, sha in refs.items() if sha}
+    if "head" in push.options:
+        head = HEADS + push.options["head"].removeprefix(HEADS)
+        if head not in names:
+            raise ApiError(
+                "not-found", N_("There is no branch {name}.", name=clean_line(head, 100))
+            )
+        push.members["head"] = head
+    elif push.mirror.head not in names or push.mirror.head not in push.mirror.refs:
+        head = rules.choose_head(f"{HEADS}main", names)
+        if (
+            head in names
+            and peer.id in push.mirror.trust.counted
+            and not push.mirror.decided.behind
+        ):
+            push.members["head"] = head
+
+
+async def _restate(push: Push) -> None:
+    """Settle conflicts for git-ssb, too: say both values, unless the push has merged them."""
+    for each in push.mirror.decided.conflicts:
+        value = push.refs.setdefault(each.chosen.name, each.chosen.sha)
+        push.refs.setdefault(each.other.name, None)  # another name only if the names clash
+        is_branch = each.ref.startswith(HEADS)
+        if not (
+            value and is_branch and await checking.contains(push.path, value, str(each.other.sha))
+        ):
+            push.refs.setdefault(each.ref, each.other.sha)
+
+
+def _why_not_moved(mirror: Mirror, own: FeedId) -> list[str]:
+    if own not in mirror.trust.counted:
+        return [N_("You are not a maintainer, so your push is a proposal; see lichen git who.")]
+    if (count := mirror.trust.threshold) > 1:
+        return [
+            N_("Your push is a proposal until {count} maintainers have pushed it.", count=count)
+        ]
+    return []

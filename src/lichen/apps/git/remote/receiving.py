@@ -1,0 +1,76 @@
+"""Git's own ``receive-pack`` on a scratch repository, with this process as its ``proc-receive``.
+
+The hook is a shell script that passes its input and output through two pipes, so a push starts
+Python once. The protocol is in githooks(5).
+"""
+
+import os
+import subprocess
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import BinaryIO
+
+_SETTINGS = (
+    "receive.advertisePushOptions=true",
+    "receive.procReceiveRefs=refs",
+    "receive.unpackLimit=1",
+    "receive.autogc=false",
+    "core.hooksPath=hooks",
+    "core.fsync=none",
+)
+
+
+class Hook:
+    """The hook's side of one push."""
+
+    def __init__(self, heard: BinaryIO, said: BinaryIO) -> None:
+        self._heard, self._said = heard, said
+
+    def receive(self) -> tuple[list[list[str]], list[str]]:
+        """Return old value, new value and name of each ref, and the push options."""
+        greeting = self._read()
+        if not greeting:  # nothing to push
+            return [], []
+        has_options = "push-options" in greeting[0]
+        self.write(["version=1\0push-options" if has_options else "version=1"])
+        commands = [line.split(" ", 2) for line in self._read()]
+        return commands, self._read() if has_options else []
+
+    def write(self, lines: Iterable[str]) -> None:
+        """Send lines, and the packet that ends them."""
+        for line in lines:
+            data = line.encode("utf-8", "surrogateescape")
+            self._said.write(b"%04x%b" % (len(data) + 4, data))
+        self._said.write(b"0000")
+        self._said.flush()
+
+    def _read(self) -> list[str]:
+        lines = []
+        while size := int(self._heard.read(4) or b"0", 16):
+            lines.append(self._heard.read(size - 4).decode("utf-8", "surrogateescape").rstrip("\n"))
+        return lines
+
+
+@contextmanager
+def receiving(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
+    """Run ``receive-pack`` on standard input and output, and wait for its end after the block."""
+    (heard, to_us), (from_us, said) = os.pipe(), os.pipe()
+    script = path / "hooks" / "proc-receive"
+    script.parent.mkdir()
+    script.write_text(f"#!/bin/sh\ncat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}\n")
+    script.chmod(0o700)
+    command = [
+        "git",
+        *(word for each in _SETTINGS for word in ("-c", each)),
+        "receive-pack",
+        str(path),
+    ]
+    with (
+        subprocess.Popen(command, env=environment, pass_fds=(to_us, from_us)),  # noqa: S603 (our path)
+        os.fdopen(heard, "rb") as reader,
+        os.fdopen(said, "wb") as writer,
+    ):
+        os.close(to_us)
+        os.close(from_us)
+        yield Hook(reader, writer)

@@ -1,0 +1,153 @@
+"""Bare repositories as files: their place, their refs, their record, the room they take.
+
+Refs are written as one file, so readers see all changes or none, and no name of a ref ever becomes
+the name of a file.
+"""
+
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import msgspec
+
+from lichen.apps.git.limits import QUOTA_BYTES
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.store.errors import DISK_FULL, reason_of
+from lichen.words import N_, phrase_of
+
+RECORD = "lichen.json"
+SCRATCH = "scratch-"
+_CONFIG = b"""[core]
+repositoryformatversion = 0
+bare = true
+[gc]
+auto = 0
+[uploadpack]
+allowFilter = true
+allowReachableSHA1InWant = true
+"""
+
+
+class Record(msgspec.Struct):
+    """What is known of one bare repository. Without it, all packs are checked again."""
+
+    is_cloned: bool = False
+    asked: set[FeedId] = set()
+    """People whose packs the user asked for."""
+    taken: set[MsgId] = set()
+    """Updates whose packs are in the repository."""
+    refused: dict[MsgId, str] = {}
+    """Updates whose packs git refused, with its words."""
+    whole: dict[str, str] = {}
+    """Objects below which everything is here, with their types."""
+    listable: dict[str, bool] = {}
+    """Whether the files of a commit can be listed within the limits."""
+    holders: dict[FeedId, float] = {}
+    """Peers that confirmed a full copy, and when (ms)."""
+
+
+@contextmanager
+def disk_faults() -> Iterator[None]:
+    """Turn what the disk raises into ApiError."""
+    try:
+        yield
+    except OSError as error:
+        reason = reason_of(error)
+        words = N_("The repository cannot be written: {words}.", words=phrase_of(reason))
+        raise ApiError("limit" if reason == DISK_FULL else "failed", words) from error
+
+
+def path_of(peer: Peer, repo: MsgId) -> Path:
+    """Return where the bare repository of a project is."""
+    return peer.folder() / f"{msg_key_bytes(repo).hex()}.git"
+
+
+def stored_repos(peer: Peer) -> dict[MsgId, Path]:
+    """Return all bare repositories."""
+    paths = peer.folder().glob("[0-9a-f]" * 64 + ".git")
+    return {msg_id_from_bytes(bytes.fromhex(path.stem)): path for path in paths}
+
+
+def make_bare(path: Path) -> None:
+    """Make a bare repository that only its owner can enter, unless it is there."""
+    for folder in (
+        path,
+        path / "refs",
+        path / "objects",
+        path / "objects/pack",
+        path / "objects/info",
+    ):
+        folder.mkdir(mode=0o700, exist_ok=True)
+    _replace(path / "config", _CONFIG)
+    write_refs(path, {}, "refs/heads/main")
+
+
+def write_refs(path: Path, refs: Mapping[str, str], head: str) -> None:
+    """Replace all refs."""
+    _replace(
+        path / "packed-refs", "".join(f"{refs[name]} {name}\n" for name in sorted(refs)).encode()
+    )
+    _replace(path / "HEAD", f"ref: {head}\n".encode())
+
+
+def read_record(path: Path) -> Record:
+    """Return the record of a bare repository; a new one if it is missing or damaged."""
+    try:
+        return msgspec.json.decode((path / RECORD).read_bytes(), type=Record)
+    except (FileNotFoundError, msgspec.DecodeError):
+        return Record()
+
+
+def write_record(path: Path, record: Record) -> None:
+    """Save the record of a bare repository."""
+    _replace(path / RECORD, msgspec.json.encode(record, order="deterministic"))
+
+
+def _replace(file: Path, data: bytes) -> None:
+    with suppress(FileNotFoundError):
+        if file.read_bytes() == data:
+            return
+    draft = file.with_suffix(".new")
+    draft.write_bytes(data)
+    draft.replace(file)
+
+
+def make_scratch(first: Path, *others: Path) -> Path:
+    """Make a repository without refs that reads the objects of bare ones. The caller removes it."""
+    path = Path(tempfile.mkdtemp(prefix=SCRATCH, dir=first.parent))
+    make_bare(path)
+    lent = b"".join(os.fsencode(f"../../{each.name}/objects\n") for each in (first, *others))
+    (path / "objects/info/alternates").write_bytes(lent)
+    return path
+
+
+@contextmanager
+def scratch(first: Path, *others: Path) -> Iterator[Path]:
+    """Give such a repository for a block: to compare two projects, or to write new objects."""
+    with disk_faults():
+        path = make_scratch(first, *others)
+    try:
+        yield path
+    finally:
+        shutil.rmtree(path, ignore_errors=True)
+
+
+def quota_of(peer: Peer) -> int:
+    """Return how many bytes all bare repositories may take."""
+    chosen = peer.note("quota")
+    return chosen if isinstance(chosen, int) else QUOTA_BYTES
+
+
+def used_bytes(peer: Peer) -> int:
+    """Return how many they take. It looks at all their packs: for a thread."""
+    total = 0
+    for file in peer.folder().glob("*.git/objects/pack/*"):
+        with suppress(FileNotFoundError):  # repacked meanwhile
+            total += file.stat().st_size
+    return total

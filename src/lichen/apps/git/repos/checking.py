@@ -1,0 +1,167 @@
+"""Checks of what comes into a bare repository. Git does them, in processes with limits.
+
+Packs are joined into one and indexed beside the repository, so a refused pack leaves nothing, many
+small pushes cost one process, and a chain of deltas is stored once.
+"""
+
+import asyncio
+import hashlib
+from base64 import b64decode
+from collections.abc import Collection, Sequence
+from pathlib import Path
+
+from lichen.apps.git import limits
+from lichen.apps.git.content import File
+from lichen.apps.git.repos.bare import scratch
+from lichen.apps.git.running import complaint_of, lines_of, read_git, run_git
+from lichen.feed.boxes.blobs import unbox_blob
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.processes import Ended
+from lichen.store.disk import flush_folder
+from lichen.words import N_
+
+PACK_MARK = b"PACK\0\0\0\2"
+TOO_LARGE = N_("a file is larger than 100 MiB, or unpacking takes too much time or room")
+NO_PACK = N_("the data is not a pack, or its checksum is wrong")
+NO_MODULES = N_("its .gitmodules is missing")
+_LACKS = ("unresolved delta", "did not receive expected object", NO_MODULES)
+_BLEMISHES = (
+    "zeroPaddedFilemode", "zeroPaddedDate", "badTimezone", "badDate", "badEmail", "badName",
+    "missingEmail", "missingNameBeforeEmail", "missingSpaceBeforeDate", "missingSpaceBeforeEmail",
+)  # fmt: skip
+"""Harmless faults of form that old programs left in many real histories."""
+
+
+class PackGoneError(Exception):
+    """A blob was removed or found damaged, and has to be fetched again."""
+
+
+async def read_file(peer: Peer, file: File) -> bytes:
+    """Return a pack or index; nothing if its key is wrong. Raises ``PackGoneError``."""
+    data = await peer.blobs.read(file.link)
+    if data is None:
+        raise PackGoneError
+    if not file.key:
+        return data
+    try:
+        return await asyncio.to_thread(unbox_blob, data, b64decode(file.key)) or b""
+    except ValueError:
+        return b""
+
+
+def lacks_objects(reason: str) -> bool:
+    """Tell whether a refused pack may pass once other packs are here."""
+    return any(words in reason for words in _LACKS)
+
+
+async def take_packs(peer: Peer, path: Path, packs: Sequence[File]) -> str | None:
+    """Bring all these packs into a repository, or none and return why. Raises ``PackGoneError``."""
+    with scratch(path) as beside:
+        joined, count = beside / "joined", 0
+        joined.write_bytes(PACK_MARK + bytes(4))
+        for pack in dict.fromkeys(packs):
+            added = await asyncio.to_thread(_append, joined, await read_file(peer, pack))
+            if added is None:
+                return NO_PACK
+            count += added
+        size = await asyncio.to_thread(_close, joined, count)
+        ended = await _index(beside, joined, size, "--fsck-objects")
+        if ended.code and any(name.encode() in ended.errors for name in _BLEMISHES):
+            allowed = ",".join(f"{name}=ignore" for name in _BLEMISHES)
+            ended = await _index(beside, joined, size, f"--strict={allowed}")
+        if ended.code is None or b"attempting to allocate" in ended.errors:
+            return TOO_LARGE
+        if ended.code:
+            return complaint_of(ended) or NO_PACK
+        if len(ended.output.splitlines()) > 1:  # git lists the .gitmodules that it could not check
+            return NO_MODULES
+        return await asyncio.to_thread(_move, beside, path, size + limits.OBJECT_BYTES_MAX)
+
+
+def _append(joined: Path, pack: bytes) -> int | None:
+    """Add the objects of a pack to a file, and return their number; None if it is no pack."""
+    count = int.from_bytes(pack[8:12])
+    is_intact = hashlib.sha1(pack[:-20], usedforsecurity=False).digest() == pack[-20:]
+    if not (pack.startswith(PACK_MARK) and is_intact and count * 9 <= len(pack)):
+        return None
+    with joined.open("ab") as file:
+        file.write(pack[12:-20])
+    return count
+
+
+def _close(joined: Path, count: int) -> int:
+    with joined.open("r+b") as file:
+        file.write(PACK_MARK + count.to_bytes(4))
+        file.seek(0)
+        file.write(hashlib.file_digest(file, "sha1").digest())
+        return file.tell()
+
+
+async def _index(path: Path, joined: Path, size: int, check: str) -> Ended:
+    return await run_git(
+        path,
+        # Git streams files above this threshold, and its limit on allocations would miss them.
+        *("-c", "core.bigFileThreshold=1000g", "index-pack", "--stdin", "--fix-thin", check),
+        data=joined,
+        environment={"GIT_ALLOC_LIMIT": str(limits.OBJECT_BYTES_MAX + 1)},
+        cpu_s=limits.CHECK_S_MIN + size // limits.CHECK_BYTES_PER_S,
+    )
+
+
+def _move(source: Path, target: Path, bytes_max: int) -> str | None:
+    (pack,) = source.glob("objects/pack/pack-*.pack")
+    if pack.stat().st_size > bytes_max:  # a thin pack grows by the bases of its deltas
+        return TOO_LARGE
+    for file in (pack, pack.with_suffix(".idx")):
+        file.replace(target / "objects/pack" / file.name)
+    flush_folder(target / "objects/pack")
+    return None
+
+
+async def repack(path: Path) -> None:
+    """Make one pack of many. Objects that no ref reaches stay: later pushes may need them."""
+    if await asyncio.to_thread(_count_packs, path) > limits.PACK_FILES_MAX:
+        options = ("-adknq", "--window=0", "--no-write-bitmap-index")
+        await run_git(path, "repack", *options, cpu_s=limits.PACKING_S_MAX)
+
+
+def _count_packs(path: Path) -> int:
+    return len(list(path.glob("objects/pack/*.pack")))
+
+
+async def types_of(path: Path, shas: Collection[str]) -> dict[str, str]:
+    """Return the types of those objects that are in a repository."""
+    if not shas:
+        return {}
+    said = await read_git(path, "cat-file", "--batch-check", "--buffer", data=lines_of(*shas))
+    rows = (line.split() for line in said.decode().splitlines())
+    return {row[0]: row[1] for row in rows if row[1] != "missing"}
+
+
+async def find_whole(path: Path, shas: Sequence[str], known: Collection[str]) -> list[str]:
+    """Return those objects below which everything is here; that is ``known`` of some others."""
+    if not shas:
+        return []
+    asked = lines_of(*shas, *(f"^{sha}" for sha in known))
+    if (await run_git(path, "rev-list", "--objects", "--quiet", "--stdin", data=asked)).code == 0:
+        return list(shas)
+    half = len(shas) // 2
+    if not half:
+        return []
+    first = await find_whole(path, shas[:half], known)
+    return first + await find_whole(path, shas[half:], [*known, *first])
+
+
+async def is_listable(path: Path, commit: str) -> bool:
+    """Tell whether the files of a commit can be listed within the limits."""
+    try:
+        await read_git(path, "ls-tree", "-rtz", commit, output_bytes=limits.LISTING_BYTES_MAX)
+    except ApiError:
+        return False
+    return True
+
+
+async def contains(path: Path, commit: str, earlier: str) -> bool:
+    """Tell whether a commit is another one or descends from it."""
+    return (await run_git(path, "merge-base", "--is-ancestor", earlier, commit)).code == 0

@@ -1,0 +1,169 @@
+"""The refs of a repository as the viewer sees them: the rules, applied to what git has."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from pathlib import Path
+
+import msgspec
+
+from lichen.apps.git import rules
+from lichen.apps.git.content import HEADS, Update
+from lichen.apps.git.limits import PROPOSALS_MAX
+from lichen.apps.git.repos import checking
+from lichen.apps.git.repos.bare import Record
+from lichen.apps.git.rules import Claim, Conflict, Trust
+from lichen.apps.git.running import lines_of, read_git
+from lichen.feed.message import FeedId
+
+
+class History(msgspec.Struct, frozen=True):
+    """The updates of one repository in causal order, and whose count."""
+
+    trust: Trust
+    updates: list[Update]
+    clocks: rules.Clocks
+    claims: list[Claim]
+    """Without those of blocked people."""
+
+
+class Decided(msgspec.Struct):
+    """The refs of a repository. Everything below them is here."""
+
+    chosen: dict[str, Claim] = {}
+    """Each ref with the push that gave it its value; also inherited ones and those of conflicts."""
+    head: str = ""
+    conflicts: list[Conflict] = []
+    pushed: dict[FeedId, dict[str, Claim]] = {}
+    """What each person last pushed to each ref of this repository, whether it counts or not."""
+    proposals: dict[str, Claim] = {}
+    """Pushes that do not count and are not merged, by the ref under which they can be fetched."""
+    behind: list[Claim] = []
+    """Newer values of refs that would count, but whose objects are missing or refused."""
+
+
+class Referee:
+    """Decides the refs of one bare repository, and remembers what git has answered."""
+
+    def __init__(self, path: Path, record: Record) -> None:
+        self._path, self._record = path, record
+        self._contains: dict[tuple[str, str], bool] = {}
+        self._broken: set[str] = set()
+        self._taken_count = 0
+
+    async def decide(self, lineage: Sequence[History]) -> Decided:
+        """Return the refs of the last repository, which inherits from those before it."""
+        own, decided = lineage[-1], Decided()
+        by_author: dict[FeedId, dict[str, list[Claim]]] = defaultdict(dict)
+        for claim in own.claims:
+            named = by_author[claim.author]
+            named[claim.name] = named.pop(claim.name, [])
+            named[claim.name].append(claim)
+            if len(named) > PROPOSALS_MAX and claim.author not in own.trust.counted:
+                del named[next(iter(named))]
+        counting = [c for each in lineage for c in each.claims if c.author in each.trust.counted]
+        await self._check_whole(counting)
+        await self._check_whole(
+            [c for named in by_author.values() for each in named.values() for c in each]
+        )
+        for history in lineage:
+            await self._apply(history, decided)
+        for name, above in rules.clashing(decided.chosen).items():
+            claim = decided.chosen[name]
+            decided.conflicts.append(
+                Conflict(rules.conflict_ref(claim), decided.chosen[above], claim)
+            )
+        decided.chosen |= {each.ref: each.other for each in decided.conflicts}
+        for name in rules.clashing(decided.chosen):
+            del decided.chosen[name]
+        decided.head = rules.choose_head(decided.head, decided.chosen)
+        for author, named in by_author.items():
+            latest = [next(filter(self._is_usable, each[::-1]), None) for each in named.values()]
+            decided.pushed[author] = {each.name: each for each in latest if each and each.sha}
+        decided.proposals = await self._proposals(own.trust, decided)
+        return decided
+
+    async def _check_whole(self, claims: Sequence[Claim]) -> None:
+        whole = self._record.whole
+        if self._taken_count != len(self._record.taken):
+            self._taken_count, self._broken = len(self._record.taken), set()
+        shas = dict.fromkeys(claim.sha for claim in claims)
+        unknown = [sha for sha in shas if sha and sha not in whole and sha not in self._broken]
+        types = await checking.types_of(self._path, unknown)
+        tips = {claim.name: claim.sha for claim in claims if claim.sha and claim.sha in whole}
+        for sha in await checking.find_whole(self._path, list(types), tips.values()):
+            whole[sha] = types[sha]
+        self._broken.update(sha for sha in unknown if sha not in whole)
+
+    def _is_usable(self, claim: Claim) -> bool:
+        if claim.sha is None:
+            return True
+        kind = self._record.whole.get(claim.sha)
+        is_fit = kind == "commit" if claim.name.startswith(HEADS) else kind is not None
+        return is_fit and self._record.listable.get(claim.sha, True)
+
+    async def _apply(self, history: History, decided: Decided) -> None:
+        by_name = defaultdict(list)
+        for claim in history.claims:
+            if claim.author in history.trust.counted:
+                by_name[claim.name].append(claim)
+        decided.conflicts = [each for each in decided.conflicts if each.other.name not in by_name]
+        for name, claims in by_name.items():
+            found = await self._decide_ref(history, claims)
+            standing = rules.standing(claims, history.clocks)
+            decided.behind += [claim for claim in standing if not self._is_usable(claim)]
+            if found and found[0].sha:
+                decided.chosen[name] = found[0]
+            elif found:
+                decided.chosen.pop(name, None)
+            decided.conflicts += [
+                Conflict(rules.conflict_ref(other), found[0], other) for other in found[1:]
+            ]
+        trust = history.trust
+        for update in history.updates:
+            if update.head and update.author in (
+                trust.counted if trust.threshold == 1 else [trust.owner]
+            ):
+                decided.head = update.head
+
+    async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:
+        """Apply the rule until it asks nothing that git has not answered."""
+        asked: set[tuple[str, str]] = set()
+        record = self._record
+
+        def contains(commit: str, earlier: str) -> bool:
+            if (commit, earlier) not in self._contains:
+                asked.add((commit, earlier))
+            is_branch = claims[0].name.startswith(HEADS)
+            return is_branch and self._contains.get((commit, earlier), True)
+
+        while True:
+            usable = list(filter(self._is_usable, claims))
+            found = rules.decide(usable, history.clocks, history.trust.threshold, contains)
+            tips = (each.sha for each in found if each.sha and each.name.startswith(HEADS))
+            unlisted = [sha for sha in tips if sha not in record.listable]
+            if not asked and not unlisted:
+                return found
+            while asked:
+                pair = asked.pop()
+                self._contains[pair] = await checking.contains(self._path, *pair)
+            for sha in unlisted:
+                record.listable[sha] = await checking.is_listable(self._path, sha)
+
+    async def _proposals(self, trust: Trust, decided: Decided) -> dict[str, Claim]:
+        by_name = defaultdict(list)
+        for author, claims in decided.pushed.items():
+            if author not in trust.counted or trust.threshold > 1:
+                for name, claim in claims.items():
+                    if name not in decided.chosen or decided.chosen[name].sha != claim.sha:
+                        by_name[name].append(claim)
+        found = {}
+        for name, offered in by_name.items():
+            unmerged = {str(claim.sha) for claim in offered}
+            base = decided.chosen.get(name)
+            if base and name.startswith(HEADS):
+                asked = lines_of(*unmerged, f"^{base.sha}")
+                said = await read_git(self._path, "rev-list", "--stdin", data=asked)
+                unmerged &= set(said.decode().split())
+            found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}
+        clashing = rules.clashing(found)
+        return {ref: claim for ref, claim in found.items() if ref not in clashing}

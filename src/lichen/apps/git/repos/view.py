@@ -1,0 +1,87 @@
+"""The view of repositories: which there are, and which messages belong to each.
+
+Private ones have the same tables in private.db, with ``private_`` before each name. Public stars
+and names are in the views that all apps share.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+import apsw
+
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.abouts import link_of
+from lichen.store.views import FoldRow
+from lichen.store.views.queries import SqlValue
+from lichen.words import N_
+
+Rows = list[tuple[SqlValue, ...]]
+
+
+def private_sql(sql: str) -> str:
+    """Return SQL about the public tables of this app for the private ones."""
+    return sql.replace(" git_", " private_git_")
+
+
+def read(peer: Peer, is_private: bool, sql: str, *bindings: SqlValue) -> Rows:
+    """Ask the public or the private tables; the SQL names the public ones."""
+    if is_private:
+        return peer.private.views.read(private_sql(sql), bindings)
+    return peer.views.read(sql, bindings)
+
+
+def read_both(peer: Peer, sql: str, *bindings: SqlValue) -> Rows:
+    """Ask the public tables, and the private ones if the caller may read them."""
+    rows = read(peer, False, sql, *bindings)
+    with suppress(ApiError):
+        rows += read(peer, True, sql, *bindings)
+    return rows
+
+
+class ReposView:
+    """Public repositories. Messages may arrive before their repository."""
+
+    name = "git_repos"
+    title = N_("Repositories")
+    version = 1
+    types = frozenset({"git-repo", "git-update", "git-maintainers"})
+    schema = """
+    CREATE TABLE git_repos(
+        key TEXT PRIMARY KEY, owner TEXT NOT NULL, upstream TEXT, received_no INTEGER NOT NULL)
+        STRICT, WITHOUT ROWID;
+    CREATE INDEX git_repos_newest ON git_repos(received_no);
+    CREATE INDEX git_repos_by_owner ON git_repos(owner, received_no);
+    CREATE INDEX git_repos_by_upstream ON git_repos(upstream, received_no);
+    CREATE TABLE git_messages(
+        repo TEXT NOT NULL, type TEXT NOT NULL, received_no INTEGER NOT NULL, key TEXT NOT NULL,
+        author TEXT NOT NULL, PRIMARY KEY (repo, type, received_no)) STRICT, WITHOUT ROWID;
+    CREATE INDEX git_messages_by_author ON git_messages(author, type, repo);
+    CREATE INDEX git_messages_newest ON git_messages(type, received_no);
+    """
+    _add_repo = "INSERT OR IGNORE INTO git_repos VALUES (?, ?, ?, ?)"
+    _add_message = "INSERT OR IGNORE INTO git_messages VALUES (?, ?, ?, ?, ?)"
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add repositories and their messages."""
+        for row in rows:
+            if isinstance(row.content, str) or row.type not in self.types:
+                continue
+            member = row.type if row.type in {"vote", "about"} else "repo"
+            if row.type == "git-repo":
+                upstream = link_of(row.content.get("upstream"))
+                db.execute(self._add_repo, (row.key, row.feed, upstream, row.received_no))
+            elif is_msg_id(repo := link_of(row.content.get(member))):
+                db.execute(self._add_message, (repo, row.type, row.received_no, row.key, row.feed))
+
+
+class PrivateReposView(ReposView):
+    """Private repositories, with their stars and names."""
+
+    name = "private_git_repos"
+    title = N_("Private repositories")
+    types = ReposView.types | {"vote", "about"}
+    schema = private_sql(ReposView.schema)
+    _add_repo = private_sql(ReposView._add_repo)
+    _add_message = private_sql(ReposView._add_message)

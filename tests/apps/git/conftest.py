@@ -1,0 +1,89 @@
+"""Repositories for tests: ``project`` in a house of this process, ``start_peer`` as processes."""
+
+import sys
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from lichen.apps.git.remote.push import Push
+from lichen.apps.git.remote.pushing import publish_push
+from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.reading import Repo, folded
+from lichen.apps.git.repos.writing import create_repo
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "js"))
+
+from lichen_peer import LichenPeer
+from working import Work
+
+
+class Project:
+    """A repository in a house, and a working copy."""
+
+    def __init__(self, house: Any, repo: Repo, work: Work) -> None:
+        self.house, self.repo, self.work = house, repo, work
+        self.peer = house.service.peer_for("git")
+
+    async def push(self, refs: Mapping[str, str | None] | None = None, **more: Any) -> Push:
+        """Push these refs, or all branches and tags, as the owner of the house."""
+        path = self.work.path / ".git"
+        return await publish_push(self.peer, self.repo, path, refs or self.work.refs(), **more)
+
+    def pack(self, *revisions: str) -> bytes:
+        """Return the objects of the working copy as a pack."""
+        asked = "".join(f"{each}\n" for each in revisions).encode()
+        return self.work.run(
+            "git", "pack-objects", "--revs", "--thin", "--stdout", data=asked
+        ).stdout
+
+    async def push_as(
+        self, writer: Any, refs: Mapping[str, str | None], pack: bytes | None = None, **members: Any
+    ) -> Any:
+        """Receive a public push by somebody else, with its pack; return the id of its message."""
+        if "packs" not in members:
+            data = pack or self.pack(*filter(None, refs.values()))
+            members["packs"] = [{"link": await self.peer.blobs.add(data)}]
+        key = writer.write(type="git-update", repo=self.repo.id, refs=dict(refs), **members)
+        await self.house.receive(writer)
+        return key
+
+    async def mirror(self) -> Mirror:
+        """Return the bare repository with all that is here."""
+        await folded(self.peer)
+        return await open_mirror(self.peer, self.repo)
+
+
+@pytest.fixture
+def project(tmp_path: Path) -> Callable[..., Awaitable[Project]]:
+    """Return what makes an own repository, with ``files`` pushed to main; ``recps``: private."""
+    numbers = count()
+
+    async def make(
+        house: Any, files: Mapping[str, str | bytes] | None = None, name: str = "notes", **more: Any
+    ) -> Project:
+        repo = await create_repo(house.service.peer_for("git"), name, **more)
+        made = Project(house, repo, Work(tmp_path / f"work-{next(numbers)}", {}).init())
+        if files:
+            made.work.commit("Begin", files)
+            await made.push()
+        return made
+
+    return make
+
+
+@pytest.fixture
+def start_peer(tmp_path: Path) -> Iterator[Callable[[], LichenPeer]]:
+    """Return what starts a peer; ``Work(path, lichen_environment(peer.home))`` uses it."""
+    started: list[LichenPeer] = []
+
+    def start() -> LichenPeer:
+        started.append(LichenPeer(tmp_path / f"peer-{len(started)}"))
+        return started[-1].start()
+
+    yield start
+    for peer in started:
+        peer.kill()
+        assert "Traceback" not in peer.printed, peer.printed
