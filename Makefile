@@ -140,6 +140,14 @@ bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py
 
+.PHONY: bench-git
+bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
+	$(BIN)/python bench/git.py
+
+.PHONY: campaign-git
+campaign-git: setup js ## real histories to and from git-ssb, and a peer killed in a push
+	$(BIN)/pytest -m campaign --timeout 0 tests/apps/git tests/interop/test_git.py
+
 campaign-canonical: setup js ## one million values and messages compared with V8
 	LICHEN_CANONICAL_COUNT=1000000 LICHEN_QUICK_COUNT=3000000 $(BIN)/pytest --timeout 0 tests/feed/test_quick.py tests/interop/test_canonical.py tests/interop/test_verdicts.py
 

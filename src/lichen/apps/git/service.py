@@ -241,8 +241,8 @@ async def sync(call: Call) -> AsyncIterator[JsonValue]:
 
 async def forget(call: Call) -> JsonValue:
     """Stop keeping a repository: ``{repo}``."""
-    peer, _, repo = await _open(call)
-    await keeping.forget(peer, repo)
+    repo = await open_repo(call.peer, _asked(call).repo, admits_blocked=True)
+    await keeping.forget(call.peer, repo)
     return to_json(repo)
 
 

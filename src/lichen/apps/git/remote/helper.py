@@ -128,6 +128,8 @@ async def _push(url: str, is_quiet: bool) -> None:
 async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> list[str]:
     """Have the peer publish a push; return the report for git."""
     names = [name for _old, _new, name in asked["commands"]]
+    if not is_quiet:
+        _say(N_("Packing and publishing…"))
     try:
         done: Any = await client.call("git.push", asked)
     except ApiError as error:

@@ -81,7 +81,7 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None]) -> N
     if push.refs:
         _set_head(peer, push, {**before, **push.refs})
         if decides(mirror, peer.id):
-            await _restate(push)
+            await _restate(push, peer.id)
         await send(peer, push)
         push.notes.append(N_("Published as {id}", id=push.published[-1]))
         after = await open_mirror(peer, mirror.repo)
@@ -124,9 +124,20 @@ def _set_head(peer: Peer, push: Push, refs: Refs) -> None:
             push.members["head"] = head
 
 
-async def _restate(push: Push) -> None:
+async def _restate(push: Push, own: FeedId) -> None:
     """Settle conflicts for git-ssb, too: say both values, unless the push has merged them."""
-    for each in push.mirror.decided.conflicts:
+    mirror = push.mirror
+
+    def is_ours(claim: rules.Claim) -> bool:
+        """Neither an upstream's value nor that of a person whom only we added becomes our push."""
+        is_shared = claim.author in {own, mirror.trust.owner, *mirror.trust.named}
+        return claim.name in push.refs or (is_shared and claim.update in mirror.lineage[-1].clocks)
+
+    for claim in filter(is_ours, mirror.decided.concurrent):
+        push.refs.setdefault(claim.name, claim.sha)
+    for each in mirror.decided.conflicts:
+        if not is_ours(each.chosen) and each.ref not in push.refs:
+            continue
         value = push.refs.setdefault(each.chosen.name, each.chosen.sha)
         push.refs.setdefault(each.other.name, None)  # another name only if the names clash
         is_branch = each.ref.startswith(HEADS)

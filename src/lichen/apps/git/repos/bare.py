@@ -14,7 +14,7 @@ from pathlib import Path
 import msgspec
 
 from lichen.apps.git.limits import QUOTA_BYTES
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
@@ -48,6 +48,8 @@ class Record(msgspec.Struct):
     """Objects below which everything is here, with their types."""
     listable: dict[str, bool] = {}
     """Whether the files of a commit can be listed within the limits."""
+    pinned: set[BlobId] = set()
+    """Blobs that were pinned for it."""
     holders: dict[FeedId, float] = {}
     """Peers that confirmed a full copy, and when (ms)."""
 

@@ -55,7 +55,9 @@ def lacks_objects(reason: str) -> bool:
     return any(words in reason for words in _LACKS)
 
 
-async def take_packs(peer: Peer, path: Path, packs: Sequence[File]) -> str | None:
+async def take_packs(
+    peer: Peer, path: Path, packs: Sequence[File], *, is_strange: bool = False
+) -> str | None:
     """Bring all these packs into a repository, or none and return why. Raises ``PackGoneError``."""
     with scratch(path) as beside:
         joined, count = beside / "joined", 0
@@ -66,17 +68,19 @@ async def take_packs(peer: Peer, path: Path, packs: Sequence[File]) -> str | Non
                 return NO_PACK
             count += added
         size = await asyncio.to_thread(_close, joined, count)
-        ended = await _index(beside, joined, size, "--fsck-objects")
+        cpu_s = limits.CHECK_S_MIN + (0 if is_strange else size // limits.CHECK_BYTES_PER_S)
+        ended = await _index(beside, joined, cpu_s, "--fsck-objects")
         if ended.code and any(name.encode() in ended.errors for name in _BLEMISHES):
             allowed = ",".join(f"{name}=ignore" for name in _BLEMISHES)
-            ended = await _index(beside, joined, size, f"--strict={allowed}")
+            ended = await _index(beside, joined, cpu_s, f"--strict={allowed}")
         if ended.code is None or b"attempting to allocate" in ended.errors:
             return TOO_LARGE
         if ended.code:
             return complaint_of(ended) or NO_PACK
         if len(ended.output.splitlines()) > 1:  # git lists the .gitmodules that it could not check
             return NO_MODULES
-        return await asyncio.to_thread(_move, beside, path, size + limits.OBJECT_BYTES_MAX)
+        growth = limits.STRANGER_GROWTH_BYTES_MAX if is_strange else limits.OBJECT_BYTES_MAX
+        return await asyncio.to_thread(_move, beside, path, size + growth)
 
 
 def _append(joined: Path, pack: bytes) -> int | None:
@@ -98,14 +102,14 @@ def _close(joined: Path, count: int) -> int:
         return file.tell()
 
 
-async def _index(path: Path, joined: Path, size: int, check: str) -> Ended:
+async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> Ended:
     return await run_git(
         path,
         # Git streams files above this threshold, and its limit on allocations would miss them.
         *("-c", "core.bigFileThreshold=1000g", "index-pack", "--stdin", "--fix-thin", check),
         data=joined,
         environment={"GIT_ALLOC_LIMIT": str(limits.OBJECT_BYTES_MAX + 1)},
-        cpu_s=limits.CHECK_S_MIN + size // limits.CHECK_BYTES_PER_S,
+        cpu_s=cpu_s,
     )
 
 
@@ -139,18 +143,23 @@ async def types_of(path: Path, shas: Collection[str]) -> dict[str, str]:
     return {row[0]: row[1] for row in rows if row[1] != "missing"}
 
 
-async def find_whole(path: Path, shas: Sequence[str], known: Collection[str]) -> list[str]:
-    """Return those objects below which everything is here; that is ``known`` of some others."""
+async def find_whole(
+    path: Path, shas: Sequence[str], known: Collection[str], halvings: int = -1
+) -> list[str]:
+    """Return those objects below which everything is here; that is ``known`` of some others.
+
+    A list with a broken object is halved, at most ``halvings`` times if that is given.
+    """
     if not shas:
         return []
     asked = lines_of(*shas, *(f"^{sha}" for sha in known))
     if (await run_git(path, "rev-list", "--objects", "--quiet", "--stdin", data=asked)).code == 0:
         return list(shas)
     half = len(shas) // 2
-    if not half:
+    if not half or not halvings:
         return []
-    first = await find_whole(path, shas[:half], known)
-    return first + await find_whole(path, shas[half:], [*known, *first])
+    first = await find_whole(path, shas[:half], known, halvings - 1)
+    return first + await find_whole(path, shas[half:], [*known, *first], halvings - 1)
 
 
 async def is_listable(path: Path, commit: str) -> bool:

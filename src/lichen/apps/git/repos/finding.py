@@ -21,11 +21,11 @@ SHOWN_MAX = 5
 """People or repositories that one sentence names."""
 
 
-async def open_repo(peer: Peer, text: object) -> Repo:
+async def open_repo(peer: Peer, text: object, *, admits_blocked: bool = False) -> Repo:
     """Return the repository with this id, URL, beginning of an id, or name. Raises ApiError."""
     await folded(peer)
     repo = await asyncio.to_thread(_find, peer, clean_pasted(str(text or "")))
-    if is_blocked(peer, repo.owner):
+    if is_blocked(peer, repo.owner) and not admits_blocked:
         raise ApiError(
             "refused",
             N_("You block the owner of this repository, {who}.", who=called(peer, repo.owner)),

@@ -42,10 +42,9 @@ async def keep(
     async with lock_of(peer, repo.id):
         filler = filler_of(peer, repo.id)
         record = filler.record
-        if checks_again:
+        if checks_again or not record.is_cloned or not record.asked.issuperset(authors):
             record.refused = {}
             record.listable = {sha: True for sha, is_so in record.listable.items() if is_so}
-        if checks_again or not record.is_cloned or not record.asked.issuperset(authors):
             record.is_cloned = True
             record.asked.update(authors)
             filler.save()
@@ -71,25 +70,24 @@ async def arriving(peer: Peer, repo: Repo, wait_s: float = limits.WAIT_S) -> Asy
 
 async def forget(peer: Peer, repo: Repo) -> None:
     """Remove the bare repository, and let the blobs of others go. Raises ApiError."""
-    if repo.owner == peer.id or peer.id in await asyncio.to_thread(reading.stars_of, peer, repo):
+    is_starred = peer.id in await asyncio.to_thread(reading.stars_of, peer, repo)
+    if repo.owner == peer.id or (is_starred and not reading.is_blocked(peer, repo.owner)):
         raise ApiError("refused", N_("A repository that you made or starred is always kept."))
-    mirror = await open_mirror(peer, repo)
     await _remove(peer, repo.id)
-    for link in {pack.link for each in mirror.deliveries for pack in each.packs}:
-        if peer.blobs.mark(link) == PINNED:
-            peer.blobs.set_mark(link, None)
-    for key in list(fillers_of(peer)):  # there is room now, and forks pin the same blobs
-        async with lock_of(peer, key):
-            fillers_of(peer).pop(key, None)
 
 
 async def _remove(peer: Peer, repo: MsgId) -> None:
     async with lock_of(peer, repo):
         fillers_of(peer).pop(repo, None)
         path = bare.path_of(peer, repo)
+        for link in bare.read_record(path).pinned:
+            if peer.blobs.mark(link) == PINNED:
+                peer.blobs.set_mark(link, None)
         for name in (bare.RECORD, "HEAD"):  # what an interruption leaves is then made anew
             (path / name).unlink(missing_ok=True)
         await asyncio.to_thread(shutil.rmtree, path, ignore_errors=True)
+    for filler in fillers_of(peer).values():  # there is room now, and forks pin the same blobs
+        filler.mirror = None
 
 
 def holders_of(peer: Peer, repo: Repo) -> dict[FeedId, float]:
@@ -178,6 +176,7 @@ class Keeper:
         seen = (
             peer.log.received(peer.id),
             bare.quota_of(peer),
+            [key for key, each in fillers_of(peer).items() if each.mirror is None],
             [read_both(peer, newest, kind) for kind in ("git-update", "git-maintainers")],
             read_both(peer, "SELECT max(received_no) FROM git_repos WHERE received_no > 0"),
         )

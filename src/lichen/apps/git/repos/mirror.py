@@ -90,7 +90,8 @@ class Filler:
         self._facts: _Facts | None = None
         self._updates: dict[MsgId, Update | None] = {}
         self._referee = Referee(path, self.record)
-        if not (path / "HEAD").exists() or not (path / "HEAD").stat().st_size:
+        head = path / "HEAD"
+        if not head.exists() or not head.read_bytes().startswith(b"ref: "):  # new, or a power cut
             bare.make_bare(path)
 
     def save(self) -> None:
@@ -112,8 +113,7 @@ class Filler:
             batches = self._ready(peer, deliveries, arrival, room)
             if not batches:
                 break
-            for batch in batches:
-                await self._take(peer, batch)
+            await self._take_all(peer, batches)
         decided = await self._referee.decide(lineage)
         refs = {name: str(claim.sha) for name, claim in sorted(decided.chosen.items())}
         proposed = {name: str(claim.sha) for name, claim in decided.proposals.items()}
@@ -198,6 +198,7 @@ class Filler:
                 for link, size in sizes.items():
                     if size and peer.blobs.mark(link) is None:
                         peer.blobs.set_mark(link, PINNED)
+                        self.record.pinned.add(link)
             if each.key in self.record.taken:
                 continue
             room -= sum(filter(None, sizes.values()))
@@ -209,34 +210,43 @@ class Filler:
             if room <= 0:
                 arrival.is_over_quota = True
             elif not missing:
-                batches[None if each.is_needed and arrival.is_kept else each.author].append(each)
+                batches[each.author if each.is_strange else None].append(each)
         count = min(limits.PACKS_WANTED_MAX, max(0, -(-room // BLOB_BYTES_MAX)))
         arrival.wanted = list(absent)[:count]
         for link in arrival.wanted:
             peer.blobs.want(link)
         return list(batches.values())
 
-    async def _take(self, peer: Peer, batch: Sequence[Delivery]) -> bool:
-        """Take in pushes up to the first one that git refuses; tell whether there was none."""
-        record, half = self.record, len(batch) // 2
+    async def _take_all(self, peer: Peer, batches: Sequence[Sequence[Delivery]]) -> None:
+        record, count = self.record, len(self.record.taken)
+        for batch in batches:
+            if not batch[0].is_strange:
+                await self._take(peer, batch)
+                continue
+            for each in batch:  # one by one, so that a stranger's bomb is opened once
+                await self._take(peer, [each])
+                if each.key not in record.taken:
+                    break
+        if len(record.taken) > count:
+            refused = record.refused.items()
+            record.refused = {key: why for key, why in refused if not checking.lacks_objects(why)}
+
+    async def _take(self, peer: Peer, batch: Sequence[Delivery]) -> None:
+        """Take in pushes together; if git refuses them, halve the batch to find the bad ones."""
+        packs = [pack for each in batch for pack in each.packs]
         try:
             reason = await checking.take_packs(
-                peer, self.path, [p for each in batch for p in each.packs]
+                peer, self.path, packs, is_strange=batch[0].is_strange
             )
         except checking.PackGoneError:
-            return False
+            return
         if reason is None:
-            record.taken.update(each.key for each in batch)
-            record.refused = {
-                key: words
-                for key, words in record.refused.items()
-                if not checking.lacks_objects(words)
-            }
-        elif half:
-            return await self._take(peer, batch[:half]) and await self._take(peer, batch[half:])
+            self.record.taken.update(each.key for each in batch)
+        elif half := len(batch) // 2:
+            await self._take(peer, batch[:half])
+            await self._take(peer, batch[half:])
         else:
-            record.refused[batch[0].key] = str(reason)
-        return reason is None
+            self.record.refused[batch[0].key] = str(reason)
 
 
 # A page's JSON twin has a Peer of its own; all Peers of one running peer share their blobs.

@@ -8,7 +8,7 @@ import msgspec
 
 from lichen.apps.git import rules
 from lichen.apps.git.content import HEADS, Update
-from lichen.apps.git.limits import PROPOSALS_MAX
+from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checking
 from lichen.apps.git.repos.bare import Record
 from lichen.apps.git.rules import Claim, Conflict, Trust
@@ -37,6 +37,8 @@ class Decided(msgspec.Struct):
     """What each person last pushed to each ref of this repository, whether it counts or not."""
     proposals: dict[str, Claim] = {}
     """Pushes that do not count and are not merged, by the ref under which they can be fetched."""
+    concurrent: list[Claim] = []
+    """The values of refs with concurrent pushes, also where one contains the other."""
     behind: list[Claim] = []
     """Newer values of refs that would count, but whose objects are missing or refused."""
 
@@ -61,10 +63,8 @@ class Referee:
             if len(named) > PROPOSALS_MAX and claim.author not in own.trust.counted:
                 del named[next(iter(named))]
         counting = [c for each in lineage for c in each.claims if c.author in each.trust.counted]
-        await self._check_whole(counting)
-        await self._check_whole(
-            [c for named in by_author.values() for each in named.values() for c in each]
-        )
+        others = [[c for each in named.values() for c in each] for named in by_author.values()]
+        await self._check_whole(counting, others)
         for history in lineage:
             await self._apply(history, decided)
         for name, above in rules.clashing(decided.chosen).items():
@@ -82,16 +82,22 @@ class Referee:
         decided.proposals = await self._proposals(own.trust, decided)
         return decided
 
-    async def _check_whole(self, claims: Sequence[Claim]) -> None:
+    async def _check_whole(self, counting: list[Claim], others: Sequence[list[Claim]]) -> None:
         whole = self._record.whole
         if self._taken_count != len(self._record.taken):
             self._taken_count, self._broken = len(self._record.taken), set()
-        shas = dict.fromkeys(claim.sha for claim in claims)
+        shas = {claim.sha for claims in (counting, *others) for claim in claims}
         unknown = [sha for sha in shas if sha and sha not in whole and sha not in self._broken]
         types = await checking.types_of(self._path, unknown)
-        tips = {claim.name: claim.sha for claim in claims if claim.sha and claim.sha in whole}
-        for sha in await checking.find_whole(self._path, list(types), tips.values()):
-            whole[sha] = types[sha]
+        for claims in (counting, *others):
+            fresh = [
+                sha for claim in claims if (sha := claim.sha) and sha in types and sha not in whole
+            ]
+            if fresh:
+                tips = {each.name: each.sha for each in counting if each.sha and each.sha in whole}
+                halvings = -1 if claims is counting else STRANGER_HALVINGS_MAX
+                for sha in await checking.find_whole(self._path, fresh, tips.values(), halvings):
+                    whole[sha] = types[sha]
         self._broken.update(sha for sha in unknown if sha not in whole)
 
     def _is_usable(self, claim: Claim) -> bool:
@@ -111,6 +117,8 @@ class Referee:
             found = await self._decide_ref(history, claims)
             standing = rules.standing(claims, history.clocks)
             decided.behind += [claim for claim in standing if not self._is_usable(claim)]
+            if len(list(filter(self._is_usable, standing))) > 1:
+                decided.concurrent += found[:1]
             if found and found[0].sha:
                 decided.chosen[name] = found[0]
             elif found:

@@ -26,6 +26,8 @@ class Delivery(msgspec.Struct, frozen=True):
     packs: tuple[File, ...]
     is_needed: bool
     """The refs depend on it, or the user asked for it."""
+    is_strange: bool = False
+    """It is fetched within the allowance of strangers."""
 
 
 def needed_by(ordered: Sequence[Update], first: Collection[MsgId]) -> set[MsgId]:
@@ -72,7 +74,7 @@ def within_allowance(
             and total + cost <= limits.STRANGERS_BYTES_MAX
         ):
             total += cost
-            allowed.append(each)
+            allowed.append(msgspec.structs.replace(each, is_strange=True))
         else:
             total += sum(filter(None, sizes[each.key]))
         if each.key in refused:

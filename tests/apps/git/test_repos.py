@@ -1,0 +1,318 @@
+"""Bare repositories in a peer without a network: what comes in, what is refused, what goes out."""
+
+import hashlib
+import random
+import shutil
+import zlib
+from typing import Any
+
+import pytest
+
+from lichen.apps.git import limits
+from lichen.apps.git.repos import checking, keeping, reading, writing
+from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.telling import warnings_of
+from lichen.apps.git.running import read_git
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+
+MAIN = "refs/heads/main"
+
+
+def link_of(data: bytes) -> dict[str, Any]:
+    return {"link": blob_id_from_bytes(hashlib.sha256(data).digest()), "size": 1}
+
+
+async def warnings(made: Any) -> str:
+    return " ".join(warnings_of(made.peer, await made.mirror()))
+
+
+class Objects:
+    """A pack of objects that git would not write."""
+
+    def __init__(self) -> None:
+        self.entries: list[bytes] = []
+
+    def add(self, kind: bytes, data: bytes) -> bytes:
+        header, rest = (
+            [[b"", b"commit", b"tree", b"blob"].index(kind) << 4 | len(data) & 15],
+            len(data) >> 4,
+        )
+        while rest:
+            header[-1] |= 128
+            header.append(rest & 127)
+            rest >>= 7
+        self.entries.append(bytes(header) + zlib.compress(data))
+        return hashlib.sha1(b"%b %d\0%b" % (kind, len(data), data)).digest()
+
+    def commit(self, tree: bytes) -> str:
+        who, sha = b"T <t@example.org> 1 +0000", self.add(b"tree", tree).hex().encode()
+        return self.add(
+            b"commit", b"tree %b\nauthor %b\ncommitter %b\n\nx\n" % (sha, who, who)
+        ).hex()
+
+    def take(self) -> bytes:
+        body = b"PACK\0\0\0\2" + len(self.entries).to_bytes(4) + b"".join(self.entries)
+        self.entries = []
+        return body + hashlib.sha1(body).digest()
+
+
+def bad_pushes() -> Any:
+    """Yield a commit, its pack, and a word of the refusal."""
+    made = Objects()
+    options = b'[submodule "a"]\npath = a\nurl = --upload-pack=x\n'
+    for entry, data, word in (
+        (b"100644 .git", b"", "hasDotgit"),
+        (b"100644 .GIT", b"", "hasDotgit"),
+        (b"100644 ..", b"", "hasDotdot"),
+        (b"120000 .gitmodules", b"../x", "gitmodulesSymlink"),
+        (b"100644 .gitmodules", options, "gitmodulesUrl"),
+        (b"100644 bomb", bytes(9 << 20), checking.TOO_LARGE),
+    ):
+        yield made.commit(entry + b"\0" + made.add(b"blob", data)), made.take(), word
+    link = made.add(b"blob", b"..")
+    inner = made.add(b"tree", b"100644 x\0" + link)
+    yield made.commit(b"120000 a\0%b40000 a\0%b" % (link, inner)), made.take(), "duplicateEntries"
+    inner = made.add(b"tree", b"100644 .git\0" + made.add(b"blob", b""))
+    yield made.commit(b"040000 a\0" + inner), made.take(), "hasDotgit"
+    yield made.commit(b""), made.take()[:-1] + b"?", "checksum"
+    yield (
+        made.commit(b"100644 .gitmodules\0" + Objects().add(b"blob", options)),
+        made.take(),
+        "gitmodules",
+    )
+    yield made.commit(b"100644 absent\0" + b"1" * 20), made.take(), ""
+    yield made.add(b"blob", b"no commit").hex(), made.take(), ""
+    tree = b"100644 x\0" + made.add(b"blob", b"")
+    for _ in range(10):
+        inner = made.add(b"tree", tree)
+        tree = b"".join(b"40000 %d\0%b" % (number, inner) for number in range(10))
+    yield made.commit(tree), made.take(), ""
+
+
+def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr(limits, "OBJECT_BYTES_MAX", 8 << 20)
+    monkeypatch.setattr(limits, "LISTING_BYTES_MAX", 1 << 20)
+
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await writing.change_trust(made.peer, made.repo, [other.id])
+        for sha, pack, word in bad_pushes():
+            await made.push_as(other, {MAIN: sha}, pack)
+            mirror = await made.mirror()
+            assert mirror.refs == made.work.refs()
+            assert [claim.sha for claim in mirror.decided.behind] == [sha]
+            assert word in mirror.arrival.refused[-1][1]
+            assert bool(await checking.types_of(mirror.path, [sha])) == (not word)
+        old = Objects()
+        sha = old.commit(b"040000 a\0" + old.add(b"tree", b"100644 b\0" + old.add(b"blob", b"b")))
+        await made.push_as(other, {"refs/heads/old": sha, "refs/heads/../x": sha}, old.take())
+        assert (await made.mirror()).refs == made.work.refs() | {"refs/heads/old": sha}
+
+    visit(scene)
+
+
+def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await writing.change_trust(made.peer, made.repo, [other.id])
+        assert f"lichen follow {other.id}" in await warnings(made)
+        base = (await made.mirror()).decided.chosen[MAIN]
+        theirs = made.work.commit("Theirs", {"b": "1"})
+        pack = made.pack(theirs, f"^{base.sha}")
+        await made.push_as(other, {MAIN: theirs}, packs=[link_of(pack)], repoBranch=[base.update])
+        assert (await made.mirror()).refs == {MAIN: base.sha}
+        assert f"1 of 2 packs is missing, pushed by {other.id[:9]}" in await warnings(made)
+
+        made.work.git("reset", "--hard", base.sha)
+        ours = made.work.commit("Ours", {"c": "1"})
+        await made.push()
+        await made.peer.blobs.add(pack)
+        mirror = await made.mirror()
+        assert mirror.refs == {MAIN: ours, mirror.decided.conflicts[0].ref: theirs}
+        assert "without knowing of each other" in await warnings(made)
+
+        made.work.git("merge", theirs)
+        with pytest.raises(ApiError, match="in the meantime"):
+            await made.push(expected={MAIN: base.sha})
+        await made.push()
+        assert (await made.mirror()).refs == made.work.refs()
+        assert not await warnings(made)
+
+    visit(scene)
+
+
+def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        before, theirs = made.work.refs(), made.work.commit("Theirs", {"b": "2"})
+        other.write(type="git-maintainers", repo=made.repo.id, maintainers=[other.id])
+        key = await made.push_as(other, {MAIN: theirs})
+        mirror = await made.mirror()
+        assert mirror.refs == before
+        assert [claim.sha for claim in mirror.decided.proposals.values()] == [theirs]
+        await made.push()
+        merged = house.own_messages()[-1]
+        assert (merged["num_objects"], merged["refsBranch"]) == (3, [key])
+        assert not (await made.mirror()).decided.proposals
+
+        await writing.change_trust(made.peer, made.repo, [other.id], threshold=2)
+        ours = made.work.commit("Ours")
+        assert "until 2 maintainers" in (await made.push()).notes[-1]
+        assert not (await made.push()).published
+        assert (await made.mirror()).refs == {MAIN: theirs}
+        await made.push_as(other, {MAIN: ours}, packs=[])
+        assert (await made.mirror()).refs == {MAIN: ours}
+
+    visit(scene)
+
+
+def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, strangers = await project(house), [writer(number) for number in range(1, 9)]
+        for place, stranger in enumerate(strangers):
+            for number in range(5 if place else 120):
+                packs, indexes = [link_of(bytes([place, number]))], [link_of(b"index")]
+                stranger.write(
+                    type="git-update",
+                    repo=made.repo.id,
+                    refs={MAIN: "1" * 40},
+                    packs=packs,
+                    indexes=indexes,
+                )
+        await house.receive(strangers[0])
+        assert len((await made.mirror()).arrival.wanted) == 2
+        await house.receive(*strangers)
+        arrival = (await made.mirror()).arrival
+        assert (len(arrival.wanted), len(arrival.withheld), arrival.missing) == (10, 8, 0)
+        arrival = (await keeping.keep(made.peer, made.repo, [strangers[0].id])).arrival
+        assert (len(arrival.wanted), arrival.missing) == (100, 120)
+        assert link_of(b"index")["link"] not in arrival.wanted
+        await house.call("git.quota", {"quota": 0})
+        assert not (await made.mirror()).arrival.wanted
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("recps", [None, []])
+def test_interrupted_push_is_continued(
+    visit: Any, project: Any, monkeypatch: Any, recps: Any
+) -> None:
+    monkeypatch.setattr(limits, "PACK_BYTES_MAX", 1 << 20)
+    publish, large = Peer.publish, random.Random(1).randbytes(2_200_000)
+
+    async def scene(house: Any) -> None:
+        async def twice(peer: Peer, contents: Any) -> Any:
+            if len(house.own_messages()) == 3:
+                raise SystemError
+            return await publish(peer, contents)
+
+        made = await project(house, recps=recps)
+        made.work.commit("Large", {"large": large})
+        with monkeypatch.context() as patch:
+            patch.setattr(Peer, "publish", twice)
+            with pytest.raises(SystemError):
+                await made.push()
+        assert not (await made.mirror()).refs
+        await made.push()
+        assert not (await made.push()).published
+        said = reading.said_in(
+            made.peer, made.repo, reading.keys_of(made.peer, made.repo, "git-update")
+        )
+        assert [each.content["num_objects"] for each in said] == [2, 1, 1, 1]
+        shutil.rmtree((await made.mirror()).path)
+        assert await read_git((await made.mirror()).path, "cat-file", "blob", "main:large") == large
+
+    visit(scene)
+
+
+def test_refused_push_publishes_nothing(visit: Any, project: Any) -> None:
+    async def scene(house: Any) -> None:
+        made = await project(house)
+        good = made.work.commit("Good", {"a": "1"})
+        bad = made.work.commit("Bad", {".gitmodules": '[submodule "a"]\nurl = -x\n'})
+        for refs, words in (
+            ({MAIN: bad}, "gitmodulesUrl"),
+            ({"refs/heads/-x": good}, "not allowed"),
+            ({MAIN: good, f"{MAIN}/a": good}, "both"),
+            ({MAIN: "1" * 40}, "missing"),
+        ):
+            with pytest.raises(ApiError, match=words):
+                await made.push(refs)
+        await house.call("git.quota", {"quota": 10})
+        with pytest.raises(ApiError, match="quota"):
+            await made.push({MAIN: good})
+        assert (len(house.own_messages()), house.service.store.blobs.count) == (1, 0)
+
+    visit(scene)
+
+
+def test_private_repository_stays_private(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        reader = writer(1)
+        made = await project(house, {"a": "1"}, "hush-hush", recps=[reader.id])
+        peer, home = made.peer, house.service.home.directory
+        await made.push({"refs/heads/hush-hush": made.work.commit("hush-hush")})
+        await writing.star_repo(peer, made.repo)
+        await writing.change_trust(peer, made.repo, [reader.id])
+        fork = await writing.fork_repo(peer, made.repo)
+        await writing.name_repo(peer, fork, "hush-hush 2")
+        assert (await open_repo(peer, "Hush-hush 2")).id == fork.id
+        assert reading.stars_of(peer, made.repo) == [peer.id]
+        public = reader.write(type="git-repo", upstream=made.repo.id)
+        await made.push_as(reader, {"refs/heads/public": made.work.refs()[MAIN]}, packs=[])
+        mirror = await open_mirror(peer, fork)
+        assert list(mirror.refs) == ["refs/heads/hush-hush", MAIN]
+        assert not (await open_mirror(peer, await open_repo(peer, public))).refs
+        assert mirror.path.stat().st_mode & 0o777 == 0o700
+        assert all(isinstance(content, str) for content in house.own_messages())
+        for file in home.rglob("*"):
+            if file.is_file() and not file.relative_to(home).parts[0].startswith(
+                ("apps", "private")
+            ):
+                assert b"hush-hush" not in file.read_bytes()
+                assert not file.read_bytes().startswith(b"PACK")
+
+    visit(scene)
+
+
+def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other, absent = await project(house), writer(1), writer(2)
+        twin, far = other.write(type="git-repo", name="Notes"), absent.write(type="git-repo")
+        fork = other.write(type="git-repo", upstream=far, repoOwner=absent.id)
+        post = other.write(type="about", about=made.repo.id, name="junk")
+        await house.receive(other)
+
+        async def fault(text: str) -> str:
+            with pytest.raises(ApiError) as raised:
+                await open_repo(made.peer, text)
+            return raised.value.words
+
+        assert twin in await fault("notes")
+        assert f"the owner is {absent.id}" in await fault(f"ssb://{far}")
+        assert "not a repository" in await fault(post)
+        orphan = await open_mirror(made.peer, await open_repo(made.peer, fork[:8]))
+        assert far in warnings_of(made.peer, orphan)[0]
+        await house.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
+        assert "You block the owner" in await fault(twin)
+        assert await open_repo(made.peer, "notes") == made.repo
+
+    visit(scene)
+
+
+def test_many_packs_become_one(visit: Any, project: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr(limits, "PACK_FILES_MAX", 1)
+
+    async def scene(house: Any) -> None:
+        made = await project(house, {"a": "1"})
+        first = made.work.refs()[MAIN]
+        made.work.git("commit", "--amend", "-m", "Forced")
+        await made.push()
+        path = (await made.mirror()).path
+        assert len(list(path.glob("objects/pack/*.pack"))) == 1
+        assert await checking.types_of(path, [first]) == {first: "commit"}
+
+    visit(scene)

@@ -1,0 +1,143 @@
+"""Repositories between Lichen and the real git-ssb: each fetches what the other pushed."""
+
+import json
+import random
+from itertools import count
+from pathlib import Path
+
+import gitssb
+import pytest
+from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
+from working import Work, lichen_environment
+
+PROJECT = Path(__file__).resolve().parents[2]
+
+
+class Pair:
+    """Lichen and git-ssb as friends, and one working copy that either can push."""
+
+    def __init__(self, make_peer: MakePeer, folder: Path) -> None:
+        self.lichen, self.server = (
+            make_peer("lichen"),
+            make_peer("legacy", **gitssb.server_settings()),
+        )
+        befriend(self.lichen, self.server)
+        self.lichen.connect(self.server.address)
+        wait_for_connection(self.lichen, self.server)
+        self._folders = (folder / f"copy-{number}" for number in count())
+        self.new = Work(folder / "work", lichen_environment(self.lichen.home)).init("master")
+        self.old = Work(folder / "work", gitssb.gitssb_environment(self.server))
+
+    def settle(self) -> None:
+        for one, other in ((self.lichen, self.server), (self.server, self.lichen)):
+            one.wait_for({other.feed: other.received(other.feed)}, SYNC_S_MAX)
+
+    def create(self, **more: object) -> str:
+        return self.lichen.call("git.create", {"name": "ours", **more})["url"]
+
+    def create_old(self, *options: str) -> str:
+        return self.old.git("ssb", "create-id", "--name", "theirs", *options)
+
+    def fetch_old(self, url: str, copy: Work | None = None) -> Work:
+        self.settle()
+        copy = copy or Work(next(self._folders), self.old.environment)
+        gitssb.fetch(copy, url)
+        return copy
+
+    def clone(self, url: str) -> Work:
+        self.settle()
+        copy = Work(next(self._folders), self.new.environment)
+        copy.git("clone", "--bare", url, ".")
+        copy.git("fsck")
+        return copy
+
+
+@pytest.fixture
+def pair(make_peer: MakePeer, tmp_path: Path) -> Pair:
+    return Pair(make_peer, tmp_path)
+
+
+def test_both_work_on_one_repository(pair: Pair) -> None:
+    url = pair.create()
+    pair.new.grow(30, tags=125)
+    pair.new.commit("Large", {"large.bin": random.Random(1).randbytes(6_000_000)})
+    pair.new.git("push", "--mirror", url)
+    copy = pair.fetch_old(url)
+    assert copy.refs() == pair.new.refs()
+
+    before = pair.new.refs()
+    pair.old.commit("Theirs", {"theirs.txt": "1"})
+    gitssb.push(pair.old, url, "master")
+    assert pair.clone(url).refs() == before
+    pair.lichen.call("git.who", {"repo": url, "add": [pair.server.feed]})
+    assert pair.clone(url).refs() == pair.new.refs()
+
+    pair.new.commit("Ours", {"theirs.txt": "2"})
+    pair.new.git("tag", "-d", "v3")
+    pair.new.git("push", url, "master", ":v3")
+    assert pair.fetch_old(url, copy).refs() == pair.new.refs()
+
+
+def test_private_repository_of_git_ssb_is_cloned_and_answered(pair: Pair) -> None:
+    url = pair.create_old("--recps", f"{pair.lichen.feed},{pair.server.feed}")
+    pair.old.grow(12, tags=2)
+    gitssb.push(pair.old, "--mirror", url)
+    assert pair.clone(url).refs() == pair.old.refs()
+    pair.new.commit("Ours", {"secret.txt": "1"})
+    pair.new.git("push", url, "master")
+    assert pair.fetch_old(url).refs() == pair.new.refs()
+    assert json.loads(pair.lichen.messages(pair.lichen.feed)[-1][1])["content"].endswith(".box")
+
+
+@pytest.mark.campaign
+def test_conflict_is_restated_and_a_fork_inherits(pair: Pair) -> None:
+    url = pair.create()
+    pair.lichen.call("git.who", {"repo": url, "add": [pair.server.feed]})
+    base = pair.new.commit("Base", {"a": "0"})
+    pair.new.git("push", url, "master")
+    pair.fetch_old(url)
+    pair.lichen.stop()
+    ours = pair.new.commit("Ours", {"a": "1"})
+    pair.new.git("push", url, "master")
+    pair.old.git("reset", "--hard", base)
+    theirs = pair.old.commit("Theirs", {"a": "2"})
+    gitssb.push(pair.old, url, "master")
+    pair.lichen.start().connect(pair.server.address)
+    assert set(pair.clone(url).refs().values()) == {ours, theirs}
+    pair.new.git("push", url, f"{base}:refs/tags/base")
+    refs = pair.clone(url).refs()
+    assert set(refs.values()) == {ours, theirs, base}
+    assert pair.fetch_old(url).refs() == refs
+
+    fork = pair.lichen.call("git.fork", {"repo": url})["url"]
+    refs["refs/heads/more"] = pair.new.commit("More", {"b": "1"})
+    pair.new.git("push", fork, "master:more")
+    assert pair.fetch_old(fork).refs() == pair.clone(fork).refs() == refs
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("history", ["own", "long", "large", "large-private"])
+def test_real_histories(pair: Pair, history: str) -> None:
+    if history == "own":
+        pair.new.git("pull", "-q", str(PROJECT), "HEAD")
+    elif history == "long":
+        pair.new.grow(1000, tags=125)
+        assert pair.new.git("rev-list", "--objects", "--all").count("\n") > 5000
+    else:
+        pair.new.grow(20, tags=125)
+        pair.new.commit("Large", {"large.bin": random.Random(1).randbytes(12_000_000)})
+    url = pair.create(recps=[pair.server.feed] if history == "large-private" else None)
+    pair.new.git("push", "--mirror", url)
+    assert pair.fetch_old(url).refs() == pair.new.refs()
+    if history.startswith("large"):
+        return  # git-ssb writes one blob for it, which no peer passes on
+
+    # It splits neither packs nor refs, so it gets the history in parts.
+    url = pair.create_old()
+    commits = pair.old.git("rev-list", "--first-parent", "master").split()
+    for commit in commits[:: len(commits) // 6 + 1][::-1]:
+        gitssb.push(pair.old, url, f"{commit}:refs/heads/master")
+    tags = pair.old.git("tag").split()
+    for start in range(0, len(tags), 50):
+        gitssb.push(pair.old, url, *tags[start : start + 50])
+    assert pair.clone(url).refs() == pair.old.refs()
