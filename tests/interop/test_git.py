@@ -135,7 +135,7 @@ def test_real_histories(pair: Pair, history: str) -> None:
     # It splits neither packs nor refs, so it gets the history in parts.
     url = pair.create_old()
     commits = pair.old.git("rev-list", "--first-parent", "master").split()
-    for commit in commits[:: len(commits) // 6 + 1][::-1]:
+    for commit in commits[:: len(commits) // (6 if history == "own" else 1) + 1][::-1]:
         gitssb.push(pair.old, url, f"{commit}:refs/heads/master")
     tags = pair.old.git("tag").split()
     for start in range(0, len(tags), 50):

@@ -107,7 +107,7 @@ def parse_update(
 
 def parse_named(content: Mapping[str, JsonValue]) -> Named:
     """Read a ``git-maintainers``."""
-    people = dict.fromkeys(filter(is_feed_id, listed(content.get("maintainers"))))
+    people = dict.fromkeys(each for each in listed(content.get("maintainers")) if is_feed_id(each))
     threshold = content.get("threshold")
     return Named(
         tuple(people)[:MAINTAINERS_MAX],

@@ -170,7 +170,8 @@ class Filler:
             [*filter(None, [facts.lineage[0][0].upstream]), *unknown]
         )
         own = {update.key for update in lineage[-1].updates}
-        chosen, others = [], []
+        chosen: list[Delivery] = []
+        others: list[Delivery] = []
         for each in wanting.deliveries_of(updates, needed):
             relation = facts.relations[each.author]
             if each.is_needed or (each.key in own and relation != -1):

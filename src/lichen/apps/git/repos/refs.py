@@ -164,7 +164,7 @@ class Referee:
                 for name, claim in claims.items():
                     if name not in decided.chosen or decided.chosen[name].sha != claim.sha:
                         by_name[name].append(claim)
-        found = {}
+        found: dict[str, Claim] = {}
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
             base = decided.chosen.get(name)
