@@ -187,6 +187,10 @@ def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -
         await house.receive(*strangers)
         arrival = (await made.mirror()).arrival
         assert (len(arrival.wanted), len(arrival.withheld), arrival.missing) == (10, 8, 0)
+        late = writer(9)
+        late.write(type="git-update", repo=made.repo.id, packs=[link_of(b"early date")])
+        await house.receive(late)
+        assert (await made.mirror()).arrival.wanted == arrival.wanted
         arrival = (await keeping.keep(made.peer, made.repo, [strangers[0].id])).arrival
         assert (len(arrival.wanted), arrival.missing) == (100, 120)
         assert link_of(b"index")["link"] not in arrival.wanted

@@ -179,6 +179,10 @@ class Filler:
                 (chosen if is_free or each.author == peer.id else others).append(each)
                 if each.is_needed:
                     arrival.packs += len(each.packs)
+        # By receipt: a new message with an early date must not get a new allowance.
+        received = (key for _repo, _trust, keys in facts.lineage for key in reversed(keys))
+        places = {key: place for place, key in enumerate(received)}
+        others.sort(key=lambda each: (not each.is_needed, places[each.key]))
         allowed = wanting.within_allowance(others, peer.blobs.size, self.record.refused)
         settled = self.record.taken | {each.key for each in allowed}
         arrival.withheld = sorted({each.author for each in others if each.key not in settled})

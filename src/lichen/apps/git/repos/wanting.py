@@ -61,10 +61,7 @@ def within_allowance(
     counts: Counter[FeedId] = Counter()
     sizes = {each.key: [size_of(pack.link) for pack in each.packs] for each in deliveries}
     allowed, total = [], 0
-    # What is here counts first: a new message with an early date must not get a new allowance.
-    for each in sorted(
-        deliveries, key=lambda each: (not any(sizes[each.key]), None in sizes[each.key])
-    ):
+    for each in sorted(deliveries, key=lambda each: None in sizes[each.key]):
         cost = sum(BLOB_BYTES_MAX if size is None else size for size in sizes[each.key])
         spent[each.author] += cost
         counts[each.author] += len(each.packs)
