@@ -17,8 +17,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.names import names_of
-from lichen.people.rules import NAME_CHARACTERS_MAX, believable_ms
+from lichen.people.abouts import parse_about
+from lichen.people.names import claim_of
+from lichen.people.rules import NAME_CHARACTERS_MAX, believable_ms, choose_value
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
@@ -27,6 +28,8 @@ DESCRIPTION_CHARACTERS_MAX = 300
 """A description is one line in a list."""
 VOTES_MAX = 5_000
 """The newest votes on one repository that are read."""
+NAMES_MAX = 500
+"""Names of one repository that are read."""
 
 
 class Said(msgspec.Struct, frozen=True):
@@ -129,7 +132,23 @@ def _line(said: Said, member: str, characters_max: int) -> str:
 
 
 def _name_of(peer: Peer, repo: Repo) -> str:
-    return names_of(peer, peer.id, [repo.id]).get(repo.id, repo.name)
+    """Return the name that counts. The owner's is the first one, until the owner gives another."""
+    given: dict[object, object] = {}
+    if repo.is_private:
+        for said in said_in(peer, repo, keys_of(peer, repo, "about", NAMES_MAX)[::-1]):
+            if about := parse_about(said.content):
+                given |= {said.author: value for field, value in about.fields if field == "name"}
+    else:
+        sql = (
+            "SELECT author, value FROM abouts WHERE subject = ? AND field = 'name'"
+            " ORDER BY author NOT IN (?, ?) LIMIT ?"
+        )
+        rows = peer.views.read(sql, (repo.id, peer.id, repo.owner, NAMES_MAX))
+        given = {row[0]: row[1] for row in rows}
+    given[repo.owner] = given.get(repo.owner) or repo.name
+    claims = [claim_of(author, value, is_line=True) for author, value in given.items()]
+    claims = [claim for claim in claims if not is_blocked(peer, claim.author)]
+    return choose_value(claims, peer.id, repo.owner) or ""
 
 
 def list_repos(
