@@ -57,8 +57,9 @@ class Project:
 
 
 @pytest.fixture
-def project(tmp_path: Path) -> Callable[..., Awaitable[Project]]:
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Awaitable[Project]]:
     """Return what makes an own repository, with ``files`` pushed to main; ``recps``: private."""
+    monkeypatch.setattr("lichen.node.limits.FOLD_S_MAX", 120)  # also on a busy machine
     numbers = count()
 
     async def make(

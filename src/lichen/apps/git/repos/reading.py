@@ -136,8 +136,8 @@ def _name_of(peer: Peer, repo: Repo) -> str:
     given: dict[object, object] = {}
     if repo.is_private:
         for said in said_in(peer, repo, keys_of(peer, repo, "about", NAMES_MAX)[::-1]):
-            if about := parse_about(said.content):
-                given |= {said.author: value for field, value in about.fields if field == "name"}
+            if (about := parse_about(said.content)) and "name" in dict(about.fields):
+                given[said.author] = dict(about.fields)["name"]
     else:
         sql = (
             "SELECT author, value FROM abouts WHERE subject = ? AND field = 'name'"
