@@ -18,8 +18,7 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.abouts import parse_about
-from lichen.people.names import claim_of
-from lichen.people.rules import NAME_CHARACTERS_MAX, believable_ms, choose_value
+from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, choose_value
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
@@ -146,7 +145,10 @@ def _name_of(peer: Peer, repo: Repo) -> str:
         rows = peer.views.read(sql, (repo.id, peer.id, repo.owner, NAMES_MAX))
         given = {row[0]: row[1] for row in rows}
     given[repo.owner] = given.get(repo.owner) or repo.name
-    claims = [claim_of(author, value, is_line=True) for author, value in given.items()]
+    claims = [
+        Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
+        for author, value in given.items()
+    ]
     claims = [claim for claim in claims if not is_blocked(peer, claim.author)]
     return choose_value(claims, peer.id, repo.owner) or ""
 
