@@ -15,6 +15,7 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.articles",
     "lichen.apps.bookmarks",
     "lichen.apps.moderation",
+    "lichen.apps.git",
     # One line for each app that comes with Lichen.
 )
 
