@@ -8,7 +8,7 @@ from nacl.bindings import crypto_secretbox_easy
 
 from lichen.feed.boxes.blobs import box_blob, unbox_blob
 from lichen.feed.boxes.curves import curve_keys, curve_public
-from lichen.feed.boxes.envelope import box2, unbox2, unbox2_with
+from lichen.feed.boxes.envelope import box2, unbox2
 from lichen.feed.boxes.groups import (
     Group,
     GroupId,
@@ -25,8 +25,6 @@ from lichen.feed.boxes.recipients import (
     GROUP_SCHEME,
     Recipient,
     direct_recipients,
-    recipients_in_po_box,
-    recipients_of_po_box,
 )
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.boxes.texts import (
@@ -80,15 +78,12 @@ def open_boxes(data: bytes) -> None:
     unbox1_with(data, b"\1" + KEY)
     envelope = unbox2(data, ME.id, None, RECIPIENTS)
     assert envelope is None or envelope.plain == b"{}"
-    unbox2_with(data, ME.id, None, KEY)
     blob = unbox_blob(data, KEY)
     assert blob is None or blob == b"file"
 
 
 def open_bodies(data: bytes) -> None:
     """Bytes in a header or slot of somebody who has the keys."""
-    header = crypto_secretbox_easy(data[:16].ljust(16, b"\0"), bytes(24), KEY)
-    unbox2_with(header + data, ME.id, None, KEY)
     sizes = crypto_secretbox_easy(data[:18].ljust(18, b"\0"), bytes(24), KEY)
     unbox_blob(sizes + data, KEY)
     for key in (data, data[:33].ljust(33, b"\0")):
@@ -123,8 +118,6 @@ def agree_on_keys(data: bytes) -> None:
     feed = feed_id_from_bytes(key)
     shared = direct_recipients(KEYS, feed)
     assert curve_public(feed) is not None or not shared
-    recipients_of_po_box(KEYS, key)
-    recipients_in_po_box(key, KEYS.secret, feed)
     unbox1(BOX1[:24] + key + BOX1[56:], KEYS)
     unbox2(BOX2, feed, None, [Recipient(key, GROUP_SCHEME)])
 

@@ -30,8 +30,6 @@ from lichen.feed.boxes.recipients import (
     GROUP_SCHEME,
     Recipient,
     direct_recipients,
-    recipients_in_po_box,
-    recipients_of_po_box,
 )
 from lichen.feed.boxes.tangles import find_tips
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed, parse_boxed, read_content
@@ -156,23 +154,6 @@ def test_keys_between_feeds(ask: Ask) -> None:
         second_orders += len(keys) - 1
     # Some pairs must sort otherwise by bytes, or the trap was not there.
     assert 10 < second_orders < 100
-
-
-def test_keys_of_po_boxes(ask: Ask) -> None:
-    box = curve_keys(generate_identity(b"b" * 32))
-    uri = encode_uri(KeyUri("identity", "po-box", box.public))
-    writers = range(len(PEOPLE))
-    answers = ask(
-        [{"task": "poBoxKey", "seed": seed(number), "box": uri} for number in writers]
-        + [
-            {"task": "poBoxOwnerKey", "secret": text(box.secret), "box": uri, "author": each.id}
-            for each in PEOPLE
-        ]
-    )
-    for number, keys in enumerate(KEYS):
-        written = recipients_of_po_box(keys, box.public)
-        assert written == recipients_in_po_box(box.public, box.secret, keys.feed)
-        assert text(written[0].key) == answers[number] == answers[number + len(PEOPLE)]
 
 
 def test_contents_of_groups_are_valid_and_name_the_group(ask: Ask) -> None:

@@ -10,13 +10,12 @@ const modules = path.resolve(process.argv[2])
 const load = (name) => require(path.join(modules, name))
 
 const keys = load('ssb-keys')
-const bfe = load('ssb-bfe')
 const pull = load('pull-stream')
 const boxStream = load('pull-box-stream')
 const Graph = load('@tangle/graph')
 const validator = load('is-my-ssb-valid')
 const makeGroupId = load('ssb-tribes2/lib/build-group-id')
-const { directMessageKey, poBoxKey, DHKeys } = load('ssb-private-group-keys')
+const { directMessageKey } = load('ssb-private-group-keys')
 const formats = { box: load('ssb-box/format'), box2: null }
 
 const bytes = (text) => Buffer.from(text, 'base64')
@@ -78,16 +77,6 @@ const tasks = {
   },
   async directKey ({ seed, other }) {
     return text(directMessageKey.easy((await identityOf(seed)).keys)(other).key)
-  },
-  async poBoxKey ({ seed, box }) {
-    return text(poBoxKey.easy((await identityOf(seed)).keys)(box).key)
-  },
-  async poBoxOwnerKey ({ secret, box, author }) {
-    const own = Buffer.concat([Buffer.from([3, 1]), bytes(secret)])
-    const id = bfe.encode(box)
-    const open = Buffer.concat([Buffer.from([3, 1]), id.slice(2)])
-    const theirs = new DHKeys({ public: author }, { fromEd25519: true }).toBFE().public
-    return text(poBoxKey(own, open, id, theirs, bfe.encode(author)).key)
   },
   async groupId ({ init, key }) {
     return makeGroupId({ groupInitMsg: init, secret: bytes(key) })

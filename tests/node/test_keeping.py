@@ -9,13 +9,13 @@ import apsw
 import pytest
 
 from lichen.feed.message import FeedId
-from lichen.node.api import keeper as keepers
 from lichen.node.api.keeper import open_keeper
 from lichen.node.api.keeping import restore
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.store.local import SavedAddress
+from lichen.store.lock import DirectoryLock
 
 OpenPeer = Callable[..., Any]
 POST = {"type": "post", "text": "hello"}
@@ -268,7 +268,7 @@ def test_given_up_it_leaves_the_folder_free(open_peer: OpenPeer, tmp_path: Path)
             records = keeper.source("lichen.fsck", {"depth": "full"})
             await anext(records)
             await records.aclose()
-        with keepers._locked(home.directory, is_needed=True):
+        with DirectoryLock(home.directory):
             pass
 
     asyncio.run(run())

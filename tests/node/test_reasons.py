@@ -30,7 +30,7 @@ def test_every_reason_has_words() -> None:
         reason
         for room in ("wire", "gossip", "node")
         for path in (SOURCE / room).rglob("*.py")
-        if path.name != "client.py"  # there only a program hangs up
+        if path.name not in {"client.py", "calling.py"}  # there only a program hangs up
         for reason in reasons_in(ast.parse(path.read_text("utf-8")))
     }
     assert {"idle", "box-tampered", "stopping", "wants-flood"} <= found

@@ -77,6 +77,25 @@ def test_who_writes_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) 
     asyncio.run(run())
 
 
+def test_a_search_of_private_messages_waits_for_the_holder(
+    open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sharing, "TOLD_AFTER_S", 0.0)
+
+    async def run() -> None:
+        async with open_calls() as calls:
+            own = (await calls.call("whoami"))["id"]
+            await calls.call("private.publish", post("rye"), [own])
+        lock = DirectoryLock(tmp_path / "peer")
+        async with open_client(Home(tmp_path / "peer"), Settings(), all_apps()) as client:
+            assert isinstance(client, sharing.ClientBeside)
+            client.tell = lambda _words: lock.release()
+            answer: Any = await client.call("social.search", {"query": "is:private rye"})
+            assert len(answer["found"]) == 1
+
+    asyncio.run(run())
+
+
 def test_waiting_ends_and_says_for_whom(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -15,6 +15,7 @@ TITLES = {
         "Names and pictures of people", "Likes", "Search index", "Private messages",
         "Files in private messages", "Private groups", "Messages in private groups",
         "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
+        "Repositories", "Private repositories",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",

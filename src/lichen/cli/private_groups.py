@@ -9,7 +9,7 @@ from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.naming import IN_A_GROUP, parse_mentions, say
 from lichen.cli.output import AmbiguousId
 from lichen.cli.publishing import with_files
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
@@ -21,21 +21,16 @@ if TYPE_CHECKING:
 NAME_CELLS = 40
 
 
-def items(answer: JsonValue) -> list[JsonValue]:
-    """Return the items of an answer that is a list."""
-    return answer if isinstance(answer, list) else []
-
-
 async def find_group(client: "Client", text: str) -> JsonValue:
     """Return the one group that a text means, as ``groups.list`` gives it. Raises ApiError."""
-    groups = items(await client.call("groups.list"))
+    groups = list_member(await client.call("groups.list"))
     named = [(each, text_member(each, "name")) for each in groups]
     return _find(named, text, _("Your groups: lichen group list"))
 
 
 async def find_invitation(client: "Client", text: str) -> JsonValue:
     """Return the one open invitation that a text means: it begins with the group's name."""
-    found = items(await client.call("groups.invitations"))
+    found = list_member(await client.call("groups.invitations"))
     named = [(each, text_member(each, "text").partition("\n")[0]) for each in found]
     return _find(named, text, _("Open invitations: lichen group list"))
 
@@ -67,7 +62,7 @@ def called(group: JsonValue, names: Names) -> str:
     ref, name = text_member(group, "id"), text_member(group, "name")
     if name:
         return short_name(ref, name)
-    people = ", ".join(names.name(str(each)) for each in items(member(group, "members"))[:3])
+    people = ", ".join(names.name(str(each)) for each in list_member(group, "members")[:3])
     return f"{short_id(ref)} ({people})"
 
 
@@ -105,7 +100,7 @@ async def write_to_group(
 
 async def _report(session: Session, client: "Client", group: JsonValue, answer: JsonValue) -> None:
     """Say what became of a message, and who can read it."""
-    message, people = member(answer, "message"), items(member(answer, "people"))
+    message, people = member(answer, "message"), list_member(answer, "people")
     if message is None:
         session.out.value(answer, encode_compact(member(answer, "content")))
     else:

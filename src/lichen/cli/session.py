@@ -7,6 +7,7 @@ without a network. Either way the same methods answer.
 import os
 from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
+from string import Formatter
 from typing import TYPE_CHECKING
 
 from lichen.cli.output import Output
@@ -64,6 +65,11 @@ class Session:
                 client.tell = lambda phrase: self.out.words(WORDS.tell(phrase))
             yield client
 
+    async def call(self, method: str, *args: JsonValue) -> JsonValue:
+        """Connect for one call, and return its answer. Raises ApiError."""
+        async with self.client() as client:
+            return await client.call(method, *args)
+
     def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
         """Connect to the peer, or keep its data directory without opening it as a peer does."""
         from lichen.node.api.keeper import open_keeper  # noqa: PLC0415 (slow, and not for --help)
@@ -109,3 +115,20 @@ def number_member(value: JsonValue, *path: str) -> float:
     """Return a member that is a number, else 0."""
     found = member(value, *path)
     return found if isinstance(found, int | float) and not isinstance(found, bool) else 0
+
+
+def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
+    """Return a member that is a list, else an empty one."""
+    found = member(value, *path)
+    return found if isinstance(found, list) else []
+
+
+def count_member(value: JsonValue, *path: str) -> str:
+    """Return a member that is a count, as people read it."""
+    return WORDS.number(int(number_member(value, *path)))
+
+
+def with_counts(words: str, record: JsonValue, **others: object) -> str:
+    """Fill each placeholder with the count of that name in a record, or from ``others``."""
+    names = filter(None, (name for _, name, _, _ in Formatter().parse(words)))
+    return words.format_map({name: count_member(record, name) for name in names} | others)

@@ -189,8 +189,7 @@ def sink(handler: Callable[[AnyCall], Awaitable[None]]) -> Method:
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         await handler(call)
-        nothing: tuple[Item, ...] = ()
-        for item in nothing:
+        async for item in _nothing():
             yield item
 
     return Method("sink", run)

@@ -12,11 +12,11 @@ from typing import Protocol
 from lichen.feed.canonical import JsonValue
 from lichen.node.api.calling import SocketClient, connect_socket, decode_item, running_peer
 from lichen.node.app import App, Binary, Encoded, OwnCall
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.node.sharing import ClientBeside
-from lichen.store.errors import DataDirLocked, NotWritable, StoreError
+from lichen.store.errors import DataDirLocked, NotWritable
 from lichen.wire.events import (
     BodyType,
 )
@@ -80,12 +80,10 @@ class OfflineClient:
         if method is None or method.kind != kind:
             raise ApiError("usage", N_("There is no {kind} method {name}.", kind=kind, name=name))
         call = OwnCall(self._service, args)
-        try:
+        with store_faults():
             async with aclosing(method.run(call)) as items:
                 async for item in items:
                     yield decode_item(item, BodyType.JSON) if isinstance(item, Encoded) else item
-        except StoreError as error:
-            raise store_fault(error) from error
 
 
 class Opening:

@@ -24,9 +24,9 @@ from lichen.feed.identity import (
 )
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_faults
 from lichen.store.disk import flush_folder, make_folder, new_file
-from lichen.store.errors import DISK_FULL, StoreError, reason_of
+from lichen.store.errors import DISK_FULL, reason_of
 from lichen.store.lock import DirectoryLock
 from lichen.words import N_, phrase_of
 
@@ -249,18 +249,12 @@ def set_identity_aside(home: Home, own: FeedId) -> Path:
     """
     from lichen.store.release import release_feed  # noqa: PLC0415 (imports most of the store)
 
-    try:
-        lock = DirectoryLock(home.directory)
-        try:
-            if not release_feed(home.directory, own, BEING_MADE):
-                raise _secret_exists(home)
-            kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
-            home.secret.replace(kept)
-            flush_folder(home.directory)
-        finally:
-            lock.release()
-    except StoreError as error:
-        raise store_fault(error) from error
+    with store_faults(), DirectoryLock(home.directory):
+        if not release_feed(home.directory, own, BEING_MADE):
+            raise _secret_exists(home)
+        kept = home.secret.with_name(f"secret.unused-{feed_key_bytes(own).hex()[:8]}")
+        home.secret.replace(kept)
+        flush_folder(home.directory)
     return kept
 
 

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
     from lichen.node.peer import Peer
@@ -56,17 +57,8 @@ class OwnVisit(Visit, frozen=True, kw_only=True):
         """Return the request as the pages of an app see it; Lichen's own see all of it."""
         if app == OWN_PAGES:
             return self
-        return Visit(
-            self.service.peer_for(app),
-            self.words,
-            self.now,
-            self.path,
-            self.query,
-            self.form,
-            self.uploads,
-            self.origin,
-            self.feed_url,
-        )
+        fields = {name: getattr(self, name) for name in Visit.__struct_fields__}
+        return Visit(**{**fields, "peer": self.service.peer_for(app)})
 
 
 class Shown(msgspec.Struct, frozen=True):
@@ -113,6 +105,8 @@ class Page(msgspec.Struct, frozen=True):
     method: str = "GET"
     is_feed: bool = False
     """Also served without a session, at ``visit.feed_url``. It answers ``Sent``, all public."""
+    retry_invite: Callable[[Visit, str, ApiError], Awaitable[Answer]] | None = None
+    """Show the page again with an invite that was typed there and failed."""
 
 
 class Watch(msgspec.Struct, frozen=True):

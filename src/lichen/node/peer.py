@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node import limits
-from lichen.node.errors import store_fault
+from lichen.node.errors import store_faults
 from lichen.node.facts import Facts
 from lichen.node.groups import Groups
 from lichen.node.private import PrivateMessages
@@ -24,7 +24,6 @@ from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
 from lichen.store.desk import Desk
 from lichen.store.disk import make_folder
-from lichen.store.errors import StoreError
 from lichen.store.log import Log, Stored
 from lichen.store.revisions.current import CurrentLog
 from lichen.store.revisions.view import RevisionsView
@@ -139,16 +138,20 @@ class Peer:
 
         All of them are published, or none. Raises ApiError.
         """
-        try:
+        with store_faults():
             messages = await self._service.publish(contents)
-        except StoreError as error:
-            raise store_fault(error) from error
         log = self._service.store.log  # needs no view, whose damage would look like a failure
         return [stored for message in messages if (stored := log.get(message.key)) is not None]
 
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
         return self._service.shell.copies.count(sequence)
+
+    async def has_copy(self, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
+        """Ask a connected peer whether it has these blobs, and the own feed up to a message."""
+        from lichen.node.holding import has_copy  # noqa: PLC0415 (rarely needed)
+
+        return await has_copy(self._service.shell, feed, blobs, sequence)
 
     def alone(self, kind: str) -> asyncio.Lock:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""

@@ -20,7 +20,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
 from lichen.node import limits
 from lichen.node.drafts import PrivateDrafts, derive_key
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError
 from lichen.node.facts import Facts
 from lichen.node.keyring import Keyring
 from lichen.people.view import PrivateNamesView, private_name_in
@@ -79,9 +79,7 @@ class PrivateMessages:
         """Wait until these views, or all, hold what the log got last, but not for long."""
         tables = self._tables()
         names = views or [each.name for each in tables.progress()]
-        newest = asyncio.wrap_future(self._service.store.wait_newest(*names))
-        with suppress(TimeoutError):
-            await asyncio.wait_for(newest, limits.FOLD_S_MAX)
+        await self._service.peer_for("").folded(*names)
 
     def numbers(self, page: Page) -> list[int]:
         """Return the ``received_no`` of private messages on a page of the log."""
@@ -124,12 +122,7 @@ class PrivateMessages:
             **content,
             "recps": [*dict.fromkeys([*recps, self._service.keyring.id])],
         }
-        try:
-            (message,) = await self._service.publish([sealed])
-        except StoreError as error:
-            raise store_fault(error) from error
-        stored = self._service.store.log.get(message.key)
-        assert stored is not None, "a published message is in the log"
+        (stored,) = await self._service.peer_for("").publish([sealed])
         return stored
 
     @property

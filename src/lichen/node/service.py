@@ -9,6 +9,7 @@ import os
 import random
 import time
 from collections.abc import MutableMapping, Sequence
+from contextlib import ExitStack
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
@@ -20,7 +21,7 @@ from lichen.feed.message import Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, finish, private_views_of, views_of
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.groups import Groups
 from lichen.node.home import (
     HOPS_DEFAULT,
@@ -123,20 +124,14 @@ class Service:
         """
         os.umask(0o077)
         make_private_directory(self.home.directory)
-        try:
+        with store_faults(), ExitStack() as opened:
             self.store = self._open_store()
-        except StoreError as error:
-            raise store_fault(error) from error
-        try:
+            opened.callback(self._close_store)
             self.groups.memberships.begin()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
             self.groups.memberships.written()
-        except BaseException as error:
-            self._close_store()
-            if isinstance(error, StoreError):
-                raise store_fault(error) from error
-            raise
+            opened.pop_all()
 
     async def listen(self) -> None:
         """Open the doors: the network's port and the local socket. Raises ApiError."""
@@ -269,7 +264,8 @@ class Service:
         hmac_key = self.settings.hmac_key or (bound.hmac_key if bound is not None else None)
         self.format = ClassicFormat(hmac_key)
         rows = self._private_rows = PrivateRows()
-        try:
+        with ExitStack() as opened:
+            opened.callback(rows.close)
             store = Store.open(
                 self.home.directory,
                 binding=Binding(network_key, hmac_key),
@@ -288,16 +284,10 @@ class Service:
                 on_audit=self._news.hear_audit,
                 on_trouble=self._news.hear_trouble,
             )
-        except BaseException:
-            rows.close()
-            raise
-        store.faults.on_damage = self._news.hear_damage
-        try:
+            opened.callback(store.close)
+            store.faults.on_damage = self._news.hear_damage
             identity, self.is_new_identity = open_identity(self.home, store)
-        except BaseException:
-            store.close()
-            rows.close()
-            raise
+            opened.pop_all()
         self.keyring = Keyring(identity, network_key)
         return store
 

@@ -130,7 +130,7 @@ class StoreBeside(Store):
             if found is not None:
                 self._engine.fold_again((found[0], self.log.last_no))
                 self.log._ahead = found[1]
-        self.views = Views(self.log, self._engine, self._views_damaged)
+        self.views = Views(self.log, self._engine, self._folding.fold_soon)
 
     def _read_own(self) -> FeedId | None:
         """Return whose log it is; refuse an older one, which only its holder brings forward.

@@ -96,12 +96,6 @@ _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
 class Local:
     """local.db. Reading is for any thread and never waits; saving returns a future to wait for."""
 
-    __slots__ = (
-        "_addresses", "_clocks", "_db", "_desk", "_distrusted", "_flush_log", "_generation",
-        "_guard", "_is_clean", "_log_end", "_pushes", "_readers", "_settings", "_submit",
-        "_unsaved",
-    )  # fmt: skip
-
     def __init__(
         self,
         db: apsw.Connection,
@@ -135,11 +129,12 @@ class Local:
         is_dirty, self._generation = only_row(db, "SELECT is_dirty, generation FROM run")
         self._is_clean = not is_dirty
         row = db.execute("SELECT received_no, key FROM log_seen").get
-        self._log_end = None if row is None else LogEnd(*row)
+        self.log_end = None if row is None else LogEnd(*row)
+        """A message that the log had for good: the newest own one, or the last of a run."""
         self._clocks: dict[FeedId, Mapping[FeedId, int]] = {}
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
         """Statements that the disk had no room for, in order, by what they are about."""
-        self._desk = Desk(db, self._write, submit)
+        self.desk = Desk(db, self._write, submit)
 
     # Settings
 
@@ -162,34 +157,29 @@ class Local:
 
     # What was read and begun
 
-    @property
-    def desk(self) -> Desk:
-        """Return read marks and drafts."""
-        return self._desk
-
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
-        return self._desk.read_to(thread)
+        return self.desk.read_to(thread)
 
     def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
         """Note that a thread was read up to a message. A mark only ever moves forward."""
-        return self._desk.mark_read(thread, received_no)
+        return self.desk.mark_read(thread, received_no)
 
     def draft(self, place: str) -> Draft | None:
         """Return what was begun at a place, e.g. in a thread; None for nothing."""
-        return self._desk.draft(place)
+        return self.desk.draft(place)
 
     def drafts(self) -> dict[str, Draft]:
         """Return all drafts by place, the one saved last first."""
-        return self._desk.drafts()
+        return self.desk.drafts()
 
     def save_draft(self, place: str, text: str, now_ms: float) -> Future[None]:
         """Keep what was begun at a place; an empty text drops it. Raises ``DraftRefused``."""
-        return self._desk.save_draft(place, text, now_ms)
+        return self.desk.save_draft(place, text, now_ms)
 
     def drop_draft(self, place: str) -> Future[None]:
         """Forget what was begun at a place: it was published, or given up."""
-        return self._desk.drop_draft(place)
+        return self.desk.drop_draft(place)
 
     # Peers
 
@@ -318,11 +308,6 @@ class Local:
         self._clocks.clear()
         return self._submit(lambda: self._write_run(is_dirty=True))
 
-    @property
-    def log_end(self) -> LogEnd | None:
-        """Return a message that the log had for good: the newest own one, or the last of a run."""
-        return self._log_end
-
     def note_published(self, end: LogEnd) -> None:
         """Note, unflushed, that the log ends with an own message. For the writer thread."""
         with suppress(*_LASTING):
@@ -336,7 +321,7 @@ class Local:
         self._generation += 1
         self._clocks.clear()
         self._write_run(is_dirty=not self._is_clean)
-        if self._log_end is not None:
+        if self.log_end is not None:
             self._write_log_end(end)
 
     def note_replaced_log(self) -> None:
@@ -348,7 +333,7 @@ class Local:
         self._write_run(is_dirty=not self._is_clean)
         self._write_log_end(None)
         # Numbers of receipt mean nothing in another log.
-        self._desk.forget_all_marks()
+        self.desk.forget_all_marks()
         self._guard = Guard(is_guarded=True)
         self._write_guard(self._guard)
 
@@ -370,7 +355,7 @@ class Local:
             self._db.execute("DELETE FROM log_seen")
             if end is not None:
                 self._db.execute("INSERT INTO log_seen VALUES(1,?,?)", (end.received_no, end.key))
-        self._log_end = end
+        self.log_end = end
 
     @property
     def has_unsaved(self) -> bool:

@@ -86,12 +86,10 @@ class Store:
         self.formats = formats
         self._clock_ms: Callable[[], float] = wall_clock_ms
         self._opened = ExitStack()
-        self._is_closed = False
         self._own: FeedId | None = None
         self.faults: TroubleWatch
         self._verifies_all = False
         self._is_deciding = False
-        self._on_audit: Callable[[AuditNews], None] = _drop_notice
         self._log_writer: LogWriter
         self._engine: FoldEngine
         self._folding = Folding(lambda: self._engine, self._submit)
@@ -134,14 +132,22 @@ class Store:
         store._clock_ms = clock_ms
         store.faults = TroubleWatch(clock_ms, on_trouble)
         store._verifies_all = verify == "all"
-        store._on_audit = on_audit or _drop_notice
         with ExitStack() as opened:
             store._open_files(binding, views, further, on_notice or _drop_notice, opened)
             store._threads = SignatureThreads(signature_threads)
             opened.callback(store._threads.close)
             store._writer.start()
             opened.callback(store._writer.close)
-            store._auditor = Auditor(store.log, formats, store._make_register())
+            register = AuditRegister(
+                store.log,
+                store._log_writer,
+                store._folding,
+                store.local,
+                lambda job: store._submit_write(job, store._auditing),
+                on_audit or _drop_notice,
+                store.is_receiving,
+            )
+            store._auditor = Auditor(store.log, formats, register)
             opened.callback(store._auditor.close)
             store._auditor.start()
             store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
@@ -151,7 +157,6 @@ class Store:
 
     def close(self) -> None:
         """Finish all accepted work, close the files and let another process have the directory."""
-        self._is_closed = True
         self._opened.close()
         self._folding.close()
 
@@ -218,11 +223,8 @@ class Store:
 
     def bind_own(self, feed: FeedId) -> None:
         """Bind the directory to the own feed, for good. Raises ``WrongIdentity``."""
-        if self._own is None:
-            self._submit(lambda: self._bind(feed)).result()
         if self._own != feed:
-            assert self._own is not None, "the feed was just bound"
-            raise WrongIdentity(self._own, feed)
+            self._submit(lambda: self._bind(feed)).result()
 
     @property
     def trouble(self) -> Trouble | None:
@@ -279,9 +281,8 @@ class Store:
         try:
             with self.faults.watching(is_proof=False), writing():
                 decided = decide(claims, self.formats, log, self._threads, self._own)
-                log.append(
-                    decided.messages, decided.forks, decided.unaudited, now_ms=self._now_ms()
-                )
+                now_ms = self._now_ms()
+                log.append(decided.messages, decided.forks, decided.unaudited, now_ms=now_ms)
         finally:
             self._is_deciding = False
         if decided.messages:
@@ -296,7 +297,9 @@ class Store:
         ready: list[Task[Publication, list[Message]]] = []
         for task in tasks:
             try:
-                self._may_publish(task.asked.identity.id)
+                if self.local.guard().is_guarded:
+                    raise PublishGuarded
+                self._bind(task.asked.identity.id)
             except StoreError as error:
                 task.future.set_exception(error)
             else:
@@ -317,33 +320,13 @@ class Store:
             self._log_writer.follow_clock(now_ms, self._folding.fold_again)
         return now_ms
 
-    def _may_publish(self, feed: FeedId) -> None:
-        if self.local.guard().is_guarded:
-            raise PublishGuarded
-        if self._own is None:
-            self._bind(feed)
-        elif self._own != feed:
-            raise WrongIdentity(self._own, feed)
-
     def _bind(self, feed: FeedId) -> None:
         if self._own is None:
             with writing():
                 bind_feed(self._log_writer, feed)
             self._own = feed
-
-    def _views_damaged(self, reason: str) -> None:
-        self._folding.fold_soon(reason)
-
-    def _make_register(self) -> AuditRegister:
-        return AuditRegister(
-            self.log,
-            self._log_writer,
-            self._folding,
-            self.local,
-            lambda job: self._submit_write(job, self._auditing),
-            self._on_audit,
-            self.is_receiving,
-        )
+        elif self._own != feed:
+            raise WrongIdentity(self._own, feed)
 
     def _submit(self, job: Job) -> Future[None]:
         return self._writer.submit(self._noting, job)
@@ -365,17 +348,27 @@ class Store:
         on_notice: Callable[[str], None],
         opened: ExitStack,
     ) -> None:
-        directory = self.directory
+        directory, on_fault = self.directory, self.faults.note_fault
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
         # Before anything is brought forward: an older version could not go back to half of it.
         refuse_newer_files(directory)
         with opening(directory / LOG_FILE):
-            self._open_log(binding, opened)
+            db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
+            opened.callback(db.close, True)
+            self.log = Log(directory / LOG_FILE, on_fault)
+            opened.callback(self.log.close)
+            self._log_writer = LogWriter(db, self.log)
+            check_binding(directory, self._log_writer, binding)
+            self._own = bound_feed(self._log_writer)
         is_local_new = is_absent(directory / LOCAL_FILE)
         with opening(directory / LOCAL_FILE):
-            self._open_local(opened)
+            db = open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)
+            opened.callback(db.close, True)
+            readers = Readers(directory / LOCAL_FILE, on_fault)
+            opened.callback(readers.close)
+            self.local = Local(db, readers, self._submit_write, self._flush_log)
         with opening(directory / BLOBS_FOLDER):
             self.blobs = Blobs.open(directory / BLOBS_FOLDER)
         with opening(directory / LOG_FILE):
@@ -383,7 +376,6 @@ class Store:
                 on_notice("This log is not the one this folder had; publishing waits for peers.")
                 self.local.note_replaced_log()
             # What goes wrong with views.db itself is mended, so that a fault here is the log's.
-            on_fault = self.faults.note_fault
             self._engine = FoldEngine(
                 directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_fault
             )
@@ -391,27 +383,11 @@ class Store:
             for file in further:
                 engine = self._folding.open(directory, file, self.log, on_notice, on_fault)
                 opened.callback(engine.close)
-                self.further[file.name] = Views(self.log, engine, self._views_damaged)
+                self.further[file.name] = Views(self.log, engine, self._folding.fold_soon)
             if self.log.last_no:
                 self._now_ms()
         others = self._folding.further.values()
-        self.views = Views(self.log, self._engine, self._views_damaged, others)
-
-    def _open_log(self, binding: Binding, opened: ExitStack) -> None:
-        db = open_for_writing(self.directory / LOG_FILE, LOG_SCHEMA)
-        opened.callback(db.close, True)
-        self.log = Log(self.directory / LOG_FILE, self.faults.note_fault)
-        opened.callback(self.log.close)
-        self._log_writer = LogWriter(db, self.log)
-        check_binding(self.directory, self._log_writer, binding)
-        self._own = bound_feed(self._log_writer)
-
-    def _open_local(self, opened: ExitStack) -> None:
-        db = open_for_writing(self.directory / LOCAL_FILE, LOCAL_SCHEMA)
-        opened.callback(db.close, True)
-        readers = Readers(self.directory / LOCAL_FILE, self.faults.note_fault)
-        opened.callback(readers.close)
-        self.local = Local(db, readers, self._submit_write, self._flush_log)
+        self.views = Views(self.log, self._engine, self._folding.fold_soon, others)
 
     def _flush_log(self) -> LogEnd:
         self._log_writer.flush()

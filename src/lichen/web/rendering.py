@@ -27,7 +27,6 @@ from lichen.node.posts.entries import read_entry
 from lichen.people.faces import Face
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
-from lichen.text.pieces import readable_pieces
 from lichen.web.assets import Assets
 from lichen.web.forms import draw_once
 from lichen.web.keys import letters_of
@@ -37,7 +36,7 @@ from lichen.web.places import Tab
 from lichen.web.text.files import Files, file_path, show_files
 from lichen.web.text.length import folded_at
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import join_pieces, render
+from lichen.web.text.markdown import render, render_long
 from lichen.web.text.rendered import RenderCache
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
@@ -173,8 +172,7 @@ class Renderer:
     @jinja2.pass_context
     def _long_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:
         """Render a public text of any length; without a key, one that is not published yet."""
-        pieces = (self._pieces.html(key or "", piece) for piece in readable_pieces(text))
-        return _with_files(context, join_pieces(pieces), key)
+        return _with_files(context, render_long(text, partial(self._pieces.html, key or "")), key)
 
 
 @jinja2.pass_context

@@ -9,20 +9,17 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.feed.boxes.curves import curve_keys
-from lichen.feed.boxes.envelope import SLOTS_MAX, box2, cloak, unbox2, unbox2_with
+from lichen.feed.boxes.envelope import SLOTS_MAX, box2, cloak, unbox2
 from lichen.feed.boxes.hidden import BoxError
 from lichen.feed.boxes.recipients import (
     DIRECT_SCHEME,
     GROUP_SCHEME,
     Recipient,
     direct_recipients,
-    recipients_in_po_box,
-    recipients_of_po_box,
 )
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
-from lichen.feed.uris import KeyUri, parse_uri
 
 Vectors = Callable[[str], list[dict[str, Any]]]
 
@@ -47,7 +44,7 @@ def test_envelopes_are_those_of_envelope_js(vectors: Vectors) -> None:
         for recipient in recipients:
             opened = unbox2(data, *place, [KEYS[0], recipient])
             assert opened is not None
-            assert opened.plain == unbox2_with(data, *place, opened.read_key) == plain
+            assert opened.plain == plain
             assert opened.read_key == a2b_base64(case["read_key"])
             assert opened.recipient == recipient
         assert cloak(case["message"], opened.read_key) == a2b_base64(case["cloaked"])
@@ -66,15 +63,6 @@ def test_direct_keys_are_those_of_javascript_peers_whatever_they_sort(vectors: V
         assert len(keys) == (1 if case["sorts_as_bytes"] else 2)
         sorts.add(case["sorts_as_bytes"])
     assert sorts == {True, False}
-
-
-def test_po_box_keys_are_those_of_javascript_peers(vectors: Vectors) -> None:
-    for case in vectors("envelope/po-box-keys.json"):
-        writer, uri = generate_identity(a2b_base64(case["seed"])), parse_uri(case["po_box"])
-        assert isinstance(uri, KeyUri)
-        keys = recipients_of_po_box(curve_keys(writer), uri.key)
-        assert keys[0].key == a2b_base64(case["key"])
-        assert recipients_in_po_box(uri.key, a2b_base64(case["secret"]), writer.id) == keys
 
 
 @given(
@@ -117,7 +105,6 @@ def test_an_envelope_that_was_cut_or_has_grown_does_not_open() -> None:
     data = box2(HIDDEN, ME.id, None, [KEYS[1]], message_key=b"m" * 32)
     for wrong in [data[:size] for size in range(len(data))] + [data + b"\0"]:
         assert unbox2(wrong, ME.id, None, [KEYS[1]]) is None
-        assert unbox2_with(wrong, ME.id, None, b"r" * 32) is None
 
 
 def test_a_group_is_looked_for_in_the_first_slot_alone() -> None:
@@ -159,8 +146,6 @@ def test_one_shares_a_key_with_oneself_that_follows_from_the_identity() -> None:
 def test_nobody_shares_a_key_with_an_id_that_is_none() -> None:
     keys = curve_keys(ME)
     assert direct_recipients(keys, feed_id_from_bytes(bytes(32))) == ()
-    assert recipients_of_po_box(keys, bytes(32)) == ()
-    assert recipients_in_po_box(b"p" * 32, keys.secret, feed_id_from_bytes(bytes(32))) == ()
 
 
 def test_nothing_secret_is_shown() -> None:

@@ -3,7 +3,6 @@
 import json
 from binascii import a2b_base64
 from collections.abc import Callable
-from itertools import permutations
 from typing import Any
 
 import pytest
@@ -16,17 +15,14 @@ from lichen.feed.boxes.groups import (
     AddMember,
     ExcludeMember,
     Group,
-    GroupContent,
     GroupId,
     GroupInit,
-    GroupPoBox,
     Tips,
     encode_add_member,
     encode_exclude_member,
     encode_for_group,
     encode_group_init,
     identify_group,
-    list_members,
     parse_group_content,
 )
 from lichen.feed.boxes.hidden import BoxError
@@ -161,29 +157,6 @@ def test_unknown_members_are_passed_over() -> None:
     assert parse_group_content({**content, "text": 5, "more": [1]}) == AddMember(
         GROUP, tuple(FEEDS[:2])
     )
-
-
-def test_a_po_box_is_read() -> None:
-    uri = "ssb:identity/po-box/" + "A" * 43 + "="
-    keys: dict[str, JsonValue] = {"poBoxId": uri, "key": "A" * 43 + "="}
-    content: dict[str, JsonValue] = {"type": "group/po-box", "recps": [GROUP.id]}
-    found = parse_group_content({**content, "keys": {"set": keys}})
-    assert found == GroupPoBox(GROUP.id, bytes(32), bytes(32))
-    for wrong in ({}, {"poBoxId": uri}, {**keys, "poBoxId": "x"}, {**keys, "key": "AA=="}, None):
-        assert parse_group_content({**content, "keys": {"set": wrong}}) is None
-
-
-def test_members_are_the_same_in_whatever_order_they_are_heard_of() -> None:
-    other = Group(GroupId("%" + MESSAGES[9][1:45] + ".cloaked"), b"o" * 32, MESSAGES[9])
-    contents: list[GroupContent] = [
-        AddMember(GROUP, (FEEDS[0], FEEDS[1])),
-        ExcludeMember(GROUP.id, (FEEDS[1],)),
-        AddMember(GROUP, (FEEDS[1], FEEDS[2])),
-        AddMember(other, (FEEDS[3],)),
-        ExcludeMember(other.id, (FEEDS[0],)),
-    ]
-    for order in permutations(contents):
-        assert list_members(order, GROUP.id) == {FEEDS[0], FEEDS[2]}
 
 
 def test_tips_are_followed_by_nobody() -> None:

@@ -5,6 +5,7 @@ import asyncio
 from lichen.apps.articles.reading import cause_of, find_article, list_articles, read_text
 from lichen.apps.articles.writing import publish_article
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
 from lichen.node.paths import segment_of
 from lichen.node.posts.asking import Options, message_at, number_in
@@ -53,7 +54,10 @@ async def show_article(visit: Visit) -> Answer:
 
 async def watch_text(visit: Visit) -> JsonValue:
     """Tell a page that waits for a text whether it still has to."""
-    blob = (await find_article(visit.peer, visit.query.get("id"))).blob
+    try:
+        blob = (await find_article(visit.peer, visit.query.get("id"))).blob
+    except ApiError:
+        blob = None
     return {"version": "waiting" if blob and visit.peer.blobs.size(blob) is None else "done"}
 
 

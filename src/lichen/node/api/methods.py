@@ -11,7 +11,7 @@ import msgspec
 
 from lichen import __version__
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import Message, MsgId
+from lichen.feed.message import MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
@@ -50,8 +50,8 @@ async def manifest(call: OwnCall) -> JsonValue:
 async def publish(call: OwnCall) -> Item:
     """Publish one content; return the message once it is durable."""
     content = call.args[0] if call.args else None
-    messages = await call.service.publish([_with_options(content)])
-    return _key_value(call, messages[0])
+    (stored,) = await call.peer.publish([_with_options(content)])
+    return Encoded(encode_for_program(call.service.store.log, stored))
 
 
 def _with_options(content: JsonValue) -> JsonValue:
@@ -71,12 +71,6 @@ async def publish_many(call: OwnCall) -> JsonValue:
         raise ApiError("usage", N_("{method} takes a list of contents.", method="publishMany"))
     messages = await call.service.publish(contents)
     return [{"key": message.key, "sequence": message.sequence} for message in messages]
-
-
-def _key_value(call: OwnCall, message: Message) -> Encoded:
-    stored = call.service.store.log.get(message.key)
-    assert stored is not None, "a published message is in the log"
-    return Encoded(encode_for_program(call.service.store.log, stored))
 
 
 async def get(call: OwnCall) -> Item:

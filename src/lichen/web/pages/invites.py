@@ -4,7 +4,6 @@ import asyncio
 from contextlib import suppress
 from urllib.parse import urlencode
 
-from lichen.apps.social.pages.welcome import show_retry
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
@@ -46,8 +45,10 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
             return Shown("web/join.html", data | question)
         joined = await finish(joining.join(visit.service, invite))
     except ApiError as fault:
-        if back_of(visit) == "/welcome":
-            return await show_retry(visit.for_app("social"), text, fault)
+        for app in visit.service.apps:
+            for page in app.pages:
+                if page.retry_invite and page.path == back_of(visit):
+                    return await page.retry_invite(visit.for_app(app.name), text, fault)
         return Shown("web/join.html", data | {"fault": fault}, 400)
     if isinstance(invite, invites.PeerAddress) or back_of(visit) != "/network":
         return Moved(back_of(visit))

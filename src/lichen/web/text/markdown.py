@@ -7,7 +7,8 @@ links. At the end an exact list of tags and attributes decides what remains, wha
 
 import html
 import re
-from collections.abc import Iterable, Iterator, Sequence
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import cast
 
 import nh3
@@ -15,12 +16,15 @@ from markdown_it.rules_core import StateCore
 from markdown_it.token import Token
 
 from lichen.text.parser import Parser, has_room_for_tables, make_text
+from lichen.text.pieces import readable_pieces
 from lichen.text.reading import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
 
 PICTURES_MAX = 16
 """Pictures of one post that are shown; further ones are links. To show one is to ask the people
 near for it, and no stranger shall make me ask for hundreds by being displayed."""
+LONG_TEXT_S_MAX = 0.6
+"""Processor time for one long text. The longest article takes 0.4 s; a hostile one took 12 s."""
 
 TAGS = frozenset(
     {"a", "blockquote", "br", "code", "em", "hr", "img", "p", "pre", "s", "strong"}
@@ -60,6 +64,15 @@ def render(text: str, links: Links, *, is_piece: bool = False) -> str:
     parser = _PARSER if has_room_for_tables(text) else _PARSER_WITHOUT_TABLES
     env = {"links": links, "pictures": iter(range(PICTURES_MAX)), "is_piece": is_piece}
     return _cleaner.clean(parser.render(text, env))
+
+
+def render_long(text: str, render_piece: Callable[[str], str]) -> str:
+    """Return a text of any length as HTML; what is left when its time is over stays plain."""
+    end_s = time.thread_time() + LONG_TEXT_S_MAX
+    return join_pieces(
+        render_piece(piece) if time.thread_time() < end_s else plain(piece)
+        for piece in readable_pieces(text)
+    )
 
 
 def join_pieces(pieces: Iterable[str]) -> str:

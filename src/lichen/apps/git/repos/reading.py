@@ -18,7 +18,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.abouts import parse_about
-from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, choose_value
+from lichen.people.circle import circle_of
+from lichen.people.rules import NAME_CHARACTERS_MAX, Claim, believable_ms, rank_names
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line
@@ -149,8 +150,12 @@ def _name_of(peer: Peer, repo: Repo) -> str:
         Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
         for author, value in given.items()
     ]
-    claims = [claim for claim in claims if not is_blocked(peer, claim.author)]
-    return choose_value(claims, peer.id, repo.owner) or ""
+    circle, private = circle_of(peer, peer.id), peer.private_names().get(repo.id)
+    heard = [
+        each for each in claims if each.author == repo.owner or each.author not in circle.hidden
+    ]
+    names = rank_names(heard, peer.id, circle.follows, repo.owner, private)
+    return names[0].text if names else ""
 
 
 def list_repos(

@@ -27,6 +27,7 @@ from lichen.apps.social.pages.reading import (
 from lichen.apps.social.pages.welcome import (
     leave_welcome,
     name_oneself,
+    show_retry,
     show_welcome,
     watch_welcome,
 )
@@ -59,7 +60,7 @@ PAGES: tuple[Page, ...] = (
     Page("/people/{feed}/edit", save_profile, "POST"),
     Page("/search", show_search),
     Page("/search", search_typed, "POST"),
-    Page("/welcome", show_welcome),
+    Page("/welcome", show_welcome, retry_invite=show_retry),
     Page("/welcome", leave_welcome, "POST"),
     Page("/welcome/name", name_oneself, "POST"),
 )
