@@ -1,4 +1,4 @@
-"""What is not sorted into the views yet, told on standard error by commands that read from them."""
+"""What is not indexed in the views yet, told on standard error by commands that read from them."""
 
 from typing import TYPE_CHECKING
 

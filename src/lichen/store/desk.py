@@ -134,7 +134,7 @@ class Desk:
         self._db.execute("DELETE FROM read_marks")
 
     def _forget_marks(self) -> None:
-        """Let go of the marks of threads that were read longest ago."""
+        """Drop the marks of threads that were read longest ago."""
         read_first = list(islice(self._read_marks, len(self._read_marks) - READ_MARKS_KEPT))
         for thread in read_first:
             del self._read_marks[thread]

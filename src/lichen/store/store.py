@@ -123,7 +123,7 @@ class Store:
 
         ``verify="all"`` leaves no signature to the audit from now on. ``on_audit`` is told from
         the writer thread what the audit has come to, once it is written.
-        ``on_notice`` is told in words, also from the writer thread, what was repaired without
+        ``on_notice`` hears, also from the writer thread, what was repaired without
         asking. ``on_trouble`` is told there when writing begins to fail, and when it works again
         (None). ``signature_threads`` check signatures beside the writer: by default one for each
         further core.

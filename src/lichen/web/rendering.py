@@ -49,7 +49,7 @@ SHORT_ID_CHARACTERS = 7
 class Frame(msgspec.Struct, frozen=True):
     """What every page shows around its own matter.
 
-    ``state`` is the line's, for the bar; ``folding`` tells what is not sorted into the views of
+    ``state`` is the line's, for the bar; ``folding`` tells what is not indexed in the views of
     these names yet, or into any, None if everything is. ``waiting`` tells how far it is until one
     can publish, None if one can. ``is_checked`` tells of a message in the log whether its signature
     was, ``copies`` how many peers have an own one. ``files`` knows the files that texts link.

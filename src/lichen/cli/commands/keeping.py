@@ -23,7 +23,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
 ASIDE = "aside"
-"""The stage in which a running peer lets go of its folder."""
+"""The stage in which a running peer releases its folder."""
 RATE_S_MIN = 1.0
 """A rate is told once it was measured over so long."""
 SHOWN_MAX = 20

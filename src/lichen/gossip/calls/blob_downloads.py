@@ -74,7 +74,7 @@ class BlobDownloads(CallPart):
     def _give_up(
         self, session: Session, download: Download, reason: str | None, now: float, *, is_lie: bool
     ) -> None:
-        """Let go of a download; with a reason its call is still to be ended."""
+        """Drop a download; with a reason its call is still to be ended."""
         parts = self._parts
         if reason is not None:
             session.end_call(parts.out, download.call, reason)

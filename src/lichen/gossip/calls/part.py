@@ -43,7 +43,7 @@ class CallPart:
         """Call a peer that has just connected, if there is something to ask."""
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Let go of what was exchanged on a connection that is closed."""
+        """Drop what was exchanged on a connection that is closed."""
 
 
 def first_option(args: bytes) -> Mapping[str, object]:

@@ -92,7 +92,7 @@ class Calls:
             part.connected(session, now)
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Let go of all that was exchanged on a connection."""
+        """Drop all that was exchanged on a connection."""
         for part in self._table:
             part.disconnected(session, now)
         for kind in self.timers:

@@ -137,13 +137,13 @@ class Lifecycle:
         return "duplicate-connection" if old.is_client == we_dial else None
 
     def on_disconnected(self, event: Disconnected, now: float) -> None:
-        """Let go of a connection that is gone."""
+        """Drop a connection that is gone."""
         session = self._parts.sessions.get(event.connection)
-        if session is not None:  # else we had closed it, and let go of it then
+        if session is not None:  # else we had closed it, and dropped it then
             self._forget(session, event.reason, now)
 
     def close(self, session: Session, reason: str, now: float) -> None:
-        """Close a connection and let go of it."""
+        """Close a connection and drop it."""
         if session.connection in self._parts.sessions:
             self._parts.out.append(Close(session.connection, reason))
             self._forget(session, reason, now)
@@ -304,7 +304,7 @@ class Lifecycle:
             self._parts.out.append(Notify("nearby-gone", peer=peer))
 
     def check_nearby(self, _connection: ConnectionId, now: float) -> None:
-        """Let go of peers that have not been seen for a while."""
+        """Drop peers that have not been seen for a while."""
         peers, addresses = self._staging.take_gone(now)
         for address in addresses:
             self._schedule.left(address)

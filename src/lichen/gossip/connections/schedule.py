@@ -175,7 +175,7 @@ class Schedule:
             self._remove(entry)
 
     def forget(self, address: str) -> None:
-        """Let go of an address; it need not be known."""
+        """Drop an address; it need not be known."""
         entry = self._entries.get(address)
         if entry is not None:
             self._remove(entry)

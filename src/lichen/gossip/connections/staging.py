@@ -75,7 +75,7 @@ class Staging:
         return True
 
     def drop_worst(self, peer: FeedId) -> list[str]:
-        """Let go of addresses of a peer that are too many; return them."""
+        """Drop addresses of a peer that are too many; return them."""
         sightings = self._peers.get(peer, {})
         dropped = []
         while len(sightings) > STAGED_ADDRESSES_MAX:
@@ -85,11 +85,11 @@ class Staging:
         return dropped
 
     def drop(self, peer: FeedId) -> list[str]:
-        """Let go of a peer; return its addresses."""
+        """Drop a peer; return its addresses."""
         return list(self._peers.pop(peer, ()))
 
     def take_gone(self, now: float) -> tuple[list[FeedId], list[str]]:
-        """Let go of what was not seen for long; return the peers and the addresses."""
+        """Drop what was not seen for long; return the peers and the addresses."""
         peers, addresses = [], []
         for peer, sightings in list(self._peers.items()):
             for sighting in list(sightings.values()):

@@ -381,7 +381,7 @@ class World:
                 self.tell(end.owner, events.Disconnected(end.connection, reason))
 
     def _forget(self, end: End) -> None:
-        """Let go of an end; what has not left is dropped, and the uplink is free for others."""
+        """Drop an end; what has not left is dropped, and the uplink is free for others."""
         end.is_alive = False
         owner = end.owner
         del owner.ends[end.connection]

@@ -117,7 +117,7 @@ class Healer:
         return isinstance(status, dict) and bool(status.get("damage"))
 
     async def _alone(self) -> None:
-        """Wait until the peer lets go of its folder; if it does not, taking the lock says so."""
+        """Wait until the peer releases its folder; if it does not, taking the lock says so."""
         deadline = time.monotonic() + PEER_S_MAX
         while time.monotonic() < deadline:
             if not is_locked(self._home.directory):

@@ -65,7 +65,7 @@ async def set_quota(service: "Service", quota: int) -> None:
 async def make_room(service: "Service") -> int:
     """Throw blobs away if there are too many; return how many went.
 
-    While messages are still being sorted in nobody knows whose they are, and all stay for now.
+    While messages are still being indexed nobody knows whose they are, and all stay for now.
     """
     async with service.alone("blobs.room"):
         quota, total = quota_of(service), service.store.blobs.total_bytes

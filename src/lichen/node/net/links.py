@@ -269,11 +269,11 @@ class Handshakes:
         self._links[link] = None
 
     def complete(self, link: Link) -> None:
-        """Let go of a link that is ready for calls."""
+        """Drop a link that is ready for calls."""
         self._links.pop(link, None)
 
     def fail(self, link: Link, reason: str) -> None:
-        """Let go of a link that is none any more, and count why."""
+        """Drop a link that is none any more, and count why."""
         if link in self._links:
             del self._links[link]
             self.count(reason)

@@ -93,7 +93,7 @@ class Attendants:
                 del audience.calls[visitor]
 
     def forget(self, visitor: Visitor) -> None:
-        """Let go of a peer that is gone."""
+        """Drop a peer that is gone."""
         self._notices.calls.pop(visitor, None)
         self._lists.calls.pop(visitor, None)
         self.announce(visitor, is_here=False)

@@ -1,7 +1,7 @@
 """Writing down what the audit finds: all of it in the writer thread, the log last.
 
 If a signature does not hold, its feed is cut off before it. Power may fail between any two steps,
-so they come in this order, each flushed: what was received is; the views let go of the messages
+so they come in this order, each flushed: what was received is; the views drop the messages
 (those that know how take them out, the others are made anew); this machine notes who sent them, and
 stops trusting what it remembers of the peers, as after any loss; the messages leave the log. What
 is left undone is found again by the next audit.

@@ -178,7 +178,7 @@ def agreed(db: apsw.Connection, name: str, log: Log) -> tuple[tuple[Interval, ..
 def _are_held(log: Log, keys: Keys) -> bool:
     """Tell whether the log has these keys, or soon will have.
 
-    Views let go of messages before the log does: if that was interrupted, it still has messages for
+    Views drop messages before the log does: if that was interrupted, it still has messages for
     which an empty key is noted, and the audit comes to them again.
     """
     held = {stored.received_no: stored for stored in log.at_numbers(list(keys))}

@@ -67,7 +67,7 @@ async def show_search(visit: Visit) -> Answer:
         else:
             data["asked"] = found
         if not after:
-            # Whose id begins so is known once it is sorted in who follows whom; a page is soon.
+            # Whose id begins so is known once the contacts are indexed; a page is soon.
             with suppress(TimeoutError):
                 data |= await asyncio.wait_for(_beside(visit, query), SLOW_S_MAX)
     return Shown("social/search.html", data | await _about_people(visit, data))

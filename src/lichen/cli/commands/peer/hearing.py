@@ -2,7 +2,6 @@
 
 import asyncio
 import time
-from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -22,8 +21,6 @@ if TYPE_CHECKING:
 
 WAITING_MAX = 1000
 SUM_S = 1.0
-
-Words = Callable[[JsonValue, Names], str]
 
 
 class Hearing:
@@ -92,9 +89,7 @@ class Hearing:
                 words += "  " + self._out.style(_("not checked yet"), "dim")
             await self._line(words)
             return
-        await names.learn(
-            ref for ref in (text_member(notice, "peer"), text_member(notice, "feed")) if ref
-        )
+        await names.learn(filter(None, _named_in(notice)))
         await self._line(notice_words(notice, names))
 
     async def _line(self, words: str) -> None:
@@ -144,13 +139,24 @@ def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
 
 def notice_words(notice: JsonValue, names: Names) -> str:
     """Return the line for one notice."""
-    topic = text_member(notice, "topic")
-    told = _TOPICS.get(topic)
-    if told is not None:
-        return told(notice, names)
-    who = text_member(notice, "peer") or text_member(notice, "feed")
-    parts = [topic, names.name(who) if who else "", clean_line(text_member(notice, "detail"), 100)]
-    return "  ".join(part for part in parts if part)
+    topic, detail = text_member(notice, "topic"), text_member(notice, "detail")
+    peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
+    if topic not in _TOPICS:
+        return "  ".join(filter(None, (topic, peer or feed, clean_line(detail, 100))))
+    if topic == "taken-back" and not peer:
+        return _("removed: messages of {name} with an invalid signature").format(name=feed)
+    return _TOPICS[topic].format(
+        name=feed or peer,
+        peer=peer,
+        sequence=int(number_member(notice, "sequence")),
+        reason=clean_line(_reason(notice, topic), 200),
+        address=clean_line(detail, 120),
+        blob=short_id(detail),
+    )
+
+
+def _named_in(notice: JsonValue) -> tuple[str, str]:
+    return text_member(notice, "peer"), text_member(notice, "feed")
 
 
 async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
@@ -166,104 +172,29 @@ async def _message_words(client: "Client", notice: JsonValue, names: Names) -> s
     return f"{names.name(feed)}: {what_words(item, names)}"
 
 
-def _connected(notice: JsonValue, names: Names) -> str:
-    return _("connected to {name}").format(name=names.name(text_member(notice, "peer")))
-
-
-def _introduced(notice: JsonValue, names: Names) -> str:
-    return _("introduced as {name}").format(name=names.name(text_member(notice, "peer")))
-
-
-def _disconnected(notice: JsonValue, names: Names) -> str:
-    return _("disconnected from {name}: {reason}").format(
-        name=names.name(text_member(notice, "peer")),
-        reason=clean_line(failure_words(text_member(notice, "detail")), 120)
-        or _("no reason given"),
-    )
-
-
-def _nearby(notice: JsonValue, names: Names) -> str:
-    return _("{name} is nearby. To connect: lichen connect {address}").format(
-        name=names.name(text_member(notice, "peer")),
-        address=clean_line(text_member(notice, "detail"), 120),
-    )
-
-
-def _nearby_gone(notice: JsonValue, names: Names) -> str:
-    return _("{name} is no longer nearby").format(name=names.name(text_member(notice, "peer")))
-
-
-def _lan_failed(notice: JsonValue, _names: Names) -> str:
-    return _detail(notice)
-
-
-def _refused(notice: JsonValue, names: Names) -> str:
-    return _("rejected message {sequence} of {name}: {reason}").format(
-        sequence=int(number_member(notice, "sequence")),
-        name=names.name(text_member(notice, "feed")),
-        reason=clean_line(_(text_member(notice, "detail")), 120),
-    )
-
-
-def _fork(notice: JsonValue, names: Names) -> str:
-    return _(
-        "the feed of {name} is forked at message {sequence}; new messages are not accepted"
-    ).format(
-        sequence=int(number_member(notice, "sequence")),
-        name=names.name(text_member(notice, "feed")),
-    )
-
-
-def _taken_back(notice: JsonValue, names: Names) -> str:
-    feed, peer = text_member(notice, "feed"), text_member(notice, "peer")
-    if not peer:
-        return _("removed: messages of {name} with an invalid signature").format(
-            name=names.name(feed)
-        )
-    return _("removed: messages of {name} with an invalid signature, sent by {peer}").format(
-        name=names.name(feed), peer=names.name(peer)
-    )
-
-
-def _store_failed(notice: JsonValue, _names: Names) -> str:
-    return _("messages could not be written: {reason}").format(reason=_detail(notice))
-
-
-def _store_works(_notice: JsonValue, _names: Names) -> str:
-    return _("messages can be written again")
-
-
-def _damaged(notice: JsonValue, _names: Names) -> str:
-    return _("damaged: {reason}. Repair it with: lichen fsck --heal").format(reason=_detail(notice))
-
-
-def _aside(_notice: JsonValue, _names: Names) -> str:
-    return _("pausing while the data is repaired; this peer resumes afterwards")
-
-
-def _blob(notice: JsonValue, _names: Names) -> str:
-    return _("fetched {blob}").format(blob=short_id(text_member(notice, "detail")))
-
-
-def _detail(notice: JsonValue) -> str:
+def _reason(notice: JsonValue, topic: str) -> str:
     """Return the detail of a notice in the language of the terminal."""
-    phrase = parse_phrase(member(notice, "phrase"))
-    return clean_line(WORDS.tell(phrase or text_member(notice, "detail")), 200)
+    detail = text_member(notice, "detail")
+    if topic == "disconnected":
+        return failure_words(detail) or _("no reason given")
+    if topic == "refused":
+        return _(detail)
+    return WORDS.tell(parse_phrase(member(notice, "phrase")) or detail)
 
 
-_TOPICS: dict[str, Words] = {
-    "connected": _connected,
-    "introduced": _introduced,
-    "disconnected": _disconnected,
-    "nearby": _nearby,
-    "nearby-gone": _nearby_gone,
-    "lan-failed": _lan_failed,
-    "refused": _refused,
-    "fork": _fork,
-    "taken-back": _taken_back,
-    "store-failed": _store_failed,
-    "store-works": _store_works,
-    "blob": _blob,
-    "aside": _aside,
-    "damaged": _damaged,
+_TOPICS = {
+    "connected": _("connected to {name}"),
+    "introduced": _("introduced as {name}"),
+    "disconnected": _("disconnected from {name}: {reason}"),
+    "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
+    "nearby-gone": _("{name} is no longer nearby"),
+    "lan-failed": "{reason}",
+    "refused": _("rejected message {sequence} of {name}: {reason}"),
+    "fork": _("the feed of {name} is forked at message {sequence}; new messages are not accepted"),
+    "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+    "store-failed": _("messages could not be written: {reason}"),
+    "store-works": _("messages can be written again"),
+    "blob": _("fetched {blob}"),
+    "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
+    "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
 }
