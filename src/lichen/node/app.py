@@ -79,6 +79,11 @@ async def _nothing() -> AsyncIterator[Item]:
         yield item
 
 
+def phrase_json(text: str) -> JsonValue:
+    """Return how a text was made, for a program that speaks another language; None: as it is."""
+    return to_json(text.to_json()) if isinstance(text, Phrase) else None
+
+
 class Call:
     """One call of a local program, as an app's method gets it.
 

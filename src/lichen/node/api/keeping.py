@@ -17,7 +17,7 @@ from lichen import __version__
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.node.app import Item, Method, OwnCall, answer, source, to_json
+from lichen.node.app import Item, Method, OwnCall, answer, phrase_json, source, to_json
 from lichen.node.carrying.steps import in_threads
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
@@ -30,7 +30,7 @@ from lichen.store.keeping.heal import Heal, settle_audit
 from lichen.store.keeping.report import Depth, Progress, Report
 from lichen.store.keeping.restore import Restore
 from lichen.store.lock import HEALER_FILE, is_locked
-from lichen.words import N_, Phrase
+from lichen.words import N_
 
 GENTLE_ROWS = 100
 """Messages that a check beside a running peer reads at once: some 5 ms of work."""
@@ -207,11 +207,6 @@ def formats_of(directory: Path, settings: Settings) -> dict[str, FeedFormat]:
         bound = read_binding(directory)
     hmac_key = settings.hmac_key or (bound.hmac_key if bound is not None else None)
     return {"classic": ClassicFormat(hmac_key)}
-
-
-def phrase_json(text: str) -> JsonValue:
-    """Return how a text was made, for a program that speaks another language; None: as it is."""
-    return to_json(text.to_json()) if isinstance(text, Phrase) else None
 
 
 def _depth(word: JsonValue) -> Depth:

@@ -15,11 +15,19 @@ from lichen.feed.message import MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
-from lichen.node.api import blobs, keeping, nearby, people, private, streams
+from lichen.node.api import nearby, people, streams
 from lichen.node.api.doctor import distrusted_peers, examine, free_bytes
-from lichen.node.api.files import import_file
-from lichen.node.api.keeping import phrase_json
-from lichen.node.app import App, Encoded, Item, Method, OwnCall, answer, source, to_json
+from lichen.node.app import (
+    App,
+    Encoded,
+    Item,
+    Method,
+    OwnCall,
+    answer,
+    phrase_json,
+    source,
+    to_json,
+)
 from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
@@ -242,15 +250,12 @@ METHODS: dict[str, Method] = {
     "lichen.nearby": answer(nearby.nearby, reads="always"),
     "lichen.lan": answer(nearby.lan, reads="without arguments"),
     "lichen.proxy": answer(nearby.proxy, reads="without arguments"),
-    **blobs.METHODS,
-    **keeping.METHODS,
-    **private.METHODS,
     "lichen.publishMany": answer(publish_many),
     "lichen.resolve": answer(resolve, reads="always"),
     "lichen.folding": answer(folding, reads="always"),
     "lichen.hear": source(hear),
     "lichen.doctor": answer(doctor, reads="always"),
-    "lichen.importFile": source(import_file),
+    "lichen.importFile": source(later("lichen.node.api.files:import_file")),
     "lichen.liftGuard": answer(lift_guard),
     "lichen.setHops": answer(set_hops, reads="without arguments"),
 }
@@ -263,6 +268,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     """
     return ChainMap(
         dict(METHODS),
+        *(later(f"lichen.node.api.{part}:METHODS") for part in ("blobs", "keeping", "private")),
         *(later(partial(_methods_for, app)) for app in apps),
         later("lichen.node.meeting.methods:METHODS"),
         later("lichen.node.carrying.methods:METHODS"),
