@@ -169,6 +169,49 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
     visit(scene)
 
 
+@pytest.mark.parametrize("withdraws", [False, True])
+def test_proposal_of_a_later_maintainer_replaces_nothing(
+    visit: Any, project: Any, writer: Any, withdraws: bool
+) -> None:
+    async def scene(house: Any) -> None:
+        made, owner = await project(house), writer(1)
+        key = owner.write(type="git-repo")
+        await house.receive(owner)
+        made.repo = await open_repo(made.peer, key)
+        base = made.work.commit("Base")
+        await made.push_as(owner, {MAIN: (theirs := made.work.commit("Theirs"))})
+        made.work.git("reset", "--hard", base)
+        ours = made.work.commit("Ours")
+        await made.push({MAIN: None if withdraws else ours})
+        owner.write(type="git-maintainers", repo=key, maintainers=[made.peer.id])
+        await house.receive(owner)
+        refs = (await made.mirror()).refs
+        assert refs.get(MAIN) == theirs
+        assert (ours in refs.values()) != withdraws
+
+        await made.push({MAIN: base})
+        assert (await made.mirror()).refs[MAIN] == base
+
+    visit(scene)
+
+
+def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, owner, friend = await project(house), writer(1), writer(2)
+        key = owner.write(type="git-repo")
+        await house.receive(owner)
+        made.repo = await open_repo(made.peer, key)
+        await writing.change_trust(made.peer, made.repo, [friend.id])
+        base, offered = made.work.commit("Base"), made.work.commit("Offer")
+        seen = await made.push_as(friend, {MAIN: offered})
+        await made.push_as(owner, {MAIN: base}, refsBranch=[seen])
+        mirror = await made.mirror()
+        assert mirror.refs == {MAIN: base}
+        assert [claim.sha for claim in mirror.decided.proposals.values()] == [offered]
+
+    visit(scene)
+
+
 def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         made, strangers = await project(house), [writer(number) for number in range(1, 9)]

@@ -50,6 +50,8 @@ class Update(msgspec.Struct, frozen=True):
     head: str | None = None
     is_partial: bool = False
     """More messages of the same push follow."""
+    is_proposal: bool = False
+    """It did not move the refs for its author, so git did not compare it with others' pushes."""
 
 
 class Named(msgspec.Struct, frozen=True):
@@ -102,6 +104,7 @@ def parse_update(
         indexes=_files(content.get("indexes")),
         head=head if is_ref_name(head) and head.startswith(HEADS) else None,
         is_partial=content.get("partial") is True,
+        is_proposal=content.get("proposal") is True,
     )
 
 

@@ -17,7 +17,7 @@ from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 Contains = Callable[[str, str], bool]
 """Tells whether the first object is the second one, or a commit that descends from it."""
 Clocks = Mapping[MsgId, Mapping[FeedId, int]]
-"""For each update: up to which sequence its author knew the updates of those who count."""
+"""For each update: up to which sequence it replaces the updates of those who count."""
 
 
 class Trust(msgspec.Struct, frozen=True):
@@ -72,17 +72,22 @@ def in_order(updates: Iterable[Update]) -> list[Update]:
 
 
 def clocks_of(ordered: Sequence[Update], counted: Collection[FeedId]) -> Clocks:
-    """Return what each update knew."""
+    """Return what each update replaces: all that its author knew, unless it is a proposal."""
     clocks: dict[MsgId, dict[FeedId, int]] = {}
+    known: dict[MsgId, dict[FeedId, int]] = {}
     last: dict[FeedId, dict[FeedId, int]] = {}
+    replaced: dict[FeedId, dict[FeedId, int]] = {}
     for update in ordered:
         clock = dict(last.get(update.author, {}))
         for link in update.after:
-            for author, sequence in clocks.get(link, {}).items():
+            for author, sequence in known.get(link, {}).items():
                 clock[author] = max(sequence, clock.get(author, 0))
         if update.author in counted:
             clock[update.author] = update.sequence
-        clocks[update.key] = last[update.author] = clock
+        known[update.key] = last[update.author] = clock
+        if not update.is_proposal:
+            replaced[update.author] = clock
+        clocks[update.key] = replaced.get(update.author, {})
     return clocks
 
 
@@ -96,13 +101,18 @@ def claims_of(ordered: Iterable[Update]) -> list[Claim]:
 
 
 def standing(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
-    """Return those claims on one ref that no other one knew of, newest first."""
+    """Return those claims on one ref that no other one replaces: newest first, proposals last."""
     latest = _latest(claims)
-    return [
+
+    def covers(new: Claim, claim: Claim) -> bool:
+        return clocks[new.update].get(claim.author, 0) >= claim.sequence
+
+    left = (
         claim
         for index, claim in enumerate(latest)
-        if all(clocks[new.update].get(claim.author, 0) < claim.sequence for new in latest[:index])
-    ]
+        if not any(covers(new, claim) for new in latest[:index])
+    )
+    return sorted(left, key=lambda claim: not covers(claim, claim))  # as only a proposal does not
 
 
 def decide(

@@ -26,6 +26,8 @@ def encode_chain(
     repo = push.mirror.repo
     blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.owner}
     blank |= {"refsBranch": [], "repoBranch": [repo.id], "partial": True}
+    if push.is_proposal:
+        blank["proposal"] = True
     blank = addressed(repo.recps, blank)
     chain = [blank | pack for pack in packs] or [dict(blank)]
     chain[0] |= {"refsBranch": [*basis.after], "repoBranch": [*basis.needs]}

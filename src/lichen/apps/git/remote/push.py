@@ -33,3 +33,5 @@ class Push(msgspec.Struct):
     """Called once the updates are published, also if there were none."""
     published: list[MsgId] = []
     """The updates, in order."""
+    is_proposal: bool = False
+    """It does not move the refs by itself."""

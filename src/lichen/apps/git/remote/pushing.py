@@ -80,7 +80,8 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None]) -> N
     }
     if push.refs:
         _set_head(peer, push, {**before, **push.refs})
-        if decides(mirror, peer.id):
+        push.is_proposal = not decides(mirror, peer.id)
+        if not push.is_proposal:
             await _restate(push, peer.id)
         await send(peer, push)
         push.notes.append(N_("Published as {id}", id=push.published[-1]))

@@ -12,7 +12,7 @@ from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
 from lichen.apps.git.repos import checking
 from lichen.apps.git.repos.bare import Record
 from lichen.apps.git.rules import Claim, Conflict, Trust
-from lichen.apps.git.running import lines_of, read_git
+from lichen.apps.git.running import lines_of, run_git
 from lichen.feed.message import FeedId
 
 
@@ -159,19 +159,25 @@ class Referee:
 
     async def _proposals(self, trust: Trust, decided: Decided) -> dict[str, Claim]:
         by_name = defaultdict(list)
+        shown = {each.other for each in decided.conflicts}
         for author, claims in decided.pushed.items():
-            if author not in trust.counted or trust.threshold > 1:
-                for name, claim in claims.items():
-                    if name not in decided.chosen or decided.chosen[name].sha != claim.sha:
-                        by_name[name].append(claim)
+            proposes = author not in trust.counted or trust.threshold > 1
+            # The others push over a person who counts only here, without force.
+            is_added = author != trust.owner and author not in trust.named
+            for name, claim in claims.items():
+                base = decided.chosen.get(name)
+                is_replaced = is_added and base is not None and claim not in shown
+                if (proposes or is_replaced) and (base is None or base.sha != claim.sha):
+                    by_name[name].append(claim)
         found: dict[str, Claim] = {}
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
             base = decided.chosen.get(name)
             if base and name.startswith(HEADS):
                 asked = lines_of(*unmerged, f"^{base.sha}")
-                said = await read_git(self._path, "rev-list", "--stdin", data=asked)
-                unmerged &= set(said.decode().split())
+                ended = await run_git(self._path, "rev-list", "--stdin", data=asked)
+                if ended.code == 0:  # a proposal beyond the limits must not close the repository
+                    unmerged &= set(ended.output.decode().split())
             found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}
         clashing = rules.clashing(found)
         return {ref: claim for ref, claim in found.items() if ref not in clashing}
