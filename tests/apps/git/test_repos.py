@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from lichen.apps.git import limits
+from lichen.apps.git.remote.pushing import publish_push
 from lichen.apps.git.repos import checking, keeping, reading, writing
 from lichen.apps.git.repos.finding import open_repo
 from lichen.apps.git.repos.mirror import open_mirror
@@ -37,7 +38,7 @@ class Objects:
 
     def add(self, kind: bytes, data: bytes) -> bytes:
         header, rest = (
-            [[b"", b"commit", b"tree", b"blob"].index(kind) << 4 | len(data) & 15],
+            [[b"", b"commit", b"tree", b"blob", b"tag"].index(kind) << 4 | len(data) & 15],
             len(data) >> 4,
         )
         while rest:
@@ -52,6 +53,17 @@ class Objects:
         return self.add(
             b"commit", b"tree %b\nauthor %b\ncommitter %b\n\nx\n" % (sha, who, who)
         ).hex()
+
+    def bomb(self) -> str:
+        tree = b"100644 x\0" + self.add(b"blob", b"")
+        for _ in range(10):
+            inner = self.add(b"tree", tree)
+            tree = b"".join(b"40000 %d\0%b" % (number, inner) for number in range(10))
+        return self.commit(tree)
+
+    def tag(self, kind: str, sha: str) -> str:
+        text = f"object {sha}\ntype {kind}\ntag t\ntagger T <t@example.org> 1 +0000\n\nx\n"
+        return self.add(b"tag", text.encode()).hex()
 
     def take(self) -> bytes:
         body = b"PACK\0\0\0\2" + len(self.entries).to_bytes(4) + b"".join(self.entries)
@@ -85,11 +97,7 @@ def bad_pushes() -> Any:
     )
     yield made.commit(b"100644 absent\0" + b"1" * 20), made.take(), ""
     yield made.add(b"blob", b"no commit").hex(), made.take(), ""
-    tree = b"100644 x\0" + made.add(b"blob", b"")
-    for _ in range(10):
-        inner = made.add(b"tree", tree)
-        tree = b"".join(b"40000 %d\0%b" % (number, inner) for number in range(10))
-    yield made.commit(tree), made.take(), ""
+    yield made.bomb(), made.take(), ""
 
 
 def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatch: Any) -> None:
@@ -110,6 +118,43 @@ def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatc
         sha = old.commit(b"040000 a\0" + old.add(b"tree", b"100644 b\0" + old.add(b"blob", b"b")))
         await made.push_as(other, {"refs/heads/old": sha, "refs/heads/../x": sha}, old.take())
         assert (await made.mirror()).refs == made.work.refs() | {"refs/heads/old": sha}
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("counts", [False, True])
+def test_bombs_become_no_tag_and_no_proposal(
+    visit: Any, project: Any, writer: Any, monkeypatch: Any, counts: bool
+) -> None:
+    monkeypatch.setattr(limits, "LISTING_BYTES_MAX", 4 << 20)
+
+    async def scene(house: Any) -> None:
+        made, other, pack = await project(house), writer(1), Objects()
+        await writing.change_trust(made.peer, made.repo, [other.id] * counts)
+        good = [pack.commit(b""), pack.tag("blob", pack.add(b"blob", b"key").hex())]
+        bomb = pack.tag("commit", pack.bomb())
+        await made.push_as(other, {f"refs/tags/{sha}": sha for sha in (*good, bomb)}, pack.take())
+        path = (await made.mirror()).path
+        listed = await read_git(path, "for-each-ref", "--format=%(objectname)")
+        assert listed.decode().split() == sorted(good)
+        with pytest.raises(ApiError, match="too many files"):
+            await publish_push(made.peer, made.repo, path, {"refs/tags/own": bomb})
+
+    visit(scene)
+
+
+def test_stranger_holds_back_no_ref(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other, stranger, pack = await project(house), writer(1), writer(2), Objects()
+        await writing.change_trust(made.peer, made.repo, [other.id])
+        first = made.work.commit("First")
+        await made.push_as(other, {MAIN: made.work.commit("Second")})
+        broken = [pack.commit(b"100644 %d\0%b" % (number, b"1" * 20)) for number in range(15)]
+        refs = {f"refs/heads/{sha[:9]}": sha for sha in (first, *broken)}
+        await made.push_as(stranger, refs, pack.take())
+        assert not (await made.mirror()).decided.proposals
+        await made.push_as(other, {MAIN: first}, packs=[])
+        assert (await made.mirror()).refs == {MAIN: first}
 
     visit(scene)
 

@@ -2,7 +2,7 @@
 
 QUOTA_BYTES = 2_000_000_000  # all bare repositories together, unless the owner sets another quota
 OBJECT_BYTES_MAX = 100 << 20  # one file: git holds several of this size while it resolves deltas
-LISTING_BYTES_MAX = 64 << 20  # all paths of a branch: a few trees can name billions of files
+LISTING_BYTES_MAX = 64 << 20  # all paths of a ref: a few trees can name billions of files
 PACK_BYTES_MAX = 5_000_000  # one published pack: still a blob when it is encrypted
 PACK_OBJECTS_MAX = 150_000  # its index has 28 bytes for each object, and must be a blob too
 PACKS_WANTED_MAX = 100  # asked of other peers at a time

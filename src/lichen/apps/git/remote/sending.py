@@ -54,7 +54,6 @@ async def send(peer: Peer, push: Push) -> None:
             await _publish(peer, push, chain, files)
             filler.record.taken.update(push.published)
             filler.record.whole.update(types)
-            filler.record.listable.update(dict.fromkeys(_branch_tips(push), True))
             filler.save()
             await reading.folded(peer)
     except ApiError:
@@ -80,10 +79,6 @@ async def _begun(peer: Peer, push: Push) -> tuple[list[Update], set[bytes]]:
     return begun, sent
 
 
-def _branch_tips(push: Push) -> set[str]:
-    return {sha for name, sha in push.refs.items() if sha and name.startswith(HEADS)}
-
-
 async def _check_tips(push: Push, tips: Sequence[str], known: Sequence[str]) -> dict[str, str]:
     """Return the types of the pushed objects. Raises ApiError."""
     types = await checking.types_of(push.path, tips)
@@ -93,11 +88,11 @@ async def _check_tips(push: Push, tips: Sequence[str], known: Sequence[str]) -> 
             N_("A part of the history is missing from this push."),
             N_("If this is a shallow clone, run git fetch --unshallow first."),
         )
-    for sha in _branch_tips(push):
-        if types[sha] != "commit":
+    for name, sha in push.refs.items():
+        if sha and name.startswith(HEADS) and types[sha] != "commit":
             raise refusal(N_("a branch must point to a commit"))
-        if not await checking.is_listable(push.path, sha):
-            raise refusal(N_("a branch has too many files"))
+    if len(await checking.find_listable(push.path, tips)) < len(tips):
+        raise refusal(N_("a branch or tag has too many files"))
     return types
 
 

@@ -45,9 +45,9 @@ class Record(msgspec.Struct):
     refused: dict[MsgId, str] = {}
     """Updates whose packs git refused, with its words."""
     whole: dict[str, str] = {}
-    """Objects below which everything is here, with their types."""
-    listable: dict[str, bool] = {}
-    """Whether the files of a commit can be listed within the limits."""
+    """Objects below which everything is here and whose files can be listed, with their types."""
+    unlistable: set[tuple[str, str]] = set()
+    """Objects with too many files, each after who proposed it; no one for pushes that count."""
     pinned: set[BlobId] = set()
     """Blobs that were pinned for it."""
     holders: dict[FeedId, float] = {}

@@ -8,10 +8,12 @@ import asyncio
 import hashlib
 from base64 import b64decode
 from collections.abc import Collection, Sequence
+from functools import partial
+from itertools import pairwise
 from pathlib import Path
 
 from lichen.apps.git import limits
-from lichen.apps.git.content import File
+from lichen.apps.git.content import File, is_sha
 from lichen.apps.git.repos.bare import scratch
 from lichen.apps.git.running import complaint_of, lines_of, read_git, run_git
 from lichen.feed.boxes.blobs import unbox_blob
@@ -25,6 +27,7 @@ PACK_MARK = b"PACK\0\0\0\2"
 TOO_LARGE = N_("a file is larger than 100 MiB, or unpacking takes too much time or room")
 NO_PACK = N_("the data is not a pack, or its checksum is wrong")
 NO_MODULES = N_("its .gitmodules is missing")
+_EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 _LACKS = ("unresolved delta", "did not receive expected object", NO_MODULES)
 _BLEMISHES = (
     "zeroPaddedFilemode", "zeroPaddedDate", "badTimezone", "badDate", "badEmail", "badName",
@@ -162,10 +165,36 @@ async def find_whole(
     return first + await find_whole(path, shas[half:], [*known, *first], halvings - 1)
 
 
-async def is_listable(path: Path, commit: str) -> bool:
-    """Tell whether the files of a commit can be listed within the limits."""
+async def find_listable(path: Path, shas: Sequence[str], halvings: int = -1) -> list[str]:
+    """Return those whole objects whose files can be listed within the limits.
+
+    A list that fails is halved as in ``find_whole``.
+    """
+    if not shas or await _are_listable(path, shas):
+        return list(shas)
+    half = len(shas) // 2
+    if not half or not halvings:
+        return []
+    first = await find_listable(path, shas[:half], halvings - 1)
+    return first + await find_listable(path, shas[half:], halvings - 1)
+
+
+async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
+    """List one tree, or how each differs from the one before: no tree is larger than that sum."""
+    read = partial(read_git, path, output_bytes=limits.LISTING_BYTES_MAX)
     try:
-        await read_git(path, "ls-tree", "-rtz", commit, output_bytes=limits.LISTING_BYTES_MAX)
+        asked = lines_of(*(f"{sha}^{{tree}}" for sha in shas))
+        said = await read("cat-file", "--batch-check=%(objectname)", "--buffer", data=asked)
+        trees = list(dict.fromkeys(filter(is_sha, said.decode().splitlines())))  # a blob has none
+        if len(trees) == 1:
+            await read("ls-tree", "-rtz", trees[0])
+        elif trees:
+            await read(
+                *("diff-tree", "--stdin", "-r", "-t", "-z"),
+                data=lines_of(*map(" ".join, pairwise([_EMPTY_TREE, *trees]))),
+                # Git collects a difference before it prints it, in a list of 8 bytes for each file.
+                environment={"GIT_ALLOC_LIMIT": str(limits.LISTING_BYTES_MAX // 32)},
+            )
     except ApiError:
         return False
     return True

@@ -44,7 +44,7 @@ async def keep(
         record = filler.record
         if checks_again or not record.is_cloned or not record.asked.issuperset(authors):
             record.refused = {}
-            record.listable = {sha: True for sha, is_so in record.listable.items() if is_so}
+            record.unlistable = set()
             record.is_cloned = True
             record.asked.update(authors)
             filler.save()

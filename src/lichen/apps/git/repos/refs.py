@@ -1,7 +1,7 @@
 """The refs of a repository as the viewer sees them: the rules, applied to what git has."""
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import msgspec
@@ -49,7 +49,7 @@ class Referee:
     def __init__(self, path: Path, record: Record) -> None:
         self._path, self._record = path, record
         self._contains: dict[tuple[str, str], bool] = {}
-        self._broken: set[str] = set()
+        self._broken: set[tuple[str, str]] = set()
         self._taken_count = 0
 
     async def decide(self, lineage: Sequence[History]) -> Decided:
@@ -63,7 +63,11 @@ class Referee:
             if len(named) > PROPOSALS_MAX and claim.author not in own.trust.counted:
                 del named[next(iter(named))]
         counting = [c for each in lineage for c in each.claims if c.author in each.trust.counted]
-        others = [[c for each in named.values() for c in each] for named in by_author.values()]
+        others: dict[str, list[Claim]] = {
+            author: [claim for each in named.values() for claim in each]
+            for author, named in by_author.items()
+            if author not in own.trust.counted
+        }
         await self._check_whole(counting, others)
         for history in lineage:
             await self._apply(history, decided)
@@ -82,30 +86,35 @@ class Referee:
         decided.proposals = await self._proposals(own.trust, decided)
         return decided
 
-    async def _check_whole(self, counting: list[Claim], others: Sequence[list[Claim]]) -> None:
-        whole = self._record.whole
-        if self._taken_count != len(self._record.taken):
-            self._taken_count, self._broken = len(self._record.taken), set()
-        shas = {claim.sha for claims in (counting, *others) for claim in claims}
-        unknown = [sha for sha in shas if sha and sha not in whole and sha not in self._broken]
-        types = await checking.types_of(self._path, unknown)
-        for claims in (counting, *others):
-            fresh = [
-                sha for claim in claims if (sha := claim.sha) and sha in types and sha not in whole
-            ]
-            if fresh:
+    async def _check_whole(self, counting: list[Claim], others: Mapping[str, list[Claim]]) -> None:
+        """Check new values. A failure holds for one person: good values can fail with bad ones."""
+        record, whole = self._record, self._record.whole
+        if self._taken_count != len(record.taken):
+            self._taken_count, self._broken = len(record.taken), set()
+        failed = self._broken | record.unlistable
+        unknown = {
+            who: dict.fromkeys(
+                c.sha for c in claims if c.sha and c.sha not in whole and (who, c.sha) not in failed
+            )
+            for who, claims in {"": counting, **others}.items()
+        }
+        types = await checking.types_of(self._path, set().union(*unknown.values()))
+        for who, shas in unknown.items():
+            found = [sha for sha in shas if sha in types and sha not in whole]
+            if found:
                 tips = {each.name: each.sha for each in counting if each.sha and each.sha in whole}
-                halvings = -1 if claims is counting else STRANGER_HALVINGS_MAX
-                for sha in await checking.find_whole(self._path, fresh, tips.values(), halvings):
+                halvings = STRANGER_HALVINGS_MAX if who else -1
+                found = await checking.find_whole(self._path, found, tips.values(), halvings)
+                for sha in await checking.find_listable(self._path, found, halvings):
                     whole[sha] = types[sha]
-        self._broken.update(sha for sha in unknown if sha not in whole)
+                record.unlistable.update((who, sha) for sha in found if sha not in whole)
+            self._broken.update((who, sha) for sha in shas.keys() - found)
 
     def _is_usable(self, claim: Claim) -> bool:
         if claim.sha is None:
             return True
         kind = self._record.whole.get(claim.sha)
-        is_fit = kind == "commit" if claim.name.startswith(HEADS) else kind is not None
-        return is_fit and self._record.listable.get(claim.sha, True)
+        return kind == "commit" if claim.name.startswith(HEADS) else kind is not None
 
     async def _apply(self, history: History, decided: Decided) -> None:
         by_name = defaultdict(list)
@@ -136,7 +145,7 @@ class Referee:
     async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:
         """Apply the rule until it asks nothing that git has not answered."""
         asked: set[tuple[str, str]] = set()
-        record = self._record
+        usable = list(filter(self._is_usable, claims))
 
         def contains(commit: str, earlier: str) -> bool:
             if (commit, earlier) not in self._contains:
@@ -145,17 +154,12 @@ class Referee:
             return is_branch and self._contains.get((commit, earlier), True)
 
         while True:
-            usable = list(filter(self._is_usable, claims))
             found = rules.decide(usable, history.clocks, history.trust.threshold, contains)
-            tips = (each.sha for each in found if each.sha and each.name.startswith(HEADS))
-            unlisted = [sha for sha in tips if sha not in record.listable]
-            if not asked and not unlisted:
+            if not asked:
                 return found
             while asked:
                 pair = asked.pop()
                 self._contains[pair] = await checking.contains(self._path, *pair)
-            for sha in unlisted:
-                record.listable[sha] = await checking.is_listable(self._path, sha)
 
     async def _proposals(self, trust: Trust, decided: Decided) -> dict[str, Claim]:
         by_name = defaultdict(list)
