@@ -23,6 +23,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.app import Call, answer, source, to_json
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.people.abouts import link_of
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_, Phrase
 
@@ -152,7 +153,7 @@ async def log(call: Call) -> AsyncIterator[JsonValue]:
         more = said.content.get("commits_more")
         yield {
             "id": said.key,
-            "repo": said.content["repo"],
+            "repo": link_of(said.content["repo"]),
             "author": said.author,
             "pushedMs": said.shown_ms,
             "receivedNo": said.received_no,
@@ -162,7 +163,7 @@ async def log(call: Call) -> AsyncIterator[JsonValue]:
                 for each in listed(said.content.get("commits"))
                 if isinstance(each, dict) and is_sha(each.get("sha1"))
             ],
-            "commitsMore": more if isinstance(more, int) else 0,
+            "commitsMore": max(more, 0) if type(more) is int else 0,
         }
 
 

@@ -72,8 +72,6 @@ async def _begun(peer: Peer, push: Push) -> tuple[list[Update], set[bytes]]:
             for pack, index in zip(update.packs, update.indexes, strict=False):
                 await checking.read_file(peer, pack)
                 sent.update(ids_in(await checking.read_file(peer, index)))
-                peer.blobs.share(pack.link)
-                peer.blobs.share(index.link)
     except checking.PackGoneError:
         return [], set()
     return begun, sent

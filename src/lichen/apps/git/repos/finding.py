@@ -49,10 +49,11 @@ def _find(peer: Peer, text: str) -> Repo:
             return repo
         raise _unknown(peer, key)
     text = text.removeprefix("ssb:").removeprefix("//").removesuffix("…")
+    is_id = text.startswith("%")  # anybody can name a repository after the id of another
     found = [
         repo
         for repo in (list_repos(peer, limit=SEARCHED_MAX) if text else ())
-        if repo.id.startswith(text) or repo.name.casefold() == text.casefold()
+        if (repo.id.startswith(text) if is_id else repo.name.casefold() == text.casefold())
     ]
     if len(found) == 1:
         return found[0]

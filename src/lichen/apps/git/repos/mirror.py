@@ -20,7 +20,7 @@ from lichen.apps.git.repos.refs import Decided, History, Referee
 from lichen.apps.git.repos.wanting import Delivery
 from lichen.feed.boxes.blobs import BLOB_BYTES_MAX
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.net.blobs import PINNED, PeerBlobs
+from lichen.node.net.blobs import BEGUN, PINNED, PeerBlobs
 from lichen.node.peer import Peer
 
 MIRRORS_MAX = 64
@@ -106,6 +106,7 @@ class Filler:
         if self.mirror and facts == self._facts and not has_news(peer, self.mirror):
             return self.mirror
         lineage = await asyncio.to_thread(self._histories, facts)
+        self._share_own(peer, lineage[-1].updates)
         while True:
             arrival = Arrival(facts.is_kept)
             deliveries = self._choose(peer, facts, lineage, arrival)
@@ -123,6 +124,14 @@ class Filler:
         self._facts = facts
         self.mirror = Mirror(repo, self.path, refs, decided, arrival, lineage, deliveries)
         return self.mirror
+
+    def _share_own(self, peer: Peer, updates: Sequence[Update]) -> None:
+        """Share the blobs of a push that was killed right after it published their message."""
+        for update in updates:
+            if update.author == peer.id and update.key not in self.record.taken:
+                for file in (*update.packs, *update.indexes):
+                    if peer.blobs.mark(file.link) == BEGUN:
+                        peer.blobs.share(file.link)
 
     def _read(self, peer: Peer, repo: Repo) -> _Facts:
         lineage = []
