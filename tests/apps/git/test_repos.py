@@ -15,6 +15,7 @@ from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.telling import warnings_of
 from lichen.apps.git.running import read_git
 from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED, PeerBlobs
 from lichen.node.peer import Peer
@@ -280,6 +281,32 @@ def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> No
         await house.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
         assert "You block the owner" in await fault(twin)
         assert await open_repo(made.peer, "notes") == made.repo
+
+    visit(scene)
+
+
+def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any) -> None:
+    names = ("name", "description", "upstream", "packs", "head", "commits", "commits_more")
+    names += ("repoBranch", "refsBranch", "maintainers", "threshold", "repoOwner", "vote")
+
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await writing.change_trust(made.peer, made.repo, [other.id])
+        link, half = {"link": made.repo.id}, "\ud800"
+        entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
+        for odd in (True, -1, 1e300, half, [[]], link, [entry]):
+            for kind in ("git-repo", "git-update", "git-maintainers", "about", "vote"):
+                refs, members = {MAIN: odd, MAIN + half: None}, dict.fromkeys(names, odd)
+                other.write(type=kind, repo=link, about=made.repo.id, refs=refs, **members)
+        await house.receive(other)
+        assert (await made.mirror()).refs == made.work.refs()
+        assert checking.NO_PACK in await warnings(made)
+        pushes = [each async for each in OfflineClient(house.service).source("git.log", {})]
+        assert [(each["repo"], each["commitsMore"]) for each in pushes] == [(made.repo.id, 0)] * 8
+        repos = [each async for each in OfflineClient(house.service).source("git.list", {})]
+        assert len(repos) == 8
+        for repo in repos:
+            assert (await house.call("git.who", {"repo": repo["id"]}))["threshold"] == 1
 
     visit(scene)
 
