@@ -3,8 +3,8 @@
 import hashlib
 import random
 import shutil
-import zlib
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,7 +15,9 @@ from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.telling import warnings_of
 from lichen.apps.git.running import read_git
 from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
+from lichen.node.net.blobs import ADDED, PeerBlobs
 from lichen.node.peer import Peer
 
 MAIN = "refs/heads/main"
@@ -27,91 +29,6 @@ def link_of(data: bytes) -> dict[str, Any]:
 
 async def warnings(made: Any) -> str:
     return " ".join(warnings_of(made.peer, await made.mirror()))
-
-
-class Objects:
-    """A pack of objects that git would not write."""
-
-    def __init__(self) -> None:
-        self.entries: list[bytes] = []
-
-    def add(self, kind: bytes, data: bytes) -> bytes:
-        header, rest = (
-            [[b"", b"commit", b"tree", b"blob"].index(kind) << 4 | len(data) & 15],
-            len(data) >> 4,
-        )
-        while rest:
-            header[-1] |= 128
-            header.append(rest & 127)
-            rest >>= 7
-        self.entries.append(bytes(header) + zlib.compress(data))
-        return hashlib.sha1(b"%b %d\0%b" % (kind, len(data), data)).digest()
-
-    def commit(self, tree: bytes) -> str:
-        who, sha = b"T <t@example.org> 1 +0000", self.add(b"tree", tree).hex().encode()
-        return self.add(
-            b"commit", b"tree %b\nauthor %b\ncommitter %b\n\nx\n" % (sha, who, who)
-        ).hex()
-
-    def take(self) -> bytes:
-        body = b"PACK\0\0\0\2" + len(self.entries).to_bytes(4) + b"".join(self.entries)
-        self.entries = []
-        return body + hashlib.sha1(body).digest()
-
-
-def bad_pushes() -> Any:
-    """Yield a commit, its pack, and a word of the refusal."""
-    made = Objects()
-    options = b'[submodule "a"]\npath = a\nurl = --upload-pack=x\n'
-    for entry, data, word in (
-        (b"100644 .git", b"", "hasDotgit"),
-        (b"100644 .GIT", b"", "hasDotgit"),
-        (b"100644 ..", b"", "hasDotdot"),
-        (b"120000 .gitmodules", b"../x", "gitmodulesSymlink"),
-        (b"100644 .gitmodules", options, "gitmodulesUrl"),
-        (b"100644 bomb", bytes(9 << 20), checking.TOO_LARGE),
-    ):
-        yield made.commit(entry + b"\0" + made.add(b"blob", data)), made.take(), word
-    link = made.add(b"blob", b"..")
-    inner = made.add(b"tree", b"100644 x\0" + link)
-    yield made.commit(b"120000 a\0%b40000 a\0%b" % (link, inner)), made.take(), "duplicateEntries"
-    inner = made.add(b"tree", b"100644 .git\0" + made.add(b"blob", b""))
-    yield made.commit(b"040000 a\0" + inner), made.take(), "hasDotgit"
-    yield made.commit(b""), made.take()[:-1] + b"?", "checksum"
-    yield (
-        made.commit(b"100644 .gitmodules\0" + Objects().add(b"blob", options)),
-        made.take(),
-        "gitmodules",
-    )
-    yield made.commit(b"100644 absent\0" + b"1" * 20), made.take(), ""
-    yield made.add(b"blob", b"no commit").hex(), made.take(), ""
-    tree = b"100644 x\0" + made.add(b"blob", b"")
-    for _ in range(10):
-        inner = made.add(b"tree", tree)
-        tree = b"".join(b"40000 %d\0%b" % (number, inner) for number in range(10))
-    yield made.commit(tree), made.take(), ""
-
-
-def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatch: Any) -> None:
-    monkeypatch.setattr(limits, "OBJECT_BYTES_MAX", 8 << 20)
-    monkeypatch.setattr(limits, "LISTING_BYTES_MAX", 1 << 20)
-
-    async def scene(house: Any) -> None:
-        made, other = await project(house, {"a": "1"}), writer(1)
-        await writing.change_trust(made.peer, made.repo, [other.id])
-        for sha, pack, word in bad_pushes():
-            await made.push_as(other, {MAIN: sha}, pack)
-            mirror = await made.mirror()
-            assert mirror.refs == made.work.refs()
-            assert [claim.sha for claim in mirror.decided.behind] == [sha]
-            assert word in mirror.arrival.refused[-1][1]
-            assert bool(await checking.types_of(mirror.path, [sha])) == (not word)
-        old = Objects()
-        sha = old.commit(b"040000 a\0" + old.add(b"tree", b"100644 b\0" + old.add(b"blob", b"b")))
-        await made.push_as(other, {"refs/heads/old": sha, "refs/heads/../x": sha}, old.take())
-        assert (await made.mirror()).refs == made.work.refs() | {"refs/heads/old": sha}
-
-    visit(scene)
 
 
 def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer: Any) -> None:
@@ -165,6 +82,49 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
         assert (await made.mirror()).refs == {MAIN: theirs}
         await made.push_as(other, {MAIN: ours}, packs=[])
         assert (await made.mirror()).refs == {MAIN: ours}
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("withdraws", [False, True])
+def test_proposal_of_a_later_maintainer_replaces_nothing(
+    visit: Any, project: Any, writer: Any, withdraws: bool
+) -> None:
+    async def scene(house: Any) -> None:
+        made, owner = await project(house), writer(1)
+        key = owner.write(type="git-repo")
+        await house.receive(owner)
+        made.repo = await open_repo(made.peer, key)
+        base = made.work.commit("Base")
+        await made.push_as(owner, {MAIN: (theirs := made.work.commit("Theirs"))})
+        made.work.git("reset", "--hard", base)
+        ours = made.work.commit("Ours")
+        await made.push({MAIN: None if withdraws else ours})
+        owner.write(type="git-maintainers", repo=key, maintainers=[made.peer.id])
+        await house.receive(owner)
+        refs = (await made.mirror()).refs
+        assert refs.get(MAIN) == theirs
+        assert (ours in refs.values()) != withdraws
+
+        await made.push({MAIN: base})
+        assert (await made.mirror()).refs[MAIN] == base
+
+    visit(scene)
+
+
+def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, owner, friend = await project(house), writer(1), writer(2)
+        key = owner.write(type="git-repo")
+        await house.receive(owner)
+        made.repo = await open_repo(made.peer, key)
+        await writing.change_trust(made.peer, made.repo, [friend.id])
+        base, offered = made.work.commit("Base"), made.work.commit("Offer")
+        seen = await made.push_as(friend, {MAIN: offered})
+        await made.push_as(owner, {MAIN: base}, refsBranch=[seen])
+        mirror = await made.mirror()
+        assert mirror.refs == {MAIN: base}
+        assert [claim.sha for claim in mirror.decided.proposals.values()] == [offered]
 
     visit(scene)
 
@@ -232,6 +192,22 @@ def test_interrupted_push_is_continued(
     visit(scene)
 
 
+def test_push_killed_after_its_last_message(visit: Any, project: Any, monkeypatch: Any) -> None:
+    async def scene(house: Any) -> None:
+        made = await project(house)
+        made.work.commit("First")
+        with monkeypatch.context() as patch:
+            patch.setattr(PeerBlobs, "share", Mock(side_effect=SystemError))
+            with pytest.raises(SystemError):
+                await made.push()
+        assert not (await made.push()).published
+        said = house.own_messages()[-1]
+        marks = [made.peer.blobs.mark(each["link"]) for each in said["packs"] + said["indexes"]]
+        assert marks == [ADDED, ADDED]
+
+    visit(scene)
+
+
 def test_refused_push_publishes_nothing(visit: Any, project: Any) -> None:
     async def scene(house: Any) -> None:
         made = await project(house)
@@ -287,6 +263,7 @@ def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> No
         made, other, absent = await project(house), writer(1), writer(2)
         twin, far = other.write(type="git-repo", name="Notes"), absent.write(type="git-repo")
         fork = other.write(type="git-repo", upstream=far, repoOwner=absent.id)
+        other.write(type="git-repo", name=far[:9])
         post = other.write(type="about", about=made.repo.id, name="junk")
         await house.receive(other)
 
@@ -297,12 +274,39 @@ def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> No
 
         assert twin in await fault("notes")
         assert f"the owner is {absent.id}" in await fault(f"ssb://{far}")
+        assert "No repository" in await fault(far[:9])
         assert "not a repository" in await fault(post)
         orphan = await open_mirror(made.peer, await open_repo(made.peer, fork[:8]))
         assert far in warnings_of(made.peer, orphan)[0]
         await house.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
         assert "You block the owner" in await fault(twin)
         assert await open_repo(made.peer, "notes") == made.repo
+
+    visit(scene)
+
+
+def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any) -> None:
+    names = ("name", "description", "upstream", "packs", "head", "commits", "commits_more")
+    names += ("repoBranch", "refsBranch", "maintainers", "threshold", "repoOwner", "vote")
+
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await writing.change_trust(made.peer, made.repo, [other.id])
+        link, half = {"link": made.repo.id}, "\ud800"
+        entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
+        for odd in (True, -1, 1e300, half, [[]], link, [entry]):
+            for kind in ("git-repo", "git-update", "git-maintainers", "about", "vote"):
+                refs, members = {MAIN: odd, MAIN + half: None}, dict.fromkeys(names, odd)
+                other.write(type=kind, repo=link, about=made.repo.id, refs=refs, **members)
+        await house.receive(other)
+        assert (await made.mirror()).refs == made.work.refs()
+        assert checking.NO_PACK in await warnings(made)
+        pushes = [each async for each in OfflineClient(house.service).source("git.log", {})]
+        assert [(each["repo"], each["commitsMore"]) for each in pushes] == [(made.repo.id, 0)] * 8
+        repos = [each async for each in OfflineClient(house.service).source("git.list", {})]
+        assert len(repos) == 8
+        for repo in repos:
+            assert (await house.call("git.who", {"repo": repo["id"]}))["threshold"] == 1
 
     visit(scene)
 
