@@ -5,5 +5,9 @@ from lichen.cli.words import _
 
 COMMANDS = Commands(
     {_("Write"): {"git": ("git", _("Git repositories, issues and pull requests."))}},
-    lines={"git-repo": "lines", "git-update": "lines"},
+    lines={
+        "git-repo": "lines",
+        "git-update": "lines",
+        **dict.fromkeys(("issue", "pull-request", "issue-edit"), "issue_text"),
+    },
 )

@@ -1,6 +1,6 @@
 """``git``: the commands of repositories under one word."""
 
-from lichen.apps.git.commands import keeping, making, reading
+from lichen.apps.git.commands import issue, keeping, making, pr, reading
 from lichen.cli.command import section
 from lichen.cli.words import _
 
@@ -13,4 +13,6 @@ git_command = section(
     *making.COMMANDS,
     *reading.COMMANDS,
     *keeping.COMMANDS,
+    issue.issue_command,
+    pr.pr_command,
 )

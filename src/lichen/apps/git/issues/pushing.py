@@ -1,12 +1,169 @@
-"""What a push means for issues and pull requests."""
+"""What a push means for issues and pull requests: ``refs/for/…``, closing texts, merges."""
 
+import asyncio
+from collections.abc import Mapping
+
+from lichen.apps.git.content import HEADS, REQUESTS, Content, is_sha
+from lichen.apps.git.issues import content, pulls, reading
+from lichen.apps.git.issues.content import Change
+from lichen.apps.git.issues.rules import Issue, encode_change, latest_of
+from lichen.apps.git.issues.view import ISSUE, PULL
 from lichen.apps.git.remote.push import Push
+from lichen.apps.git.repos import checking
+from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.writing import publish_to
+from lichen.apps.git.running import read_git
+from lichen.feed.canonical import encode_compact
+from lichen.feed.refs import feed_key_bytes
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
 from lichen.words import N_
+
+TEXT_BYTES_MAX = 3_500
+"""Of a pull request that a push opens: it must fit into a message, also an encrypted one."""
+CLOSING_COMMITS_MAX = 1_000
+"""The newest commits of a push with an id in their text that are read."""
+_OPTIONS = ("title", "description", "draft", "pr", "head")
+_Open = list[tuple[Issue, str]]
+"""Open pull requests, each with the commit of its last revision."""
 
 
 async def before_push(peer: Peer, push: Push) -> None:
     """Complete a push before anything of it is published. Raises ApiError to refuse it."""
-    for name in push.requests:
-        raise ApiError("invalid", N_("{name} is not allowed as the name of a ref.", name=name))
+    await reading.folded(peer)
+    offered = await asyncio.to_thread(_open_pulls, peer, push)
+    if peer.id in push.mirror.trust.counted:
+        await _close(peer, push, offered)
+    if len(push.requests) > 1:
+        raise ApiError("usage", N_("Push one pull request at a time."))
+    for name, sha in push.requests.items():
+        head = await _request(peer, push, name.removeprefix(REQUESTS), sha or "", offered)
+        push.refs[HEADS + head], push.reported[name] = sha, HEADS + head
+
+
+def _open_pulls(peer: Peer, push: Push) -> _Open:
+    found = [
+        each for each in reading.issues_of(peer, push.mirror.repo, PULL) if each.state == "open"
+    ]
+    known = pulls.read_revisions(peer, found)
+    return [(each, known[each.id][-1].commit) for each in found if known.get(each.id)]
+
+
+async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) -> str:
+    """Prepare a pull request or a revision; return its head branch."""
+    repo = push.mirror.repo
+    for name in push.options.keys() - {*_OPTIONS}:
+        words = N_("There is no push option {name}.", name=clean_line(name, 40))
+        raise ApiError("usage", words, N_("Choose one of: {choices}", choices=", ".join(_OPTIONS)))
+    if HEADS + base not in push.mirror.refs:
+        raise pulls.no_branch(base)
+    if not is_sha(sha) or await checking.contains(push.path, push.mirror.refs[HEADS + base], sha):
+        raise ApiError("usage", N_("There are no new commits for {name}.", name=base))
+    prefix = f"pr-{feed_key_bytes(peer.id).hex()[:6]}-"
+    own = [
+        (each, last)
+        for each, last in offered
+        if each.author == peer.id
+        and each.pull
+        and (each.pull.head_repo, each.pull.base) == (repo.id, base)
+        and (each.pull.head.startswith(prefix) or "pr" in push.options)
+    ]
+    said = await read_git(push.path, "log", "-1", "--format=%s%n%b", sha)
+    subject, _, body = said.decode("utf-8", "replace").partition("\n")
+    title = push.options.get("title", subject[: content.TITLE_CHARACTERS_MAX])
+    if revised := await _revised(peer, push, own, sha, title):
+        push.members |= {"root": revised.id, "branch": [*latest_of(revised)]}
+        push.notes.append(N_("Updated pull request {id}", id=revised.id))
+        return pulls.pull_of(revised).head
+    text = content.encode_text(title, push.options.get("description", body))
+    if len(encode_compact(text).encode()) > TEXT_BYTES_MAX:
+        words = N_("The description is too long.")
+        raise ApiError("limit", words, N_("Give a shorter one with -o description=TEXT."))
+    pull = content.encode_pull(repo.id, base, repo.id, prefix + sha[:8], sha)
+    pull |= {"text": text, "draft": push.options.get("draft") not in {None, "false", "no", "0"}}
+
+    async def publish() -> None:
+        stored = await publish_to(peer, repo, pull)
+        push.notes.append(N_("Opened pull request {id}", id=stored.key))
+        push.notes.append(N_("To update it, push with -o pr={id}", id=stored.key[:9]))
+
+    push.afterwards.append(publish)
+    return prefix + sha[:8]
+
+
+async def _revised(peer: Peer, push: Push, own: _Open, sha: str, title: str) -> Issue | None:
+    """Return the own pull request that a push continues."""
+    if "pr" in push.options:
+        meant = await reading.open_issue(peer, push.options["pr"])
+        if all(each.id != meant.id for each, _last in own):
+            words = N_(
+                "{id} is not your open pull request within this repository for this branch.",
+                id=meant.id,
+            )
+            raise ApiError("refused", words)
+        return meant
+    for each, last in own:
+        if sha in {last, pulls.pull_of(each).first} or each.title == title:
+            return each
+    for each, last in own:
+        if "title" not in push.options and await checking.contains(push.path, sha, last):
+            return each
+    return None
+
+
+async def _close(peer: Peer, push: Push, offered: _Open) -> None:
+    """Say what a maintainer's push merges and closes, if it moves the branch."""
+    repo, refs = push.mirror.repo, {name: sha for name, sha in push.refs.items() if is_sha(sha)}
+    is_decisive = push.mirror.trust.threshold == 1
+    items = await _ended(peer, push, refs, offered) if is_decisive else []
+    if items:
+        push.members["issues"] = [*items]
+
+    async def finish() -> None:
+        if not is_decisive:
+            after = (await open_mirror(peer, repo)).refs
+            agreed = {name: after[name] for name in refs if name in after}
+            items.extend(await _ended(peer, push, agreed, offered))
+        for item in items:
+            key = str(item["link"])
+            if not (is_decisive and push.published):
+                await publish_to(peer, repo, {"type": "issue-edit", "root": key, "issues": [item]})
+            push.notes.append(
+                N_("Merged {id}", id=key) if "merged" in item else N_("Closed {id}", id=key)
+            )
+
+    push.afterwards.append(finish)
+
+
+async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open) -> list[Content]:
+    mirror, items = push.mirror, {}
+    here = await checking.types_of(push.path, [last for _each, last in offered])
+    for each, last in offered:
+        tip = refs.get(HEADS + pulls.pull_of(each).base)
+        if tip and last in here and await checking.contains(push.path, tip, last):
+            items[each.id] = encode_change(each, Change(open=False, merged=True, object=last))
+    has_issues = offered or await asyncio.to_thread(
+        any, reading.issues_of(peer, mirror.repo, ISSUE)
+    )
+    if has_issues and mirror.head in refs:
+        for start, (commit, title) in (await _closing(push, refs[mirror.head])).items():
+            found = reading.beginning_with(peer, start)
+            if list(found.values()) == [mirror.repo.id]:
+                issue = await asyncio.to_thread(reading.get_issue, peer, mirror.repo, min(found))
+                if issue and issue.state == "open":
+                    item = encode_change(issue, Change(open=False, object=commit))
+                    items.setdefault(issue.id, {**item, "label": title})
+    return list(items.values())
+
+
+async def _closing(push: Push, tip: str) -> dict[str, tuple[str, str]]:
+    """Return the ids that new commits of the default branch close, with commit and title."""
+    old = push.mirror.refs.get(push.mirror.head)
+    options = (f"-{CLOSING_COMMITS_MAX}", "-z", "--format=%H%B", "-E", "--grep=%[A-Za-z0-9+/]{6}")
+    said = await read_git(push.path, "log", *options, f"{old}..{tip}" if old else tip)
+    return {
+        start: (each[:40], clean_line(each[40:].partition("\n")[0], 100))
+        for each in said.decode("utf-8", "replace").split("\0")
+        for start in content.CLOSING.findall(each[40:])
+    }

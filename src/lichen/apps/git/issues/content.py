@@ -1,0 +1,142 @@
+"""The messages of issues and pull requests, as ssb-issues and ssb-pull-requests write them.
+
+Reading is tolerant: a member of the wrong kind counts as absent.
+"""
+
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Annotated, Literal, TypeVar
+
+import msgspec
+
+from lichen.apps.git.content import Content, listed
+from lichen.apps.git.issues.view import PULL
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.node.errors import ApiError
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+TITLE_CHARACTERS_MAX = 250
+"""git-ssb cuts a title here."""
+LABEL_CHARACTERS_MAX = 40
+"""Several labels stand in one line of a list."""
+CLOSING = re.compile(
+    r"\b(?:(?:clos|resolv)(?:e[sd]?|ing)|fix(?:e[sd]|ing)?):?\s+(?:issue\s+)?(%[a-z0-9+/]{6,43})",
+    re.IGNORECASE | re.ASCII,
+)
+"""In a commit text: the beginning of the id of an issue that it closes."""
+
+_Sha = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{40}\Z")]
+_Value = TypeVar("_Value")
+
+
+class Line(msgspec.Struct, frozen=True):
+    """A line in the changes of a revision."""
+
+    commit: _Sha
+    path: str
+    number: Annotated[int, msgspec.Meta(ge=1, lt=1 << 31)]
+    side: Literal["old", "new"] = "new"
+
+
+class Review(msgspec.Struct, frozen=True):
+    """A verdict on a revision."""
+
+    commit: _Sha
+    verdict: Literal["approve", "changes"]
+
+
+class Change(msgspec.Struct, frozen=True, omit_defaults=True):
+    """An item of ``issues``. ``labels`` and ``assignees`` add with true and remove with false."""
+
+    open: bool | None = None
+    merged: bool | None = None
+    draft: bool | None = None
+    title: str | None = None
+    text: str | None = None
+    labels: dict[str, bool] = {}
+    assignees: dict[FeedId, bool] = {}
+    object: str | None = None
+    """The commit that closes the issue, or the revision that was merged."""
+
+
+def parse_as(kind: type[_Value], value: object) -> _Value | None:
+    """Return a member as a type; None if it is something else."""
+    with suppress(msgspec.ValidationError):
+        return msgspec.convert(value, kind)
+    return None
+
+
+def text_in(content: Mapping[str, JsonValue], name: str) -> str:
+    """Return a member that should be a text."""
+    return text if isinstance(text := content.get(name), str) else ""
+
+
+def parse_text(content: Mapping[str, JsonValue]) -> tuple[str, str]:
+    """Return title and description. The title is the first line, or the older member."""
+    title, text = text_in(content, "title"), text_in(content, "text").strip()
+    if not title:
+        title, _, rest = text.partition("\n")
+        if len(title) <= TITLE_CHARACTERS_MAX and "](" not in title:
+            text = rest.strip("\r\n")
+    return clean_line(re.sub(r"^#+ ", "", title), TITLE_CHARACTERS_MAX), text
+
+
+def title_of(content: Mapping[str, JsonValue]) -> str:
+    """Return the first title of an issue."""
+    return parse_text(content)[0]
+
+
+def item_about(issue: MsgId, content: Content) -> Content:
+    """Return what a message says about the state of an issue."""
+    for item in listed(content.get("issues")):
+        if isinstance(item, dict) and item.get("link") == issue:
+            return item
+    if content.get("issue") == issue:  # the first schema
+        return {name: content.get(name) for name in ("open", "title")}
+    return {}
+
+
+def parse_change(item: Content) -> Change:
+    """Read an item of ``issues``."""
+    labels = parse_as(dict[str, bool], item.get("labels")) or {}
+    people = parse_as(dict[str, bool], item.get("assignees")) or {}
+    commit = text_in(item, "object")
+    return Change(
+        parse_as(bool, item.get("open")),
+        parse_as(bool, item.get("merged")) or None,
+        parse_as(bool, item.get("draft")),
+        clean_line(text_in(item, "title"), TITLE_CHARACTERS_MAX) or None,
+        parse_as(str, item.get("text")),
+        {name: labels[each] for each in labels if (name := label_of(each))},
+        {feed: is_set for feed, is_set in people.items() if is_feed_id(feed)},
+        commit if re.fullmatch("[0-9a-f]{40}", commit) else None,
+    )
+
+
+def label_of(text: str) -> str:
+    """Return a label as it is compared and shown."""
+    return clean_line(text.lower().replace(",", " "), LABEL_CHARACTERS_MAX)
+
+
+def checked_title(title: str) -> str:
+    """Return a title as one line. Raises ApiError."""
+    line = clean_line(title, TITLE_CHARACTERS_MAX)
+    if not line or len(title) > TITLE_CHARACTERS_MAX:
+        words = N_("Give a title of at most {most} characters.", most=TITLE_CHARACTERS_MAX)
+        raise ApiError("usage", words)
+    return line
+
+
+def encode_text(title: str, text: str) -> str:
+    """Return the member ``text``: git-ssb lists its first line. Raises ApiError."""
+    return f"{checked_title(title)}\n\n{text}".strip()
+
+
+def encode_pull(repo: MsgId, base: str, head_repo: MsgId, head: str, commit: str) -> Content:
+    """Return a pull request without its text."""
+    content: Content = {"type": PULL, "project": repo, "repo": repo, "branch": base}
+    return content | {"head_repo": head_repo, "head_branch": head, "head_commit": commit}

@@ -1,0 +1,186 @@
+"""The commits of a pull request: its revisions, and a repository in which they can be compared."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Iterable, Sequence
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import msgspec
+
+from lichen.apps.git.content import HEADS, Update, parse_update
+from lichen.apps.git.issues.rules import Issue, Pull, Revision, revisions_of
+from lichen.apps.git.repos import bare, checking, reading
+from lichen.apps.git.repos.keeping import POLL_S
+from lichen.apps.git.repos.mirror import Mirror, filler_of, open_mirror
+from lichen.apps.git.repos.reading import Repo
+from lichen.apps.git.rules import in_order
+from lichen.apps.git.running import read_git, run_git
+from lichen.feed.message import MsgId
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+COMMITS_MAX = 250
+"""Commits of one revision that are listed."""
+
+
+class Compared(msgspec.Struct, frozen=True):
+    """A revision in a repository at ``path``, which also has the base branch."""
+
+    path: Path
+    base: Mirror
+    head: Mirror
+    commit: str
+    start: str
+    """Where the revision leaves the base branch."""
+
+
+def pull_of(issue: Issue) -> Pull:
+    """Return the branches of a pull request. Raises ApiError for an issue."""
+    if issue.pull is None:
+        raise ApiError("usage", N_("{id} is an issue, not a pull request.", id=issue.id))
+    return issue.pull
+
+
+def no_branch(name: str) -> ApiError:
+    """Return the fault of a branch that is not there."""
+    return ApiError("not-found", N_("There is no branch {name}.", name=clean_line(name, 100)))
+
+
+def may_offer(head: Repo, base: Repo) -> bool:
+    """Tell whether all readers of the base may read the head: a merge must not disclose it."""
+    return not head.is_private or (base.is_private and {*base.recps} <= {*head.recps})
+
+
+def head_of(peer: Peer, issue: Issue) -> Repo | None:
+    """Return the repository that a pull request comes from, if it is here and may be used."""
+    head = reading.get_repo(peer, pull_of(issue).head_repo)
+    is_usable = head and may_offer(head, issue.repo) and not reading.is_blocked(peer, head.owner)
+    return head if is_usable else None
+
+
+def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revision]]:
+    """Return the revisions of pull requests, from messages alone. For a thread."""
+    updates: dict[MsgId, list[Update]] = {}
+    found = {}
+    for issue in issues:
+        if issue.pull and (head := head_of(peer, issue)):
+            if head.id not in updates:
+                said = reading.said_in(peer, head, reading.keys_of(peer, head, "git-update"))
+                updates[head.id] = in_order(
+                    parse_update(each.key, each.author, each.sequence, each.shown_ms, each.content)
+                    for each in said
+                )
+            found[issue.id] = revisions_of(
+                issue, updates[head.id], reading.trust_of(peer, head).counted
+            )
+    return found
+
+
+async def revisions(peer: Peer, issue: Issue) -> list[Revision]:
+    """Return the revisions of one pull request."""
+    return (await asyncio.to_thread(read_revisions, peer, [issue])).get(issue.id, [])
+
+
+def pick(known: Sequence[Revision], meant: str = "") -> Revision:
+    """Return a revision by its number or commit; by default the last. Raises ApiError."""
+    if not known:
+        raise ApiError(
+            "not-found",
+            N_("The branch of this pull request is not here."),
+            N_("The feed of its repository's owner may be missing, or the repository is private."),
+        )
+    for each in reversed(known):
+        if meant in {"", str(each.number)} or (len(meant) > 6 and each.commit.startswith(meant)):
+            return each
+    raise ApiError("not-found", N_("There is no revision {name}.", name=clean_line(meant, 40)))
+
+
+async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0) -> Mirror:
+    """Return the head repository once it has a revision. Raises ApiError."""
+    repo, end = head_of(peer, issue) or issue.repo, time.monotonic() + wait_s
+    while True:
+        mirror = await open_mirror(peer, repo)
+        if filler_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
+            return mirror
+        if not (mirror.arrival.wanted and peer.neighbours()) or time.monotonic() >= end:
+            raise ApiError(
+                "unreachable",
+                N_("The commits of this revision are not here yet."),
+                N_(
+                    "Run: {command}", command=f"lichen git sync {repo.url} --from {revision.author}"
+                ),
+            )
+        await asyncio.sleep(POLL_S)
+
+
+@asynccontextmanager
+async def comparing(
+    peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0
+) -> AsyncIterator[Compared]:
+    """Give a revision beside its base for a block. Raises ApiError."""
+    base = await open_mirror(peer, issue.repo)
+    head = await fetched(peer, issue, revision, wait_s)
+    if wait_s:
+        base = await open_mirror(peer, issue.repo)
+    with bare.scratch(base.path, head.path) as path:
+        tips = _tips(peer, base, pull_of(issue).base)
+        yield Compared(path, base, head, revision.commit, await _start(path, tips, revision.commit))
+
+
+def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:
+    """Return the values that a branch had, the present one last."""
+    whole = filler_of(peer, base.repo.id).record.whole
+    said = [
+        claim.sha
+        for history in base.lineage
+        for claim in history.claims
+        if claim.name == HEADS + branch and claim.author in history.trust.counted
+    ]
+    if tips := [sha for sha in (*said, base.refs.get(HEADS + branch)) if sha and sha in whole]:
+        return tips
+    raise no_branch(branch)
+
+
+async def _start(path: Path, tips: Sequence[str], commit: str) -> str:
+    """Return the merge base with the last tip that does not contain a commit."""
+    low, high = 0, len(tips) - 1
+    middle = high
+    while low < high:
+        if await checking.contains(path, tips[middle], commit):
+            high = middle - 1
+        else:
+            low = middle
+        middle = (low + high + 1) // 2
+    ended = await run_git(path, "merge-base", tips[low], commit)
+    if ended.code != 0:
+        raise ApiError("invalid", N_("The two branches have no commit in common."))
+    return ended.output.decode().strip()
+
+
+async def commits_of(one: Compared) -> list[tuple[str, str]]:
+    """Return ids and titles of the commits of a revision, newest first."""
+    said = await _text(one, "log", f"-{COMMITS_MAX}", "-z", "--format=%H%s", _range(one))
+    return [(each[:40], clean_line(each[40:], 200)) for each in said.split("\0") if each]
+
+
+async def patch_of(one: Compared) -> str:
+    """Return the changes of a revision."""
+    return await _text(one, "diff", "-M", one.start, one.commit)
+
+
+async def range_diff(peer: Peer, issue: Issue, earlier: Revision, one: Compared) -> str:
+    """Return how the commits of a revision differ from those of an earlier one."""
+    async with comparing(peer, issue, earlier) as other:
+        return await _text(one, "range-diff", "--no-color", _range(other), _range(one))
+
+
+def _range(one: Compared) -> str:
+    return f"{one.start}..{one.commit}"
+
+
+async def _text(one: Compared, *arguments: str) -> str:
+    said = await read_git(one.path, "-c", "core.quotePath=false", *arguments)
+    return said.decode("utf-8", "replace")

@@ -1,0 +1,203 @@
+"""The state of an issue or pull request, and whose change counts. Pure.
+
+The same messages and maintainers give the same state, in whatever order they arrived.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import TypeVar
+
+import msgspec
+
+from lichen.apps.git.content import HEADS, Content, Update, is_sha, listed
+from lichen.apps.git.issues import content
+from lichen.apps.git.issues.content import Change, Line, Review, parse_as, text_in
+from lichen.apps.git.issues.view import PULL
+from lichen.apps.git.repos.reading import Repo, Said
+from lichen.apps.git.rules import in_order
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+
+_Name = TypeVar("_Name", bound=str)
+
+
+class Event(msgspec.Struct, rename="camel"):
+    """A comment, a review or a change. What does not count is in ``ignored``."""
+
+    id: MsgId
+    author: FeedId
+    created_ms: float
+    text: str
+    change: Change
+    ignored: Change
+    line: Line | None = None
+    review: Review | None = None
+    reactions: dict[str, list[FeedId]] = {}
+
+
+class Pull(msgspec.Struct, frozen=True, rename="camel"):
+    """What a pull request asks to merge, and into which branch."""
+
+    base: str
+    head_repo: str
+    head: str
+    first: str | None
+
+
+class Revision(msgspec.Struct, frozen=True, rename="camel"):
+    """A value that the head branch of a pull request had; the first has the ``number`` 1."""
+
+    number: int
+    commit: str
+    author: FeedId
+    created_ms: float
+
+
+class Issue(msgspec.Struct, rename="camel"):
+    """An issue, or with ``pull`` a pull request. ``state``: open, closed or merged."""
+
+    id: MsgId
+    repo: Repo
+    author: FeedId
+    created_ms: float
+    received_no: int
+    title: str
+    text: str
+    text_id: MsgId
+    """The message that holds the description."""
+    pull: Pull | None = None
+    state: str = "open"
+    is_draft: bool = False
+    labels: list[str] = []
+    assignees: list[FeedId] = []
+    comments: int = 0
+    closed_by: Event | None = None
+    reviews: dict[FeedId, Review] = {}
+    reactions: dict[str, list[FeedId]] = {}
+    events: list[Event] = []
+
+
+def settle(
+    repo: Repo, root: Said, answers: Iterable[Said], maintainers: Collection[FeedId]
+) -> Issue:
+    """Return an issue with all that its answers say."""
+    title, text = content.parse_text(root.content)
+    title = title or root.key[:9]
+    issue = Issue(
+        root.key, repo, root.author, root.shown_ms, root.received_no, title, text, root.key
+    )
+    if root.content["type"] == PULL:
+        first = root.content.get("head_commit")
+        base, source, head = (
+            text_in(root.content, name) for name in ("branch", "head_repo", "head_branch")
+        )
+        issue.pull = Pull(base, source, head, first if is_sha(first) else None)
+        issue.is_draft = root.content.get("draft") is True
+    for said in _ordered(root.key, answers):
+        event = _event_of(issue, said, said.author in maintainers)
+        if event.text or event.review or event.change != Change() or event.ignored != Change():
+            _apply(issue, event)
+    return issue
+
+
+def allowed(issue: Issue, change: Change, author: FeedId, is_maintainer: bool) -> Change:
+    """Return the part of a change that counts."""
+    if not issue.pull:
+        change = msgspec.structs.replace(change, merged=None, draft=None)
+    if author != issue.author:
+        return msgspec.structs.replace(change, text=None) if is_maintainer else Change()
+    if is_maintainer:
+        return change
+    is_open = None if issue.state == "merged" else change.open
+    return Change(is_open, None, change.draft, change.title, change.text)
+
+
+def latest_of(issue: Issue) -> list[MsgId]:
+    """Return what a new message links, so that it comes after all that is known."""
+    changes = [each.id for each in issue.events if each.change != Change()]
+    return list(dict.fromkeys([*changes[-1:], issue.events[-1].id if issue.events else issue.id]))
+
+
+def encode_change(issue: Issue, change: Change) -> Content:
+    """Return an item of ``issues``."""
+    return {"link": issue.id, **msgspec.to_builtins(change), "branch": [*latest_of(issue)]}
+
+
+def _ordered(issue: MsgId, answers: Iterable[Said]) -> list[Said]:
+    by_key, steps = {said.key: said for said in answers}, []
+    for said in by_key.values():
+        links = content.item_about(issue, said.content).get("branch") or said.content.get("branch")
+        after = tuple(filter(is_msg_id, listed(links)))
+        steps.append(Update(said.key, said.author, said.sequence, said.claimed_ms, after=after))
+    return [by_key[each.key] for each in in_order(steps)]
+
+
+def _event_of(issue: Issue, said: Said, is_maintainer: bool) -> Event:
+    members = said.content
+    asked = content.parse_change(content.item_about(issue.id, members))
+    is_proposal = members.get("type") == "git-update" and not is_maintainer
+    change = Change() if is_proposal else allowed(issue, asked, said.author, is_maintainer)
+    ignored = asked if change == Change() else Change()
+    event = Event(said.key, said.author, said.shown_ms, "", change, ignored)
+    if members.get("type") == "post" and issue.id in (members.get("root"), members.get("issue")):
+        event.text = text_in(members, "text")
+        if issue.pull:
+            event.line = parse_as(Line, members.get("line"))
+            event.review = parse_as(Review, members.get("review"))
+    return event
+
+
+def _apply(issue: Issue, event: Event) -> None:
+    change = event.change
+    issue.events.append(event)
+    issue.comments += bool(event.text)
+    if event.review and event.author != issue.author:
+        issue.reviews[event.author] = event.review
+    if change.merged:
+        issue.state, issue.closed_by = "merged", event
+    elif change.open:
+        issue.state, issue.closed_by = "open", None
+    elif change.open is False and issue.state == "open":
+        issue.state, issue.closed_by = "closed", event
+    if change.draft is not None:
+        issue.is_draft = change.draft
+    if change.text is not None:
+        issue.text, issue.text_id = change.text, event.id
+    issue.title = change.title or issue.title
+    issue.labels = _changed(issue.labels, change.labels)
+    issue.assignees = _changed(issue.assignees, change.assignees)
+
+
+def _changed(names: Iterable[_Name], changes: Mapping[_Name, bool]) -> list[_Name]:
+    return sorted(name for name in {*names, *changes} if changes.get(name, True))
+
+
+def revisions_of(
+    issue: Issue, updates: Sequence[Update], maintainers: Collection[FeedId]
+) -> list[Revision]:
+    """Return the revisions of a pull request, from the updates of its head repository in order."""
+    pull = issue.pull
+    assert pull is not None, "an issue has no revisions"
+    is_to_itself = (pull.head_repo, pull.head) == (issue.repo.id, pull.base)
+    people = {issue.author, *(() if is_to_itself else maintainers)}
+    pushes = [
+        (commit, each.author, each.claimed_ms)
+        for each in updates
+        if each.author in people and (commit := each.refs.get(HEADS + pull.head))
+    ]
+    commits = [commit for commit, _author, _at in pushes]
+    earlier = sum(at <= issue.created_ms for _commit, _author, at in pushes)
+    if pull.first in commits:
+        pushes = pushes[commits.index(pull.first) :]
+    elif pull.first:
+        pushes = [(pull.first, issue.author, issue.created_ms), *pushes[earlier:]]
+    else:
+        pushes = pushes[max(0, earlier - 1) :]
+    if end := issue.closed_by:
+        merged = [place for place, each in enumerate(pushes, 1) if each[0] == end.change.object]
+        in_time = sum(at <= end.created_ms for _commit, _author, at in pushes)
+        pushes = pushes[: merged[-1] if merged else max(1, in_time)]
+    found: list[Revision] = []
+    for commit, author, at in pushes:
+        if not found or found[-1].commit != commit:
+            found.append(Revision(len(found) + 1, commit, author, at))
+    return found
