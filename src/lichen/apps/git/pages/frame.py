@@ -1,0 +1,76 @@
+"""What all pages of a repository share: finding it, and the data of ``git/repo.html``."""
+
+import asyncio
+from collections.abc import Iterable, Mapping
+
+import msgspec
+
+from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.reading import Repo, get_repo, stars_of
+from lichen.apps.git.repos.telling import warnings_of
+from lichen.feed.message import FeedId
+from lichen.feed.refs import RefError
+from lichen.node.errors import ApiError
+from lichen.node.page import Shown, Visit, digest_of
+from lichen.node.paths import message_of, segment_of
+from lichen.words import N_
+
+NO_PAGE = N_("This page does not exist.")
+
+
+class Heading(msgspec.Struct, frozen=True):
+    """What stands above the tabs. ``state`` changes when refs or packs do."""
+
+    upstream: Repo | None
+    stars: int
+    is_starred: bool
+    warnings: list[str]
+    state: str
+
+
+def repo_path(repo: Repo) -> str:
+    """Return the path of a repository's first page."""
+    return f"/git/{segment_of(repo.id)}"
+
+
+async def repo_of(visit: Visit) -> Repo:
+    """Return the repository that ``{repo}`` in the path names. Raises ApiError."""
+    try:
+        key = message_of(visit.path["repo"])
+    except RefError:
+        raise ApiError("not-found", NO_PAGE) from None
+    return await open_repo(visit.peer, key)
+
+
+async def mirror_of(visit: Visit) -> Mirror:
+    """Return its bare repository. Raises ApiError."""
+    return await open_mirror(visit.peer, await repo_of(visit))
+
+
+def state_of(mirror: Mirror) -> str:
+    """Return a short text that changes when refs or packs do."""
+    return digest_of([mirror.refs, mirror.decided.proposals, mirror.arrival.missing])
+
+
+async def show_in_repo(
+    visit: Visit,
+    mirror: Mirror,
+    template: str,
+    data: Mapping[str, object],
+    people: Iterable[FeedId] = (),
+    status: int = 200,
+) -> Shown:
+    """Return a page that extends ``git/repo.html``; it gets ``repo``, ``root`` and ``faces``."""
+    peer, repo = visit.peer, mirror.repo
+
+    def read() -> Heading:
+        stars = stars_of(peer, repo)
+        warnings = [visit.words.tell(each) for each in warnings_of(peer, mirror)]
+        upstream = get_repo(peer, repo.upstream)
+        return Heading(upstream, len(stars), peer.id in stars, warnings, state_of(mirror))
+
+    heading = await asyncio.to_thread(read)
+    faces = await peer.faces({repo.owner, *people})
+    frame = {"repo": repo, "root": repo_path(repo), "heading": heading, "faces": faces}
+    return Shown(template, {**frame, **data}, status)
