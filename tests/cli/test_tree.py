@@ -73,8 +73,11 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "reproduce"),
     }
     experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
+    tracking = "assign close comment edit label list new react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
-        ("lab", way, name) for way in ("run", "sweep") for name in experiments
+        *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
+        *(("git", kind, name) for kind in ("issue", "pr") for name in tracking.split()),
+        *(("git", "pr", name) for name in ("checkout", "diff", "merge", "ready", "review")),
     }
 
 

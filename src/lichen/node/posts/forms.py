@@ -1,4 +1,4 @@
-"""A form in which a public text is written: its drafts, files, names, preview and faults.
+"""A form in which a text is written: its drafts, files, names, preview and faults.
 
 A draft has a place, ``PURPOSE WORD``. The word is drawn for the form, so that two windows keep
 their texts apart. Each field lies on the desk at ``form PURPOSE WORD FIELD``. The template is
@@ -46,6 +46,8 @@ class TextForm(msgspec.Struct, frozen=True):
     visit: Visit
     purpose: str
     blank: Mapping[str, str]
+    is_private: bool = False
+    """Its files are encrypted, and it keeps no drafts."""
 
     def drafts(self) -> dict[str, Typed]:
         """Return the drafts by their words, the one saved last first."""
@@ -82,7 +84,7 @@ class TextForm(msgspec.Struct, frozen=True):
         said = fault = None
         try:
             if act != "discard":
-                written = await attach_files(self.visit, is_private=False)
+                written = await attach_files(self.visit, is_private=self.is_private)
                 typed.fields["text"] = written.text
                 choices = choices_in(self.visit.form)
                 said = await resolve_names(self.visit.peer, written.text, choices)
@@ -107,6 +109,7 @@ class TextForm(msgspec.Struct, frozen=True):
         named = typed.said.named if typed.said else ()
         return {
             "typed": typed,
+            "is_private": self.is_private,
             "others": [each for word, each in self.drafts().items() if word != typed.word],
             "faces": await self.visit.peer.faces(fit.feed for each in named for fit in each.fits),
         }
@@ -123,6 +126,8 @@ class TextForm(msgspec.Struct, frozen=True):
         return Typed(self.purpose, word, fields)
 
     def _keep(self, word: str, fields: Mapping[str, str]) -> None:
+        if self.is_private:
+            return
         desk, now_ms = self.visit.peer.desk, self.visit.now * 1000
         for name, value in fields.items():
             text = "" if fields == self.blank else value

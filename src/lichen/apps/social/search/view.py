@@ -129,13 +129,13 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 2
+    version = 3
     table = "private_search"
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add what posts say. Other types hold keys and facts of apps, which no page shows."""
-        self._add(db, [row for row in rows if row.type == "post"])
+        """Add what posts and issues say. Other types hold keys and facts of apps."""
+        self._add(db, [row for row in rows if row.type in {"post", "issue", "pull-request"}])
 
 
 def _replaces(db: apsw.Connection, revision: FoldRow, original: int) -> bool:
