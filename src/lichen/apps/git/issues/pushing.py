@@ -75,6 +75,9 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
     if revised := await _revised(peer, push, own, sha, title):
         push.members |= {"root": revised.id, "branch": [*latest_of(revised)]}
         push.notes.append(N_("Updated pull request {id}", id=revised.id))
+        is_renamed = push.options.get("title", revised.title) != revised.title
+        if is_renamed or push.options.keys() & {"description", "draft"}:
+            push.notes.append(N_("Its text and state are unchanged; see lichen git pr --help."))
         return pulls.pull_of(revised).head
     text = content.encode_text(title, push.options.get("description", body))
     if len(encode_compact(text).encode()) > TEXT_BYTES_MAX:

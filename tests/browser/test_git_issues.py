@@ -1,0 +1,72 @@
+"""A pull request in the browser: the author without scripts, the maintainer with them."""
+
+from pathlib import Path
+
+import pytest
+from looking import look_through
+from playwright.sync_api import expect
+from scenes import befriend
+from windows import MakeWebPeer, OpenWindow
+from working import Work, lichen_environment
+
+from lichen.node.paths import segment_of
+
+HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
+
+
+@pytest.mark.campaign
+def test_request_review_and_merge(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
+) -> None:
+    one, two = make_web_peer(), make_web_peer()
+    befriend(one, two)
+    one.connect(two.address)
+    repo = one.call("git.create", {"name": "notes"})
+    ours, theirs = (Work(tmp_path / "work", lichen_environment(each.home)) for each in (one, two))
+    ours.init().commit("First", {"a": "one\ntwo\n"})
+    ours.git("push", repo["url"], "main")
+    two.wait_for({one.feed: one.received(one.feed)})
+    theirs.commit(HOSTILE, {"a": "one\nthree\n", HOSTILE: HOSTILE})
+    theirs.git("push", repo["url"], "main:fix")
+    owner, author = open_window(one).page, open_window(two, java_script_enabled=False).page
+    pulls = f"/git/{segment_of(repo['id'])}/pulls"
+
+    author.goto(f"{two.origin}{pulls}/new")
+    author.get_by_label("Title").fill(HOSTILE)
+    author.get_by_role("button", name="Publish").click()
+    expect(author.get_by_role("heading", name=HOSTILE)).to_be_visible()
+    one.wait_for({two.feed: two.received(two.feed)})
+    owner.goto(one.origin + pulls)
+    look_through(owner)
+    owner.get_by_role("link", name=HOSTILE).click()
+    owner.get_by_role("link", name="Changed files").click()
+    owner.get_by_title("Comment on this line").last.click()
+    owner.get_by_label("Your text").fill("Why three?")
+    owner.get_by_role("button", name="Publish").click()
+    expect(owner.locator(".git-note")).to_contain_text("Why three?")
+    look_through(owner)
+
+    owner.get_by_role("link", name="Comment or review").click()
+    owner.get_by_label("Your review").select_option("approve")
+    owner.get_by_label("Your text").fill("Good")
+    expect(owner.locator("[data-draft-state]")).to_contain_text("on this computer")
+    author.get_by_label("Your text").fill("It comes next.")
+    author.get_by_role("button", name="Publish").click()
+    expect(owner.locator("#discussion")).to_contain_text("It comes next.")
+    owner.get_by_role("button", name="Publish").click()
+    expect(owner.locator("#discussion")).to_contain_text("Approved")
+    expect(owner.get_by_label("Your text")).to_be_empty()
+    owner.get_by_text("Labels, assignees and title").click()
+    owner.get_by_label("Labels, separated").fill("bug, " + "w" * 40)
+    owner.get_by_label("Add an assignee").select_option(two.feed)
+    owner.get_by_role("button", name="Save", exact=True).click()
+    expect(owner.locator("#discussion")).to_contain_text("Assigned:")
+    owner.get_by_text("Labels, assignees and title").click()
+    look_through(owner)
+    owner.get_by_role("button", name="Merge revision 1").click()
+    expect(owner.locator("#discussion .chip").first).to_have_text("Merged")
+    theirs.commit("Next")
+    ours.git("push", repo["url"], "main:next")
+    for path in (f"{pulls}/new", "/"):
+        owner.goto(one.origin + path)
+        look_through(owner)
