@@ -4,7 +4,8 @@ python bench/git.py            a table of medians
 python bench/git.py --json     a line of JSON for each row
 
 The three take turns. Plain git uses a ``file://`` URL, so it packs as the others do. For the clone
-from another peer the two are connected and have the messages, but no blob has travelled.
+from another peer the two are connected and have the messages, but no blob has travelled. The page
+of a folder with 1,000 files and a readme is requested 300 times after a first request.
 """
 
 import argparse
@@ -22,9 +23,14 @@ import gitssb
 from lichen_peer import LichenPeer
 from peers import JsPeer, Peer
 from program import PYTHON
+from visitor import Visitor
 from working import Work, lichen_environment
 
+from lichen.node.paths import segment_of
+
 COMMITS = 960
+FILES = 1_000
+VISITS = 300
 SUBJECTS = ("git", "git-ssb", "lichen")
 
 
@@ -41,6 +47,26 @@ def main() -> None:
     show = figures.print_json if options.json else figures.print_table
     show([figures.machine()])
     show(figures.Row("git", subject, figures.medians(runs[subject])) for subject in SUBJECTS)
+    with tempfile.TemporaryDirectory() as folder, ExitStack() as stack:
+        show([measure_page(Path(folder), stack)])
+
+
+def measure_page(folder: Path, stack: ExitStack) -> figures.Row:
+    peer = LichenPeer(folder / "one", serving=("--host", "127.0.0.1", "--no-lan", "--web-port=0"))
+    stack.callback(peer.start().kill)
+    work = Work(folder / "work", lichen_environment(peer.home, PYTHON)).init()
+    files = {f"many/file-{number}.txt": f"{number}\n" for number in range(FILES)}
+    work.commit("Add files", files | {"many/README.md": "# Many files"})
+    url = work.run("lichen", "git", "create").stdout.decode().strip()
+    work.git("push", url, "main")
+    visitor = stack.enter_context(Visitor(peer.open_web()))
+    path = f"/git/{segment_of(url.removeprefix('ssb://'))}?path=many"
+    first = visitor.get(path)
+    assert first.body.count(b"<bdi>file-") == FILES
+    times = [visitor.get(path).ms for _ in range(VISITS)]
+    found = {f"p{share}_ms": figures.percentile(times, share / 100) for share in (50, 99)}
+    found["first_ms"] = first.ms
+    return figures.Row("git pages", "folder of 1,000 files", found, "target: p99_ms <= 100")
 
 
 def start(subject: str, home: Path, stack: ExitStack) -> tuple[Peer, dict[str, str]]:

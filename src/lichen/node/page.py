@@ -107,6 +107,8 @@ class Page(msgspec.Struct, frozen=True):
     """Also served without a session, at ``visit.feed_url``. It answers ``Sent``, all public."""
     retry_invite: Callable[[Visit, str, ApiError], Awaitable[Answer]] | None = None
     """Show the page again with an invite that was typed there and failed."""
+    is_fetch: bool = False
+    """For plain git, with a token and no session. The request is ``visit.uploads["body"]``."""
 
 
 class Watch(msgspec.Struct, frozen=True):

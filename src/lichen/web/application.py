@@ -24,6 +24,7 @@ from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Show
 from lichen.store.errors import StoreError
 from lichen.web import limits
 from lichen.web.access import Access
+from lichen.web.data.fetching import answer_fetch
 from lichen.web.data.tokens import find_token, opens_feed
 from lichen.web.data.twins import (
     NOWHERE,
@@ -157,6 +158,8 @@ class Application:
 
     def _endpoint(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
+            if page.is_fetch:
+                return await self._fetch(page, app, request)
             if page.is_feed and page.method == "GET" and "token" in request.query_params:
                 return await self._feed(page, app, request)
             if not self._is_let_in(request):
@@ -189,6 +192,12 @@ class Application:
             return response
 
         return endpoint
+
+    async def _fetch(self, page: Page, app: App, request: Request) -> Response:
+        visit = self._framing.visit(request)
+        answer = await answer_fetch(page, app, visit, request)
+        assert not isinstance(answer, Shown), "the frame tells of private things"
+        return answer if isinstance(answer, Response) else await self._show(answer, visit)
 
     async def _feed(self, page: Page, app: App, request: Request) -> Response:
         """Answer a feed reader. It never gets a page: the frame tells of private things."""

@@ -91,6 +91,7 @@ class Framing:
             text_size=self._choice(TEXT_SIZE_SETTING),
             state=line_state(self._service, visit.words) | {"is_demo": is_demo},
             message_parts=partial(message_parts, self._service),
+            find_message=self._service.store.log.get,
             is_checked=self._service.store.log.is_checked,
             copies=partial(copies_words, visit),
             folding=partial(folding_state, self._service, visit.words),

@@ -18,6 +18,7 @@ from markupsafe import Markup
 from lichen.apps.installed import folder_of
 from lichen.feed.canonical import JsonValue, encode_string
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import original_of
 from lichen.node.app import App
 from lichen.node.attachments.attaching import undescribed
@@ -73,6 +74,8 @@ class Frame(msgspec.Struct, frozen=True):
     has_shortcuts: bool = True
     message_parts: Callable[[Stored], Sequence[Shown]] = lambda _stored: ()
     """Give what apps add to the page of a message."""
+    find_message: Callable[[MsgId], Stored | None] = lambda _key: None
+    """Give a message of the log, so that a card can name what it links."""
 
 
 class _Compiled(jinja2.BytecodeCache):
@@ -151,6 +154,7 @@ class Renderer:
             "undescribed": undescribed,
             "file_path": file_path,
         }
+        made.tests["message_id"] = is_msg_id
         made.filters |= {
             # A text of a stranger that stands in a sentence or a title of ours.
             "line": clean_line,

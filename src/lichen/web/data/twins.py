@@ -42,7 +42,8 @@ NOWHERE = Page("/{path:path}", _show_nothing)
 
 def has_twin(page: Page) -> bool:
     """Tell whether a page has a twin: forms, feeds and paths of files have none."""
-    return page.method == "GET" and not page.is_feed and "." not in page.path.rpartition("/")[2]
+    is_for_programs = page.is_feed or page.is_fetch
+    return page.method == "GET" and not is_for_programs and "." not in page.path.rpartition("/")[2]
 
 
 def twin_path(path: str) -> str:

@@ -1,1 +1,1 @@
-"""Reading the trees, commits and diffs of a bare repository."""
+"""What the pages read: trees, commits, diffs, formatted files, releases."""

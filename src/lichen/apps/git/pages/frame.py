@@ -1,19 +1,21 @@
 """What all pages of a repository share: finding it, and the data of ``git/repo.html``."""
 
 import asyncio
-from collections.abc import Iterable, Mapping
+import re
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 
 import msgspec
 
 from lichen.apps.git.repos.finding import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.reading import Repo, get_repo, stars_of
+from lichen.apps.git.repos.reading import Repo, get_repo, keys_of, stars_of
 from lichen.apps.git.repos.telling import warnings_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
 from lichen.node.errors import ApiError
-from lichen.node.page import Shown, Visit, digest_of
+from lichen.node.page import Answer, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
+from lichen.node.peer import Peer
 from lichen.words import N_
 
 NO_PAGE = N_("This page does not exist.")
@@ -48,9 +50,11 @@ async def mirror_of(visit: Visit) -> Mirror:
     return await open_mirror(visit.peer, await repo_of(visit))
 
 
-def state_of(mirror: Mirror) -> str:
+def state_of(peer: Peer, mirror: Mirror) -> str:
     """Return a short text that changes when refs or packs do."""
-    return digest_of([mirror.refs, mirror.decided.proposals, mirror.arrival.missing])
+    return digest_of(
+        [mirror.refs, mirror.arrival.missing, keys_of(peer, mirror.repo, "git-update", 1)]
+    )
 
 
 async def show_in_repo(
@@ -68,9 +72,32 @@ async def show_in_repo(
         stars = stars_of(peer, repo)
         warnings = [visit.words.tell(each) for each in warnings_of(peer, mirror)]
         upstream = get_repo(peer, repo.upstream)
-        return Heading(upstream, len(stars), peer.id in stars, warnings, state_of(mirror))
+        return Heading(upstream, len(stars), peer.id in stars, warnings, state_of(peer, mirror))
 
     heading = await asyncio.to_thread(read)
     faces = await peer.faces({repo.owner, *people})
     frame = {"repo": repo, "root": repo_path(repo), "heading": heading, "faces": faces}
     return Shown(template, {**frame, **data}, status)
+
+
+def number_in(fields: Mapping[str, str], name: str) -> int:
+    """Return a number of a query or form; 0 for anything else."""
+    text = fields.get(name, "").strip()
+    return int(text) if re.fullmatch("[0-9]{1,9}", text) else 0
+
+
+def in_repo(
+    page: Callable[[Visit, Mirror], Awaitable[Answer]],
+) -> Callable[[Visit], Awaitable[Answer]]:
+    """Give a page its repository. What is not found is shown below the warnings, which say why."""
+
+    async def show(visit: Visit) -> Answer:
+        mirror = await mirror_of(visit)
+        try:
+            return await page(visit, mirror)
+        except ApiError as error:
+            if error.slug != "not-found":
+                raise
+            return await show_in_repo(visit, mirror, "git/repo.html", {"missing": error}, (), 404)
+
+    return show

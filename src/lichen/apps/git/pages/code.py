@@ -1,0 +1,114 @@
+"""Folders and files. ``?at=`` is the revision and ``?path=`` the path: both may contain slashes."""
+
+import asyncio
+import re
+from urllib.parse import quote
+
+from lichen.apps.git.browsing import trees
+from lichen.apps.git.browsing.formatting import highlight, render_markdown
+from lichen.apps.git.browsing.text import file_text
+from lichen.apps.git.browsing.trees import Item
+from lichen.apps.git.pages.fetching import clone_url
+from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.running import read_git
+from lichen.node.attachments.kinds import OTHER, media_type
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Download, Sent, Visit
+
+ITEMS_MAX = 2_000
+"""Entries of a folder on one page."""
+SHOWN_BYTES_MAX = 1 << 20
+"""Larger files are only offered for download."""
+SHOWN_LINES_MAX = 20_000
+"""So are files with more lines."""
+CHOICES_MAX = 300
+"""Branches and tags in the menu; the page of branches has all."""
+_MARKDOWN = (".md", ".markdown")
+_README = re.compile(r"readme(\.(md|markdown|txt|rst|org|adoc))?", re.IGNORECASE)
+
+
+async def show_code(visit: Visit, mirror: Mirror) -> Answer:
+    """Show a folder with its readme, or a file."""
+    at, path = visit.query.get("at", ""), trees.checked_path(visit.query.get("path", ""))
+    data: dict[str, object] = {
+        "at": at,
+        "path": path,
+        "head": mirror.head,
+        "choices": list(mirror.refs)[:CHOICES_MAX],
+        "clone_url": clone_url(visit, mirror.repo),
+        "folder_name": _folder_name(mirror),
+        "may_push": visit.peer.id in mirror.trust.counted,
+        "proposal_count": len(mirror.decided.proposals),
+        "commit": None,
+    }
+    if at or mirror.head in mirror.refs:
+        commit = await trees.find_commit(mirror, at)
+        item = await trees.find_item(mirror.path, commit.sha, path)
+        is_outside = await trees.is_outside(mirror, at, commit)
+        data |= {"commit": commit, "item": item, "is_outside": is_outside}
+        if item.kind == "folder":
+            data |= await _folder(visit, mirror, item, path)
+        elif item.kind != "submodule":
+            data["file"] = await _file(visit, mirror, item, path.rpartition("/")[0])
+    return await show_in_repo(visit, mirror, "git/code.html", data)
+
+
+async def _folder(visit: Visit, mirror: Mirror, item: Item, path: str) -> dict[str, object]:
+    skip = number_in(visit.query, "skip")
+    items = await trees.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
+    readmes = (each for each in items if each.kind == "file" and _README.fullmatch(each.name))
+    readme = max(readmes, key=lambda each: each.name.lower().endswith(_MARKDOWN), default=None)
+    return {
+        "entries": items[:ITEMS_MAX],
+        "next": skip + ITEMS_MAX if items[ITEMS_MAX:] else 0,
+        "file": await _file(visit, mirror, readme, path) if readme else None,
+    }
+
+
+async def _file(visit: Visit, mirror: Mirror, item: Item, folder: str) -> dict[str, object]:
+    name = item.name.rpartition("/")[2]
+    shown: dict[str, object] = {"name": name, "size": item.size, "html": "", "lines": None}
+    shown |= {"path": f"{folder}/{name}".lstrip("/"), "is_picture": False}
+    if item.size > SHOWN_BYTES_MAX:
+        return shown
+    data = await trees.read_file(mirror.path, item)
+    shown["is_picture"] = media_type(data).startswith("image/")
+    text = await asyncio.to_thread(file_text, data)
+    if text is None or text.count("\n") > SHOWN_LINES_MAX:
+        return shown
+    if item.kind == "file" and name.lower().endswith(_MARKDOWN) and "source" not in visit.query:
+        root, at = repo_path(mirror.repo), visit.query.get("at", "")
+        if html := await render_markdown(text, root, at, folder):
+            return shown | {"html": html}
+    return shown | {"lines": await highlight(name, text)}
+
+
+async def send_file(visit: Visit, mirror: Mirror) -> Answer:
+    """Send a file to save. A picture can also be embedded; nothing in it can run."""
+    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
+    path = trees.checked_path(visit.query.get("path", ""))
+    item = await trees.find_item(mirror.path, commit.sha, path)
+    if item.kind not in {"file", "link"}:
+        raise ApiError("not-found", trees.NO_FILE)
+    data = await trees.read_file(mirror.path, item)
+    kind = "image/svg+xml" if path.lower().endswith(".svg") else media_type(data)
+    headers = {
+        "content-disposition": f"attachment; filename*=UTF-8''{quote(path.rpartition('/')[2])}",
+        "content-security-policy": "default-src 'none'; style-src 'unsafe-inline'; sandbox",
+        "cache-control": "no-store",
+    }
+    return Sent(data, kind if kind.startswith("image/") else OTHER, headers)
+
+
+async def send_archive(visit: Visit, mirror: Mirror) -> Answer:
+    """Send the files of a revision as a ZIP file."""
+    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
+    name = f"{_folder_name(mirror)}-{commit.sha[:8]}"
+    data = await read_git(mirror.path, "archive", "--format=zip", f"--prefix={name}/", commit.sha)
+    return Download(iter([data]), "application/zip", f"{name}.zip")
+
+
+def _folder_name(mirror: Mirror) -> str:
+    """Return the name of a repository so that it is safe in a command that people paste."""
+    return re.sub(r"[^\w.-]+", "-", mirror.repo.name).strip(".-") or "repository"

@@ -1,0 +1,107 @@
+"""Commits, comparisons, branches and tags, and the pushes that made them."""
+
+import asyncio
+
+from lichen.apps.git.browsing.commits import read_commits
+from lichen.apps.git.browsing.diffs import read_diff
+from lichen.apps.git.browsing.trees import checked_path, find_commit, is_outside
+from lichen.apps.git.content import HEADS
+from lichen.apps.git.pages.frame import number_in, show_in_repo
+from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.repos.reading import pushes_of
+from lichen.apps.git.running import run_git
+from lichen.node.page import Answer, Visit
+from lichen.store.views.queries import EVERYTHING
+
+PAGE_ITEMS = 50
+"""Commits or pushes on one page."""
+PAGE_REFS = 200
+"""Branches, tags or proposals on one page."""
+
+
+async def show_commits(visit: Visit, mirror: Mirror) -> Answer:
+    """List the commits of a revision, or those that changed ``path``."""
+    at, path = visit.query.get("at", ""), checked_path(visit.query.get("path", ""))
+    skip = number_in(visit.query, "skip")
+    data: dict[str, object] = {"at": at or mirror.head, "path": path, "commits": [], "next": 0}
+    if at or mirror.head in mirror.refs:
+        tip = await find_commit(mirror, at)
+        found = await read_commits(mirror.path, tip.sha, file=path, skip=skip, limit=PAGE_ITEMS + 1)
+        data |= {
+            "commits": found[:PAGE_ITEMS],
+            "next": skip + PAGE_ITEMS if found[PAGE_ITEMS:] else 0,
+            "is_outside": await is_outside(mirror, at, tip),
+        }
+    return await show_in_repo(visit, mirror, "git/history/commits.html", data)
+
+
+async def show_commit(visit: Visit, mirror: Mirror) -> Answer:
+    """Show a commit with its changes against the first parent."""
+    commit = await find_commit(mirror, visit.path["sha"])
+    base = next(iter(commit.parents), None)
+    data = {
+        "commit": commit,
+        "diff": await read_diff(mirror.path, base, commit.sha, visit.query.get("file", "")),
+        "is_outside": await is_outside(mirror, visit.path["sha"], commit),
+    }
+    return await show_in_repo(visit, mirror, "git/history/commit.html", data)
+
+
+async def show_comparison(visit: Visit, mirror: Mirror) -> Answer:
+    """Show what ``at`` adds to ``base``."""
+    names = {each: visit.query.get(each, "").strip() or mirror.head for each in ("base", "at")}
+    base, tip = [await find_commit(mirror, name) for name in names.values()]
+    shared = (await run_git(mirror.path, "merge-base", base.sha, tip.sha)).output.decode().strip()
+    found = await read_commits(mirror.path, tip.sha, base=base.sha, limit=PAGE_ITEMS + 1)
+    only = visit.query.get("file", "")
+    data = {
+        **names,
+        "commits": found[:PAGE_ITEMS],
+        "has_more": len(found) > PAGE_ITEMS,
+        "diff": await read_diff(mirror.path, shared or base.sha, tip.sha, only),
+        "is_outside": await is_outside(mirror, names["at"], tip),
+    }
+    return await show_in_repo(visit, mirror, "git/history/compare.html", data)
+
+
+async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
+    """List conflicts, branches, proposals and tags, each with who pushed it."""
+    decided, skip = mirror.decided, number_in(visit.query, "skip")
+    refs = sorted(decided.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
+    lists = {
+        "branches": [each for each in refs if each[0].startswith(HEADS)],
+        "tags": [each for each in refs[::-1] if not each[0].startswith(HEADS)],
+        "proposals": list(decided.proposals.items()),
+    }
+    end = skip + PAGE_REFS
+    shown = {name: dict(found[skip:end]) for name, found in lists.items()}
+    conflicts = decided.conflicts[:PAGE_REFS]
+    claims = [claim for found in shown.values() for claim in found.values()]
+    claims += [claim for each in conflicts for claim in (each.chosen, each.other)]
+    data = {
+        **shown,
+        "conflicts": conflicts,
+        "head": mirror.head,
+        "threshold": mirror.trust.threshold,
+        "next": end if any(found[end:] for found in lists.values()) else 0,
+    }
+    people = (claim.author for claim in claims)
+    return await show_in_repo(visit, mirror, "git/history/branches.html", data, people)
+
+
+async def show_activity(visit: Visit, mirror: Mirror) -> Answer:
+    """List pushes, last received first."""
+    before = number_in(visit.query, "before") or EVERYTHING
+    found = await asyncio.to_thread(pushes_of, visit.peer, mirror.repo, PAGE_ITEMS + 1, before)
+    pushes = [
+        {
+            "author": said.author,
+            "shown_ms": said.shown_ms,
+            "counts": said.author in mirror.trust.counted,
+            **{name: said.content.get(name) for name in ("refs", "commits", "commits_more")},
+        }
+        for said in found[:PAGE_ITEMS]
+    ]
+    data = {"pushes": pushes, "next": found[-2].received_no if found[PAGE_ITEMS:] else 0}
+    people = (said.author for said in found)
+    return await show_in_repo(visit, mirror, "git/history/activity.html", data, people)

@@ -1,0 +1,83 @@
+"""Requests of plain git. The password of its URL is a token; a session counts for nothing.
+
+The token of a repository opens the paths below its ``….git``, if it is public. A token for scripts
+opens what it opens in JSON twins.
+"""
+
+import base64
+import zlib
+from http import HTTPStatus
+
+import msgspec
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, Response
+
+from lichen.feed.message import FeedId
+from lichen.node.app import App
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, OwnVisit, Page, Upload
+from lichen.node.peer import Peer
+from lichen.web.data.onlooker import Onlooker, PublicOnlooker
+from lichen.web.data.tokens import find_token, opens_feed
+from lichen.words import N_
+
+REQUEST_BYTES_MAX = 10 << 20
+"""What git asks for, also when unpacked: 200,000 ids, as much as git's own server takes."""
+_STATUSES = {"usage": 400, "refused": 403, "not-found": 404}
+
+
+class _Cloner(PublicOnlooker):
+    """Sees the branches that the owner sees: private blocks count."""
+
+    __slots__ = ()
+
+    def relation(self, feed: FeedId) -> int | None:
+        return self._service.peer_for("").relation(feed)
+
+
+async def answer_fetch(
+    page: Page, app: App, visit: OwnVisit, request: Request
+) -> Answer | Response:
+    """Run a page for git. Faults are plain text, which git prints."""
+    local, given = visit.service.store.local, _password(request)
+    if token := find_token(local, given):
+        peer: Peer = (Onlooker if token.reads_private else PublicOnlooker)(visit.service, app)
+    elif opens_feed(local, f"{request.scope['path'].rpartition('.git/')[0]}.git", given):
+        peer = _Cloner(visit.service, app)
+    else:
+        refusal = visit.words.gettext("The token is missing, wrong or revoked.")
+        headers = {"www-authenticate": 'Basic realm="Lichen"'}
+        return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED, headers)
+    try:
+        uploads = {"body": Upload("", await _body(request))}
+        seen = msgspec.structs.replace(visit.for_app(app.name), peer=peer, uploads=uploads)
+        return await page.function(seen)
+    except ApiError as error:
+        told = " ".join(filter(None, error.told(visit.words)))
+        return PlainTextResponse(f"{told}\n", _STATUSES.get(error.slug, 500))
+
+
+def _password(request: Request) -> str:
+    try:
+        pair = base64.b64decode(request.headers.get("authorization", "").partition(" ")[2])
+        return pair.decode().partition(":")[2]
+    except ValueError:
+        return ""
+
+
+async def _body(request: Request) -> bytes:
+    fault, body = ApiError("usage", N_("This request is damaged or too large.")), bytearray()
+    async for piece in request.stream():
+        body += piece
+        if len(body) > REQUEST_BYTES_MAX:
+            raise fault
+    if request.headers.get("content-encoding") != "gzip":
+        return bytes(body)
+    unpacker = zlib.decompressobj(16 + zlib.MAX_WBITS)
+    try:
+        data = unpacker.decompress(body, REQUEST_BYTES_MAX)
+    except zlib.error as error:
+        raise fault from error
+    if not unpacker.eof:
+        raise fault
+    return data

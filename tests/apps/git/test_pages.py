@@ -1,0 +1,157 @@
+"""The pages of repositories, asked in this process."""
+
+import gzip
+import html
+import re
+from typing import Any
+
+import httpx
+import pytest
+
+from lichen.apps.git.browsing import diffs, formatting, readme
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.pages.table import PAGES
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.paths import segment_of
+from lichen.web.data.tokens import create_token, feed_url, revoke_feeds
+from lichen.web.data.twins import has_twin
+
+MAIN = "refs/heads/main"
+HOSTILE = '"><script>alert(1)'
+ADVERTISE = ".git/info/refs?service=git-upload-pack"
+
+
+async def shown(house: Any, path: str, status: int = 200) -> str:
+    answer = await house.browser.get(path, follow_redirects=True)
+    assert answer.status_code == status, path
+    assert "<script>" not in answer.text
+    return html.unescape(answer.text)
+
+
+def test_every_file_opens_by_its_link(visit: Any, project: Any) -> None:
+    async def scene(house: Any) -> None:
+        names = [HOSTILE, "a.json", "line\nbreak", "\\x41", "-x #?%41+&", ":(top)*"]
+        files: dict[str, Any] = {f"d/{name}": b"\0" + name.encode() for name in names}
+        made = await project(house, files | {"a.py": f"def f(): '{HOSTILE}'\r\n".encode("utf-16")})
+        root = repo_path(made.repo)
+        queries = re.findall(r'"[^"]+(\?at=&path=d/[^"]+)"', await shown(house, f"{root}?path=d"))
+        assert {(await house.get(f"{root}/raw{q}")).content for q in queries} == {*files.values()}
+        assert '<span class="k">def</span>' in await shown(house, f"{root}?path=a.py")
+        for query in ("path=../x", "path=%00", "path=none", "at=--all", "at=abcdef"):
+            await shown(house, f"{root}?{query}", 404)
+        assert "owner is missing" in await shown(house, f"/git/{'A' * 43}", 404)
+
+    visit(scene)
+
+
+def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch: Any) -> None:
+    async def scene(house: Any) -> None:
+        made = await project(house, {"old": "1\n2\n3\n4\n5\n6\n", "link": "text\n"})
+        for name in ("old", "link"):
+            (made.work.path / name).unlink()
+        (made.work.path / "link").symlink_to("new")
+        sha = made.work.commit("More", {"new": "1\n2\n3\n4\n5\n++\n", "big": "x\n" * 20})
+        monkeypatch.setattr(diffs, "LINES_MAX", 10)
+        asked = (made.work.path / ".git", f"{sha}^", sha)
+        big, link, new = (await diffs.read_diff(*asked)).files
+        assert (big.added, big.lines, new.old_path) == (20, [], "old")
+        assert [each.text for each in link.lines if each.old or each.new] == ["text", "new"]
+        assert new.lines[-1] == diffs.Line("added", None, 6, "++")
+        assert len((await diffs.read_diff(*asked, "big")).files[0].lines) == 21
+
+    visit(scene)
+
+
+def test_a_file_that_stalls_the_lexer_is_plain_text(visit: Any, monkeypatch: Any) -> None:
+    async def scene(_house: Any) -> None:
+        monkeypatch.setattr(formatting, "FORMAT_S_MAX", 1)
+        text = "a " * 120_000
+        assert [type(line) for line in await formatting.highlight("A.java", text)] == [str]
+        monkeypatch.delattr(formatting, "run_limited")  # the second time needs no process
+        assert await formatting.highlight("A.java", text) == [text]
+
+    visit(scene)
+
+
+def test_a_readme_links_into_its_repository_and_loads_nothing_else() -> None:
+    text = "## A b\n[x](../a.md#c) ![y](p.png) ![badge](//example.org/b) [z](/leave)\n"
+    text += '<a href="javascript:alert(1)" id="page" onclick="alert(1)">a</a><script>alert</script>'
+    made = html.unescape(readme.render(text, "/r", "v1", "docs"))
+    assert re.findall(r'(?:href|src|id)="([^"]*)', made) == [
+        "md-a-b",
+        "/r?at=v1&path=a.md#md-c",
+        "/r/raw?at=v1&path=docs%2Fp.png",
+        "/r?at=v1&path=leave",
+    ]
+    assert "alert" not in made
+
+
+def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        root, theirs = repo_path(made.repo), made.work.commit(HOSTILE, {"b": "2"})
+        made.work.git("reset", "--hard", "HEAD^")
+        made.work.commit("Water the seedlings")
+        await made.push()
+        other.write(type="git-release", repo=made.repo.id, tag="v1", commit=theirs, title="Theirs")
+        await made.push_as(other, {MAIN: theirs}, commits=[1, {"title": 2}], commits_more="x")
+        assert "have moved no branch" in await shown(house, f"{root}/branches")
+        assert "in no branch or tag" in await shown(house, f"{root}/commit/{theirs}")
+        assert "proposal" in await shown(house, f"{root}/activity")
+        assert "Theirs" not in await shown(house, f"{root}/releases")
+        assert (await house.post(f"{root}/people", {"add": "nobody"})).status_code == 400
+        await house.post(f"{root}/people", {"add": other.id})
+        assert "Concurrent pushes" in await shown(house, f"{root}/branches")
+        assert "Theirs" in await shown(house, f"{root}/releases")
+        await made.push_as(other, {MAIN: "1" * 40}, packs=[{"link": blob_id_from_bytes(bytes(32))}])
+        assert "packs is missing" in await shown(house, root)
+        assert "packs is missing" in await shown(house, f"{root}/commit/1111", 404)
+
+        await made.peer.publish([{"type": "git-update", "repo": made.repo.id, "partial": True}])
+        await house.receive()
+        home = await shown(house, "/")
+        assert (home.count("Push to"), home.count(">notes</a>")) == (2, 3)
+        assert "<mark>seedlings</mark>" in await shown(house, "/search?q=seedlings")
+        assert "<mark>notes</mark>" in await shown(house, "/search?q=notes")
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
+    async def scene(house: Any) -> None:
+        made = await project(house, {"a": "1"}, "canary", recps=[] if is_private else None)
+        root, local, sha = repo_path(made.repo), house.service.store.local, made.work.refs()[MAIN]
+        await made.push({"refs/tags/v1": sha})
+        await house.post(f"{root}/releases", {"tag": "v1"}, files={"files": ("a.bin", b"built")})
+        (link,) = re.findall(r'"(/blob/[^"]+)" download', await shown(house, f"{root}/releases"))
+        assert (await house.get(link)).content == b"built"
+        assert ((await house.get(link.partition("?")[0])).content != b"built") == is_private
+
+        public = await create_token(local, "public", 0, reads_private=False)
+        segment = segment_of(made.repo.id)
+        for page in filter(has_twin, PAGES):
+            path = page.path.format(repo=segment, message=segment, sha=sha)
+            twin = await house.browser.get(f"{path}.json?token={public}", follow_redirects=True)
+            assert ("canary" in twin.text) != is_private, path
+            assert "git:" not in twin.text
+
+        private = await create_token(local, "private", 0, reads_private=True)
+        own, wrong = (feed_url(local, "", f"{each}.git")[-32:] for each in (root, "/git/x"))
+        assert (await house.get(root + ADVERTISE)).status_code == 401
+        headers = {"content-type": "application/x-git-upload-pack-request"}
+        assert (await house.browser.post(f"{root}/star", headers=headers)).status_code == 403
+        git: httpx.AsyncClient = house.browser
+        git.cookies.clear()
+        assert (await git.post(f"{root}/star", headers=headers)).status_code == 401
+        headers["content-encoding"] = "gzip"
+        want = gzip.compress(f"0032want {sha}\n00000009done\n".encode())
+        url, opens = f"{root}.git/git-upload-pack", 403 if is_private else 200
+        for token, status in ((private, 200), (public, opens), (own, opens), (wrong, 401)):
+            assert (await git.get(root + ADVERTISE, auth=("git", token))).status_code == status
+            pack = await git.post(url, content=want, headers=headers, auth=("git", token))
+            assert (b"PACK" in pack.content) == (status == 200)
+        await revoke_feeds(local)
+        assert (await git.get(root + ADVERTISE, auth=("git", own))).status_code == 401
+
+    visit(scene)
