@@ -103,6 +103,7 @@ class ThreadsView:
             if row.type not in NO_STARTS
             and isinstance(row.content, dict)
             and row.content.get("root") is None
+            and row.content.get("partial") is not True  # the last message of a push stands for it
         ]
         if starts:
             db.executemany(_ADD_START, starts)

@@ -27,7 +27,7 @@ from lichen.apps.social.search.excerpts import Excerpt, excerpt_of
 from lichen.apps.social.search.indexes import Index
 from lichen.apps.social.search.query import BEST, NEWEST, Query, can_fit, matching
 from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, author_number
-from lichen.apps.social.search.words import TEXT_MEMBERS
+from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
 from lichen.feed.message import FeedId
 from lichen.node.posts.entries import Entry, title_of
 from lichen.people.abouts import parse_about
@@ -327,7 +327,7 @@ def _shown(
     words = query.said
     for entry in entries:
         content, thread = entry.content, entry.place.root
-        said = [text for key in _SHOWN if isinstance(text := content.get(key), str)]
+        said = texts_of(content, _SHOWN)
         care = content.get("contentWarning")
         yield Found(
             entry=entry,

@@ -23,7 +23,16 @@ from lichen.people.abouts import link_of
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
 """FTS5's part in it; what it calls a letter is what ``is_sayable`` looks for."""
-TEXT_MEMBERS = ("title", "name", "summary", "text", "description", "contentWarning", "channel")
+TEXT_MEMBERS = (
+    "title",
+    "name",
+    "summary",
+    "text",
+    "description",
+    "commits",
+    "contentWarning",
+    "channel",
+)
 """Members of a content whose words count, of whatever type it is."""
 FACETS_OF_A_KIND_MAX = 20
 """Channels, and people mentioned, by which one message is found: more than anybody means."""
@@ -62,9 +71,18 @@ def without_references(text: str) -> str:
     return _REFERENCE.sub(" ", text) if "=." in text else text
 
 
+def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
+    """Return the texts in these members, and the titles of the commits that a push lists."""
+    said = [value for key in members if isinstance(value := content.get(key), str) and value]
+    if isinstance(commits := content.get("commits"), list):
+        titles = (each.get("title") for each in commits if isinstance(each, dict))
+        said += [title for title in titles if isinstance(title, str)]
+    return said
+
+
 def indexed_text(content: Mapping[str, JsonValue]) -> str:
     """Return the words of a content as they are kept; empty where it says nothing."""
-    said = [value for key in TEXT_MEMBERS if isinstance(value := content.get(key), str) and value]
+    said = texts_of(content, TEXT_MEMBERS)
     # A channel's name alone says nothing, most such messages only subscribe to it; and people are
     # found by their names in another way.
     if len(said) == 1 and (said[0] is content.get("channel") or content.get("type") == "about"):
