@@ -67,6 +67,5 @@ def test_both_discuss_and_merge(make_peer: MakePeer, tmp_path: Path) -> None:
     assert "closed: Ours" in issues
     assert "closed: Theirs" in issues
     listed = old.git("ssb", "prs", "--all", "ssb")
-    assert f"closed {pull['id']}" in listed.lower().replace(pull["id"].lower(), pull["id"])
-    assert "New" in listed
-    print(listed, issues)
+    assert f"closed {pull['id']}" in listed
+    assert "→ master\n  New" in listed

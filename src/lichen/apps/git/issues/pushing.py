@@ -146,7 +146,7 @@ async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open
         tip = refs.get(HEADS + pulls.pull_of(each).base)
         if tip and last in here and await checking.contains(push.path, tip, last):
             items[each.id] = encode_change(each, Change(open=False, merged=True, object=last))
-    has_issues = offered or await asyncio.to_thread(
+    has_issues = bool(offered) or await asyncio.to_thread(
         any, reading.issues_of(peer, mirror.repo, ISSUE)
     )
     if has_issues and mirror.head in refs:

@@ -126,7 +126,7 @@ def _ordered(issue: MsgId, answers: Iterable[Said]) -> list[Said]:
     by_key, steps = {said.key: said for said in answers}, []
     for said in by_key.values():
         links = content.item_about(issue, said.content).get("branch") or said.content.get("branch")
-        after = tuple(filter(is_msg_id, listed(links)))
+        after = tuple(link for link in listed(links) if is_msg_id(link))
         steps.append(Update(said.key, said.author, said.sequence, said.claimed_ms, after=after))
     return [by_key[each.key] for each in in_order(steps)]
 

@@ -36,7 +36,7 @@ async def issue_at(visit: Visit) -> Issue:
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page of a private issue, also for an answer to one."""
-    keys = filter(is_msg_id, (opened.stored.key, opened.content.get("root")))
+    keys = [key for key in (opened.stored.key, opened.content.get("root")) if is_msg_id(key)]
     return next((issue_path(key) for key in keys if reading.beginning_with(peer, key)), None)
 
 
