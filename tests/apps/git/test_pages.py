@@ -94,7 +94,8 @@ def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) ->
         made.work.commit("Water the seedlings")
         await made.push()
         other.write(type="git-release", repo=made.repo.id, tag="v1", commit=theirs, title="Theirs")
-        await made.push_as(other, {MAIN: theirs}, commits=[1, {"title": 2}], commits_more="x")
+        odd = [1, {"title": 2}, {"sha1": "a", "title": "\ud800" + HOSTILE}]
+        await made.push_as(other, {MAIN: theirs, "x": "\ud800"}, made.pack(theirs), commits=odd)
         assert "have moved no branch" in await shown(house, f"{root}/branches")
         assert "in no branch or tag" in await shown(house, f"{root}/commit/{theirs}")
         assert "proposal" in await shown(house, f"{root}/activity")

@@ -2,6 +2,7 @@
 
 import os
 import re
+from collections.abc import Iterable
 from pathlib import Path
 
 import msgspec
@@ -37,6 +38,11 @@ def ref_sha(mirror: Mirror, name: str) -> str | None:
     """Return the value of a branch or tag; without a name, of the default branch."""
     names = () if is_sha(name) else (name or mirror.head, HEADS + name, TAGS + name)
     return next(filter(None, map(mirror.refs.get, names)), None)
+
+
+def newest_first(names: Iterable[str]) -> list[str]:
+    """Return the names of tags with the highest version first: v10 before v9."""
+    return sorted(names, key=lambda name: re.sub("[0-9]+", lambda n: n[0].zfill(20), name))[::-1]
 
 
 async def find_commit(mirror: Mirror, name: str) -> Commit:

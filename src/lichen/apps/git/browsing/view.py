@@ -14,7 +14,7 @@ class ReleasesView:
     """Repository and author to releases, so that those of strangers are never read."""
 
     name = "git_releases"
-    title = N_("Releases")
+    title = N_("Repositories")
     version = 1
     types = frozenset({"git-release"})
     schema = """

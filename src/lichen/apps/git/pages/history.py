@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.apps.git.browsing.commits import read_commits
 from lichen.apps.git.browsing.diffs import read_diff
-from lichen.apps.git.browsing.trees import checked_path, find_commit, is_outside
+from lichen.apps.git.browsing.trees import checked_path, find_commit, is_outside, newest_first
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.pages.frame import number_in, show_in_repo
 from lichen.apps.git.repos.mirror import Mirror
@@ -68,9 +68,10 @@ async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     """List conflicts, branches, proposals and tags, each with who pushed it."""
     decided, skip = mirror.decided, number_in(visit.query, "skip")
     refs = sorted(decided.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
+    tags = newest_first(ref for ref in decided.chosen if not ref.startswith(HEADS))
     lists = {
         "branches": [each for each in refs if each[0].startswith(HEADS)],
-        "tags": [each for each in refs[::-1] if not each[0].startswith(HEADS)],
+        "tags": [(ref, decided.chosen[ref]) for ref in tags],
         "proposals": list(decided.proposals.items()),
     }
     end = skip + PAGE_REFS

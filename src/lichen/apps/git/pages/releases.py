@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.git.browsing.releases import publish_release, releases_of
-from lichen.apps.git.browsing.trees import TAGS
+from lichen.apps.git.browsing.trees import TAGS, newest_first
 from lichen.apps.git.browsing.view import PrivateReleasesView, ReleasesView
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
 from lichen.apps.git.repos.mirror import Mirror
@@ -25,7 +25,7 @@ async def show_releases(visit: Visit, mirror: Mirror, fault: ApiError | None = N
     data = {
         "releases": found[:PAGE_RELEASES],
         "next": skip + PAGE_RELEASES if found[PAGE_RELEASES:] else 0,
-        "tags": [ref.removeprefix(TAGS) for ref in reversed(mirror.refs) if ref.startswith(TAGS)],
+        "tags": newest_first(ref.removeprefix(TAGS) for ref in mirror.refs if ref.startswith(TAGS)),
         "may_push": peer.id in mirror.trust.counted,
         "typed": visit.form,
         "fault": fault,
