@@ -55,7 +55,8 @@ class PrivateIssuesView(IssuesView):
         for row in rows:
             if isinstance(row.content, dict) and row.type in self.types:
                 issues = row.content.get("issues")
-                links = [row.content.get(name) for name in ("root", "issue", "vote")]
+                # Not by root: a private conversation continues the thread of its last post.
+                links = [row.content.get(name) for name in ("issue", "vote")]
                 links += issues if isinstance(issues, list) else []
                 for target in filter(is_msg_id, map(link_of, links)):
                     sql = "INSERT OR IGNORE INTO private_git_answers VALUES (?, ?)"
