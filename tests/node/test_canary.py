@@ -55,7 +55,7 @@ TELLING = ("private.", "groups.")
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
 """Methods that go on for ever, or end the peer."""
-NO_DATA = {"start", "open", "lab"}
+NO_DATA = {"demo", "start", "open", "lab"}
 """Commands that serve until they are stopped, or have no data directory."""
 
 
@@ -321,6 +321,7 @@ def test_no_command_tells_or_writes_private_text(
     key, own = asyncio.run(prepare())
     monkeypatch.setattr("sys.stdin", io.StringIO("{}"))
     monkeypatch.setenv("LICHEN_HOME", str(home))
+    monkeypatch.chdir(tmp_path)  # git create adds a remote to the current folder
     files = {"DEST": "backup", "SRC": "backup", "FILE": "file", "FILES": "file", "SECRETFILE": "no"}
     values = {name: str(tmp_path / file) for name, file in files.items()}
     values |= {"WORDS": CANARY[:4], "ADDRESS": f"net:127.0.0.1:1~shs:{own[1:45]}", "NAME": "Me"}
