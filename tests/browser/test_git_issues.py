@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-import pytest
 from looking import look_through
 from playwright.sync_api import expect
 from scenes import befriend
@@ -14,7 +13,6 @@ from lichen.node.paths import segment_of
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
 
-@pytest.mark.campaign
 def test_request_review_and_merge(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:

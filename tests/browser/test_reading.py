@@ -61,7 +61,7 @@ def test_a_feed_without_scripts(pair: Pair, open_window: OpenWindow) -> None:
 
     window.go("/people")
     published = reader.received(reader.feed)
-    page.get_by_text("Friends", exact=True).click()
+    page.locator("summary", has_text="Friends").click()
     page.get_by_role("button", name="Unfollow", exact=True).click()
     expect(page.get_by_text("You are not following anybody yet")).to_be_visible()
     assert reader.received(reader.feed) == published + 1

@@ -35,7 +35,8 @@ class Folder:
 
     def __init__(self, version: str, place: Path) -> None:
         with tarfile.open(RELEASED / f"{version}.tar.gz") as packed:
-            packed.extractall(place, filter="data")
+            packed.extraction_filter = getattr(tarfile, "data_filter", None)  # since 3.11.4
+            packed.extractall(place)
         self.home = place / "home"
         self.backup = place / "backup"
         self.told: dict[str, Any] = json.loads((place / "told.json").read_text())

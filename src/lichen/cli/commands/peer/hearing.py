@@ -141,11 +141,12 @@ def notice_words(notice: JsonValue, names: Names) -> str:
     """Return the line for one notice."""
     topic, detail = text_member(notice, "topic"), text_member(notice, "detail")
     peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
-    if topic not in _TOPICS:
+    line = _line_of(topic)
+    if line is None:
         return "  ".join(filter(None, (topic, peer or feed, clean_line(detail, 100))))
     if topic == "taken-back" and not peer:
         return _("removed: messages of {name} with an invalid signature").format(name=feed)
-    return _TOPICS[topic].format(
+    return line.format(
         name=feed or peer,
         peer=peer,
         sequence=int(number_member(notice, "sequence")),
@@ -182,19 +183,22 @@ def _reason(notice: JsonValue, topic: str) -> str:
     return WORDS.tell(parse_phrase(member(notice, "phrase")) or detail)
 
 
-_TOPICS = {
-    "connected": _("connected to {name}"),
-    "introduced": _("introduced as {name}"),
-    "disconnected": _("disconnected from {name}: {reason}"),
-    "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
-    "nearby-gone": _("{name} is no longer nearby"),
-    "lan-failed": "{reason}",
-    "refused": _("rejected message {sequence} of {name}: {reason}"),
-    "fork": _("the feed of {name} is forked at message {sequence}; new messages are not accepted"),
-    "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
-    "store-failed": _("messages could not be written: {reason}"),
-    "store-works": _("messages can be written again"),
-    "blob": _("fetched {blob}"),
-    "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
-    "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
-}
+def _line_of(topic: str) -> str | None:
+    return {
+        "connected": _("connected to {name}"),
+        "introduced": _("introduced as {name}"),
+        "disconnected": _("disconnected from {name}: {reason}"),
+        "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
+        "nearby-gone": _("{name} is no longer nearby"),
+        "lan-failed": "{reason}",
+        "refused": _("rejected message {sequence} of {name}: {reason}"),
+        "fork": _(
+            "the feed of {name} is forked at message {sequence}; new messages are not accepted"
+        ),
+        "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "store-failed": _("messages could not be written: {reason}"),
+        "store-works": _("messages can be written again"),
+        "blob": _("fetched {blob}"),
+        "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
+        "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
+    }.get(topic)
