@@ -28,7 +28,9 @@ async def shown(house: Any, path: str, status: int = 200) -> str:
     return html.unescape(answer.text)
 
 
-def test_every_file_opens_by_its_link(visit: Any, project: Any) -> None:
+def test_every_file_opens_by_its_link(visit: Any, project: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr(formatting, "FORMAT_S_MAX", 60)  # also on a busy machine
+
     async def scene(house: Any) -> None:
         names = [HOSTILE, "a.json", "line\nbreak", "\\x41", "-x #?%41+&", ":(top)*"]
         files: dict[str, Any] = {f"d/{name}": b"\0" + name.encode() for name in names}

@@ -16,7 +16,6 @@ from lichen.apps.git.repos.finding import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.reading import Repo
 from lichen.apps.git.repos.telling import progress_of, warnings_of
-from lichen.apps.git.repos.view import PrivateReposView, ReposView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -74,14 +73,8 @@ def _asked(call: Call) -> _Asked:
 async def _open(call: Call) -> tuple[Peer, _Asked, Repo]:
     """Find the repository, and wait until none of its messages can be missing from the view."""
     peer, asked = call.peer, _asked(call)
-    last_no, end = peer.log.last_no, time.monotonic() + limits.INDEXING_S_MAX
     repo = await open_repo(peer, asked.repo)
-    views = [ReposView.name, *[PrivateReposView.name] * repo.is_private]
-    while (behind := peer.views.behind(*views)) and behind.messages > peer.log.last_no - last_no:
-        if time.monotonic() > end:
-            words = N_("Messages are still being indexed.")
-            raise ApiError("unreachable", words, N_("Try again when it is done."))
-        await asyncio.sleep(keeping.POLL_S)
+    await keeping.indexed(peer, repo)
     return peer, asked, repo
 
 

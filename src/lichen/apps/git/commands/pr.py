@@ -2,7 +2,6 @@
 
 import re
 import subprocess
-import sys
 from typing import Any
 
 import click
@@ -100,10 +99,17 @@ async def diff_command(session: Session, **asked: str | None) -> None:
     async with session.client() as client:
         pieces = client.source("git.pulls.diff", {**asked})
         text = "".join([text_member(each, "text") async for each in pieces])
-    # Tabs and line ends stay in a pipe, so that git can apply the patch.
-    harmless = re.sub(r"(?:[^\t\r\n]|\r(?!\n))+", lambda run: clean_block(run[0]), text)
-    shown = clean_block(text) if sys.stdout.isatty() else harmless
-    session.out.value({"text": text}, shown.removesuffix("\n"))
+    session.out.value({"text": text}, spelled_out(text).removesuffix("\n"))
+
+
+def spelled_out(patch: str) -> str:
+    """Return a patch for a terminal. Removing an escape sequence would hide the code within it."""
+
+    def spell(found: re.Match[str]) -> str:
+        sign = found[0]
+        return sign if clean_block(sign) == sign else f"<U+{ord(sign):04X}>"
+
+    return re.sub(r"[^\t\r\n -~]|\r(?!\n)", spell, patch)
 
 
 @command("checkout", examples=("lichen git pr checkout %Kwa6Ey",), exits=EXITS)
@@ -113,7 +119,7 @@ async def checkout_command(session: Session, **asked: str | None) -> None:
     """Fetch a revision into the current folder, and switch to a branch for it."""
     async with session.client() as client:
         found: Any = await client.call("git.pulls.locate", {**asked})
-    commit, branch = found["commit"], f"review-{segment_of(found['id'])[:8]}-{found['number']}"
+    commit, branch = found["commit"], f"review-{segment_of(found['id'])[:8]}-{found['commit'][:12]}"
     _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found["path"], commit)
     is_there = local_git("rev-parse", "--verify", f"refs/heads/{branch}")
     _git("switch", *([branch] if is_there else ["-c", branch, commit]))

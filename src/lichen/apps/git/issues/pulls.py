@@ -92,6 +92,8 @@ def pick(known: Sequence[Revision], meant: str = "") -> Revision:
             N_("The branch of this pull request is not here."),
             N_("The feed of its repository's owner may be missing, or the repository is private."),
         )
+    if len(meant) > 6 and len({each.commit for each in known if each.commit.startswith(meant)}) > 1:
+        raise ApiError("usage", N_("Several ids begin with {text}.", text=meant))
     for each in reversed(known):
         if meant in {"", str(each.number)} or (len(meant) > 6 and each.commit.startswith(meant)):
             return each

@@ -11,6 +11,7 @@ from lichen.apps.git.issues.view import ISSUE, PULL
 from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos import checking
 from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.reading import Repo
 from lichen.apps.git.repos.writing import publish_to
 from lichen.apps.git.running import read_git
 from lichen.feed.canonical import encode_compact
@@ -73,6 +74,7 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
     subject, _, body = said.decode("utf-8", "replace").partition("\n")
     title = push.options.get("title", subject[: content.TITLE_CHARACTERS_MAX])
     if revised := await _revised(peer, push, own, sha, title):
+        await _check_head(peer, push, pulls.pull_of(revised).head, base, sha)
         push.members |= {"root": revised.id, "branch": [*latest_of(revised)]}
         push.notes.append(N_("Updated pull request {id}", id=revised.id))
         is_renamed = push.options.get("title", revised.title) != revised.title
@@ -95,6 +97,17 @@ async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) 
     return prefix + sha[:8]
 
 
+async def _check_head(peer: Peer, push: Push, head: str, base: str, sha: str) -> None:
+    """Git checks no push to ``refs/for``. It must not rewrite a branch that others use."""
+    claim = push.mirror.decided.chosen.get(HEADS + head)
+    if claim is None or peer.id not in push.mirror.trust.counted:
+        return
+    is_shared = claim.author != peer.id or head == base or HEADS + head == push.mirror.head
+    if is_shared and not await checking.contains(push.path, sha, str(claim.sha)):
+        words = N_("{name} has changed in the meantime.", name=head)
+        raise ApiError("refused", words, N_("Fetch, and try again."))
+
+
 async def _revised(peer: Peer, push: Push, own: _Open, sha: str, title: str) -> Issue | None:
     """Return the own pull request that a push continues."""
     if "pr" in push.options:
@@ -115,6 +128,16 @@ async def _revised(peer: Peer, push: Push, own: _Open, sha: str, title: str) -> 
     return None
 
 
+def merged_item(pull: Issue, commit: str) -> Content:
+    """Return the item of ``issues`` which says that a revision was merged."""
+    return encode_change(pull, Change(open=False, merged=True, object=commit))
+
+
+async def publish_item(peer: Peer, repo: Repo, item: Content) -> None:
+    """Publish an item of ``issues`` that no push carries. Raises ApiError."""
+    await publish_to(peer, repo, {"type": "issue-edit", "root": item["link"], "issues": [item]})
+
+
 async def _close(peer: Peer, push: Push, offered: _Open) -> None:
     """Say what a maintainer's push merges and closes, if it moves the branch."""
     repo, refs = push.mirror.repo, {name: sha for name, sha in push.refs.items() if is_sha(sha)}
@@ -131,7 +154,7 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
         for item in items:
             key = str(item["link"])
             if not (is_decisive and push.published):
-                await publish_to(peer, repo, {"type": "issue-edit", "root": key, "issues": [item]})
+                await publish_item(peer, repo, item)
             push.notes.append(
                 N_("Merged {id}", id=key) if "merged" in item else N_("Closed {id}", id=key)
             )
@@ -141,11 +164,14 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
 
 async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open) -> list[Content]:
     mirror, items = push.mirror, {}
-    here = await checking.types_of(push.path, [last for _each, last in offered])
+    # Only new commits: anybody can offer old ones, and each item is published in the own feed.
+    added = {}
+    for name in refs.keys() & {HEADS + pulls.pull_of(each).base for each, _last in offered}:
+        said = await read_git(push.path, "rev-list", _new_in(push, name, refs[name]))
+        added[name] = set(said.decode().split())
     for each, last in offered:
-        tip = refs.get(HEADS + pulls.pull_of(each).base)
-        if tip and last in here and await checking.contains(push.path, tip, last):
-            items[each.id] = encode_change(each, Change(open=False, merged=True, object=last))
+        if last in added.get(HEADS + pulls.pull_of(each).base, ()):
+            items[each.id] = merged_item(each, last)
     has_issues = bool(offered) or await asyncio.to_thread(
         any, reading.issues_of(peer, mirror.repo, ISSUE)
     )
@@ -160,11 +186,15 @@ async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open
     return list(items.values())
 
 
+def _new_in(push: Push, name: str, tip: str) -> str:
+    old = push.mirror.refs.get(name)
+    return f"{old}..{tip}" if old else tip
+
+
 async def _closing(push: Push, tip: str) -> dict[str, tuple[str, str]]:
     """Return the ids that new commits of the default branch close, with commit and title."""
-    old = push.mirror.refs.get(push.mirror.head)
     options = (f"-{CLOSING_COMMITS_MAX}", "-z", "--format=%H%B", "-E", "--grep=%[A-Za-z0-9+/]{6}")
-    said = await read_git(push.path, "log", *options, f"{old}..{tip}" if old else tip)
+    said = await read_git(push.path, "log", *options, _new_in(push, push.mirror.head, tip))
     return {
         start: (each[:40], clean_line(each[40:].partition("\n")[0], 100))
         for each in said.decode("utf-8", "replace").split("\0")

@@ -4,6 +4,7 @@ The same messages and maintainers give the same state, in whatever order they ar
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import takewhile
 from typing import TypeVar
 
 import msgspec
@@ -41,6 +42,8 @@ class Pull(msgspec.Struct, frozen=True, rename="camel"):
     head_repo: str
     head: str
     first: str | None
+    sequence: int
+    """Its place in the feed of its author."""
 
 
 class Revision(msgspec.Struct, frozen=True, rename="camel"):
@@ -90,7 +93,7 @@ def settle(
         base, source, head = (
             text_in(root.content, name) for name in ("branch", "head_repo", "head_branch")
         )
-        issue.pull = Pull(base, source, head, first if is_sha(first) else None)
+        issue.pull = Pull(base, source, head, first if is_sha(first) else None, root.sequence)
         issue.is_draft = root.content.get("draft") is True
     for said in _ordered(root.key, answers):
         event = _event_of(issue, said, said.author in maintainers)
@@ -142,6 +145,7 @@ def _event_of(issue: Issue, said: Said, is_maintainer: bool) -> Event:
         event.text = text_in(members, "text")
         if issue.pull:
             event.line = parse_as(Line, members.get("line"))
+        if issue.pull and said.author != issue.author:
             event.review = parse_as(Review, members.get("review"))
     return event
 
@@ -150,7 +154,7 @@ def _apply(issue: Issue, event: Event) -> None:
     change = event.change
     issue.events.append(event)
     issue.comments += bool(event.text)
-    if event.review and event.author != issue.author:
+    if event.review:
         issue.reviews[event.author] = event.review
     if change.merged:
         issue.state, issue.closed_by = "merged", event
@@ -179,13 +183,19 @@ def revisions_of(
     assert pull is not None, "an issue has no revisions"
     is_to_itself = (pull.head_repo, pull.head) == (issue.repo.id, pull.base)
     people = {issue.author, *(() if is_to_itself else maintainers)}
-    pushes = [
-        (commit, each.author, each.claimed_ms)
-        for each in updates
-        if each.author in people and (commit := each.refs.get(HEADS + pull.head))
-    ]
-    commits = [commit for commit, _author, _at in pushes]
-    earlier = sum(at <= issue.created_ms for _commit, _author, at in pushes)
+    name = HEADS + pull.head
+    updates = [each for each in updates if each.author in people and each.refs.get(name)]
+    pushes = [(str(each.refs[name]), each.author, each.claimed_ms) for each in updates]
+    # The author's feed tells what came later: a false date must not take a revision's number.
+    before = list(
+        takewhile(
+            lambda each: each.author != issue.author or each.sequence < pull.sequence, updates
+        )
+    )
+    commits = [each.refs[name] for each in before]
+    earlier = sum(
+        each.author == issue.author or each.claimed_ms <= issue.created_ms for each in before
+    )
     if pull.first in commits:
         pushes = pushes[commits.index(pull.first) :]
     elif pull.first:

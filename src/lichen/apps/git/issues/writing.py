@@ -1,10 +1,13 @@
 """Publishing issues, pull requests and answers. Everything here raises ApiError."""
 
 import asyncio
+import os
 from typing import Annotated, Literal
 
 import msgspec
 
+from lichen.apps.git.browsing.text import path_bytes
+from lichen.apps.git.browsing.trees import checked_path
 from lichen.apps.git.content import HEADS, Content
 from lichen.apps.git.issues import content, pulls, reading, rules
 from lichen.apps.git.issues.content import Change, Line, Review
@@ -146,8 +149,8 @@ async def comment(peer: Peer, issue: Issue, asked: Asked) -> MsgId:
 
 async def _line(one: pulls.Compared, asked: Asked) -> Line:
     commit = one.start if asked.side == "old" else one.commit
-    path = asked.path.removeprefix("./").replace("\0", "")
-    ended = await run_git(one.path, "cat-file", "blob", f"{commit}:{path}")
+    path = checked_path(asked.path.removeprefix("./"))
+    ended = await run_git(one.path, "cat-file", "blob", f"{commit}:{os.fsdecode(path_bytes(path))}")
     if not 0 < asked.line <= len(ended.output.splitlines()):
         words = N_(
             "This revision has no line {place}.", place=f"{clean_line(path, 200)}:{asked.line}"

@@ -35,6 +35,17 @@ POLL_S = 0.05
 """How often a waiting command looks for packs."""
 
 
+async def indexed(peer: Peer, repo: Repo, *more: str) -> None:
+    """Wait until its view, and ``more``, lack no message that is here now. Raises ApiError."""
+    last_no, end = peer.log.last_no, time.monotonic() + limits.INDEXING_S_MAX
+    views = [ReposView.name, *[PrivateReposView.name] * repo.is_private, *more]
+    while (behind := peer.views.behind(*views)) and behind.messages > peer.log.last_no - last_no:
+        if time.monotonic() > end:
+            words = N_("Messages are still being indexed.")
+            raise ApiError("unreachable", words, N_("Try again when it is done."))
+        await asyncio.sleep(POLL_S)
+
+
 async def keep(
     peer: Peer, repo: Repo, authors: Collection[FeedId] = (), *, checks_again: bool = False
 ) -> Mirror:

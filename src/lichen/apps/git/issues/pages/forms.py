@@ -112,7 +112,7 @@ async def _heads(peer: Peer, repo: Repo, tip: str | None) -> list[tuple[Repo, st
 
 async def discussing(visit: Visit) -> Sheet:
     """Return the discussion, with the form for a comment or review."""
-    issue, seen = await issue_at(visit), visit.form.get("seen", "")
+    issue, seen = await issue_at(visit), visit.form.get("seen") or visit.query.get("seen", "")
     path = issue_path(issue.id)
 
     async def publish(fields: Options) -> str:

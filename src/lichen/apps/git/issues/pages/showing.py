@@ -5,6 +5,7 @@ from contextlib import suppress
 from typing import Any
 
 from lichen.apps.git.browsing.diffs import read_diff
+from lichen.apps.git.browsing.text import text_of
 from lichen.apps.git.issues import pulls, reading
 from lichen.apps.git.issues.part import issue_path
 from lichen.apps.git.issues.rules import Event, Issue
@@ -12,6 +13,7 @@ from lichen.apps.git.issues.view import PULL
 from lichen.apps.git.pages.frame import mirror_of, show_in_repo
 from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.reading import trust_of
+from lichen.apps.git.repos.view import read
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
@@ -25,6 +27,8 @@ ISSUES_SHOWN_MAX = 50
 """On one page of a list."""
 EVENTS_SHOWN_MAX = 100
 """On one page of a discussion: each text is rendered."""
+NOTES_SHOWN_MAX = 300
+"""The last line comments that are rendered in a diff; the discussion has all."""
 RANGE_DIFF_CHARACTERS_MAX = 500_000
 """On one page; the command prints all."""
 
@@ -36,8 +40,10 @@ async def issue_at(visit: Visit) -> Issue:
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page of a private issue, also for an answer to one."""
-    keys = [key for key in (opened.stored.key, opened.content.get("root")) if is_msg_id(key)]
-    return next((issue_path(key) for key in keys if reading.beginning_with(peer, key)), None)
+    member = "issue" if opened.content.get("type") == "post" else "root"
+    keys = filter(is_msg_id, (opened.stored.key, opened.content.get(member)))
+    sql = "SELECT 1 FROM git_issues WHERE key = ?"
+    return next((issue_path(key) for key in keys if read(peer, True, sql, key)), None)
 
 
 async def show_list(kind: str, visit: Visit) -> Shown:
@@ -95,7 +101,7 @@ async def show_files(visit: Visit) -> Shown:
             if query.get("since"):
                 data["since"] = pulls.pick(data["revisions"], query["since"])
                 text = await pulls.range_diff(peer, issue, data["since"], one)
-                data["range_diff"] = text[:RANGE_DIFF_CHARACTERS_MAX]
+                data["range_diff"] = text_of(text[:RANGE_DIFF_CHARACTERS_MAX].encode())
                 data["is_cut"] = len(text) > RANGE_DIFF_CHARACTERS_MAX
             else:
                 diff = await read_diff(one.path, one.start, one.commit, query.get("file", ""))
@@ -110,9 +116,9 @@ async def show_files(visit: Visit) -> Shown:
 
 def _notes(issue: Issue, commit: str) -> dict[str, list[Event]]:
     notes: dict[str, list[Event]] = {}
-    for event in issue.events:
-        if (line := event.line) and line.commit == commit:
-            notes.setdefault(f"{line.side} {line.number} {line.path}", []).append(event)
+    found = [(each.line, each) for each in issue.events if each.line and each.line.commit == commit]
+    for line, event in found[-NOTES_SHOWN_MAX:]:
+        notes.setdefault(f"{line.side} {line.number} {line.path}", []).append(event)
     return notes
 
 

@@ -1,0 +1,117 @@
+"""A merge takes what was reviewed, and messages of others neither publish nor break anything."""
+
+from typing import Any
+
+import pytest
+
+from lichen.apps.git.commands.pr import spelled_out
+from lichen.apps.git.issues import pulls, reading
+from lichen.apps.git.issues.part import issue_path
+from lichen.apps.git.issues.rules import Revision
+from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.writing import change_trust
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.errors import ApiError
+
+MAIN, FIX = "refs/heads/main", "refs/heads/fix"
+
+
+def request(made: Any, **more: Any) -> dict[str, Any]:
+    repos = dict.fromkeys(("project", "head_repo"), made.repo.id)
+    return {"type": "pull-request", "branch": "main", "head_branch": "fix", **repos, **more}
+
+
+def test_a_backdated_push_is_a_new_revision(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        first = made.work.commit("Good", {"a\\b": "1"})
+        await made.push_as(other, {FIX: first})
+        key = other.add(request(made), 1.71e12).key
+        await house.receive(other)
+        review = {"id": key, "verdict": "approve", "path": "a\\x5cb", "line": 1}
+        await house.call("git.issues.comment", review)
+        await made.push_as(other, {FIX: made.work.commit("Other")})
+        for revision in ("", "1"):
+            with pytest.raises(ApiError, match="newer revision"):
+                await house.call("git.pulls.merge", {"id": key, "revision": revision})
+        assert "review of revision 1" in (await house.get(f"{issue_path(key)}?seen={first}")).text
+        done = await house.call("git.pulls.merge", {"id": key, "revision": "2"})
+        assert done["state"] == "merged"
+
+    visit(scene)
+
+
+def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        work = made.work
+        old = other.write(request(made, head_branch="main", head_commit=work.refs()[MAIN]))
+        left = work.commit("Left", {"b": "1"})
+        work.git("reset", "--hard", "HEAD~")
+        right = work.commit("Right", {"c": "1"})
+        work.git("merge", left)
+        undoing = work.git("commit-tree", "-m", "Undo", "-p", left, "-p", right, f"{left}^{{tree}}")
+        key = other.write(request(made))
+        await made.push_as(other, {FIX: undoing})
+        await made.push()
+        assert (await reading.open_issue(made.peer, old)).state == "open"
+        with pytest.raises(ApiError, match="merge them, and push"):
+            await house.call("git.pulls.merge", {"id": key})
+        assert (await made.mirror()).refs == work.refs()
+
+    visit(scene)
+
+
+def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await change_trust(made.peer, made.repo, [other.id])
+        push = await made.push({"refs/for/main": made.work.commit("Offer")})
+        await made.push_as(other, {min(push.refs): made.work.commit("Theirs")})
+        made.work.git("reset", "--hard", "HEAD~")
+        with pytest.raises(ApiError, match="in the meantime"):
+            await made.push({"refs/for/main": made.work.commit("More")}, options={"title": "Offer"})
+
+    visit(scene)
+
+
+def test_the_beginning_of_two_commits_names_neither(writer: Any) -> None:
+    known = [Revision(number, f"{'a' * 39}{number}", writer(1).id, 0) for number in (1, 2)]
+    with pytest.raises(ApiError, match="Several"):
+        pulls.pick(known, "a" * 8)
+
+
+def test_a_patch_hides_nothing_in_a_terminal() -> None:
+    patch = "+# \x1b]\n+\trun(ä)\u202e\rx\r\n"
+    assert spelled_out(patch) == "+# <U+001B>]\n+\trun(ä)<U+202E><U+000D>x\r\n"
+
+
+def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any) -> None:
+    names = ["title", "text", "branch", "head_repo", "head_branch", "head_commit", "line", "review"]
+    names += ["labels", "assignees", "object", "open", "refs", "commits", "name", "expression"]
+
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await change_trust(made.peer, made.repo, [other.id])
+        await made.peer.publish([{"type": "contact", "contact": other.id, "following": True}])
+        root, key = repo_path(made.repo), other.write(request(made, head_branch="--all\0"))
+        for number, odd in enumerate((None, 1e300, "\ud800\0/", [[]], {"a": {}})):
+            members: dict[str, Any] = dict.fromkeys(names, odd)
+            item = {**members, "link": key}
+            file = {"link": blob_id_from_bytes(bytes(32)), "name": odd, "query": {"unbox": odd}}
+            members |= {"repo": made.repo.id, "issue": key, "issues": [odd, item], "vote": item}
+            members |= {"tag": f"v{number}", "commit": "1" * 40, "mentions": [odd, file]}
+            for kind in ("pull-request", "post", "issue-edit", "vote", "git-release", "git-update"):
+                other.write(type=kind, **members)
+        other.write(type="git-release", repo=other.write("AAAA.box"))
+        await house.receive(other)
+        tabs = (f"{root}/{tab}" for tab in ("pulls", "pulls.json", "releases", "activity"))
+        for path in ("/", issue_path(key), f"{issue_path(key)}/files", *tabs):
+            assert (await house.get(path)).status_code == 200, path
+        assert (await made.push({MAIN: made.work.commit("Next")})).published
+        (reply,) = await made.peer.publish(
+            [{"type": "post", "text": "Between us", "root": key, "recps": [made.peer.id]}]
+        )
+        assert await made.peer.private.path_of(reply.key) != issue_path(key)
+
+    visit(scene)
