@@ -6,6 +6,7 @@ import pytest
 
 from lichen.apps.git.commands.pr import spelled_out
 from lichen.apps.git.issues import pulls, reading
+from lichen.apps.git.issues.pages.showing import path_of_message
 from lichen.apps.git.issues.part import issue_path
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
@@ -112,6 +113,6 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
         (reply,) = await made.peer.publish(
             [{"type": "post", "text": "Between us", "root": key, "recps": [made.peer.id]}]
         )
-        assert await made.peer.private.path_of(reply.key) != issue_path(key)
+        assert path_of_message(made.peer, made.peer.private.get(reply.key)) is None
 
     visit(scene)

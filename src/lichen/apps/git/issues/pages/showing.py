@@ -41,7 +41,7 @@ async def issue_at(visit: Visit) -> Issue:
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page of a private issue, also for an answer to one."""
     member = "issue" if opened.content.get("type") == "post" else "root"
-    keys = filter(is_msg_id, (opened.stored.key, opened.content.get(member)))
+    keys = [key for key in (opened.stored.key, opened.content.get(member)) if is_msg_id(key)]
     sql = "SELECT 1 FROM git_issues WHERE key = ?"
     return next((issue_path(key) for key in keys if read(peer, True, sql, key)), None)
 
