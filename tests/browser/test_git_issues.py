@@ -55,16 +55,22 @@ def test_request_review_and_merge(
     expect(owner.locator("#discussion")).to_contain_text("Approved")
     expect(owner.get_by_label("Your text")).to_be_empty()
     owner.get_by_text("Labels, assignees and title").click()
-    owner.get_by_label("Labels, separated").fill("bug, " + "w" * 40)
+    owner.get_by_label("Labels, separated").fill("bug، " + "w" * 40)
     owner.get_by_label("Add an assignee").select_option(two.feed)
     owner.get_by_role("button", name="Save", exact=True).click()
     expect(owner.locator("#discussion")).to_contain_text("Assigned:")
+    expect(owner.get_by_text("bug", exact=True).first).to_be_visible()
     owner.get_by_text("Labels, assignees and title").click()
     look_through(owner)
     owner.get_by_role("button", name="Merge revision 1").click()
     expect(owner.locator("#discussion .chip").first).to_have_text("Merged")
     theirs.commit("Next")
     ours.git("push", repo["url"], "main:next")
-    for path in (f"{pulls}/new", "/"):
-        owner.goto(one.origin + path)
+    commit = ours.git("rev-parse", "HEAD~")
+    pages = f"?path=a /commits /commit/{commit} /branches /activity /releases /forks /people"
+    root = pulls.removesuffix("/pulls")
+    for path in (f"{pulls}/new", "/", "/git", root, *(root + each for each in pages.split())):
+        response = owner.goto(one.origin + path)
+        assert response is not None
+        assert response.ok, path
         look_through(owner)

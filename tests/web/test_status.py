@@ -15,14 +15,16 @@ TITLES = {
         "Names and pictures of people", "Likes", "Search index", "Private messages",
         "Files in private messages", "Private groups", "Messages in private groups",
         "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
-        "Repositories", "Private repositories",
+        "Repositories", "Private repositories", "Issues and pull requests",
+        "Private issues and pull requests",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
         "Kanäle", "Namen und Bilder von Leuten", "Gefällt mir", "Suchindex",
         "Private Nachrichten", "Dateien in privaten Nachrichten", "Private Gruppen",
         "Nachrichten in privaten Gruppen", "Notizen an dich selbst", "Treffen",
-        "Tags", "Änderungen und Löschungen",
+        "Tags", "Änderungen und Löschungen", "Repositorys", "Private Repositorys",
+        "Issues und Pull-Requests", "Private Issues und Pull-Requests",
     },
 }  # fmt: skip
 

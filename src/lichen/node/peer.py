@@ -177,6 +177,10 @@ class Peer:
         relation: int | None = self._service.shell.brain.graph.edges(self.id).get(feed)
         return relation
 
+    def real_relation(self, feed: FeedId) -> int | None:
+        """Return the same with private blocks, also for a public token: to obey, not to show."""
+        return Peer.relation(self, feed)
+
     def is_kept(self, feed: FeedId) -> bool:
         """Tell whether this peer keeps a feed.
 

@@ -1,5 +1,7 @@
 """Texts of strangers as one line of a page, a title or a terminal."""
 
+import re
+
 _JOINERS = "\u200c\u200d"
 _NO_JOINERS = str.maketrans("", "", _JOINERS)
 
@@ -16,3 +18,8 @@ def clean_line(text: str, characters_max: int) -> str:
         line = "".join(sign for sign in line if sign.isprintable() or sign in _JOINERS)
         line = " ".join(line.split()).strip(_JOINERS)
     return line if len(line) <= characters_max else f"{line[: characters_max - 1].rstrip()}…"
+
+
+def split_commas(text: str) -> list[str]:
+    """Return the parts of a typed list, also between Arabic and East Asian commas."""
+    return re.split("[,\u060c\u3001\uff0c]", text)

@@ -1,18 +1,22 @@
 """A merge takes what was reviewed, and messages of others neither publish nor break anything."""
 
+import asyncio
 from typing import Any
 
 import pytest
 
+from lichen.apps.git.app import APP
 from lichen.apps.git.commands.pr import spelled_out
 from lichen.apps.git.issues import pulls, reading
 from lichen.apps.git.issues.pages.showing import path_of_message
 from lichen.apps.git.issues.part import issue_path
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.writing import change_trust
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.web.data.onlooker import PublicOnlooker
 
 MAIN, FIX = "refs/heads/main", "refs/heads/fix"
 
@@ -56,7 +60,7 @@ def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) 
         await made.push_as(other, {FIX: undoing})
         await made.push()
         assert (await reading.open_issue(made.peer, old)).state == "open"
-        with pytest.raises(ApiError, match="merge them, and push"):
+        with pytest.raises(ApiError, match="several merge bases"):
             await house.call("git.pulls.merge", {"id": key})
         assert (await made.mirror()).refs == work.refs()
 
@@ -114,5 +118,23 @@ def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any)
             [{"type": "post", "text": "Between us", "root": key, "recps": [made.peer.id]}]
         )
         assert path_of_message(made.peer, made.peer.private.get(reply.key)) is None
+
+    visit(scene)
+
+
+def test_a_public_token_does_not_undo_a_private_block(
+    visit: Any, project: Any, writer: Any
+) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        await made.push_as(other, {FIX: made.work.commit("Fix")})
+        assert other.id in (await made.mirror()).decided.pushed
+        block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
+        await made.peer.publish([block])
+        await house.receive()
+        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (no event tells it)
+            await asyncio.sleep(0.01)
+        seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
+        assert other.id not in seen.decided.pushed
 
     visit(scene)

@@ -32,7 +32,7 @@ class _Cloner(PublicOnlooker):
     __slots__ = ()
 
     def relation(self, feed: FeedId) -> int | None:
-        return self._service.peer_for("").relation(feed)
+        return self.real_relation(feed)
 
 
 async def answer_fetch(

@@ -12,6 +12,7 @@ from lichen.cli.command import LichenCommand, command, limit_option, section
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.session import Session, text_member
 from lichen.cli.words import _
+from lichen.text.lines import split_commas
 
 Function = Callable[..., object]
 id_argument = click.argument("id")
@@ -169,7 +170,7 @@ async def label_command(
     session: Session, labels: tuple[str, ...], remove: bool, **asked: object
 ) -> None:
     """Add or remove labels, as a maintainer."""
-    names = filter(None, ",".join(labels).split(","))
+    names = filter(None, split_commas(",".join(labels)))
     await publish(session, "edit", {**asked, "labels": dict.fromkeys(names, not remove)})
 
 

@@ -57,7 +57,7 @@ async def _merged(peer: Peer, issue: Issue, one: pulls.Compared, tip: str) -> st
     # The diff starts at one merge base. With several, a merge can change what it does not show.
     bases = await read_git(one.path, "merge-base", "--all", tip, one.commit)
     if bases.decode().split() != [one.start]:
-        raise ApiError("refused", hint)
+        raise ApiError("refused", N_("These branches have several merge bases."), hint)
     options = ("--write-tree", "--name-only", "--no-messages", "-z")
     ended = await run_git(one.path, "merge-tree", *options, tip, one.commit)
     tree, *files = ended.output.decode("utf-8", "replace").strip("\0\n").split("\0")

@@ -14,7 +14,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Visit
 from lichen.node.peer import Peer
 from lichen.people.names import feeds_named
-from lichen.text.lines import clean_line
+from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 
 PEOPLE_MAX = 100
@@ -23,7 +23,7 @@ PEOPLE_MAX = 100
 
 async def people_in(visit: Visit, field: str) -> list[FeedId]:
     """Return whom the names or ids in a field mean. Raises ApiError."""
-    texts = filter(None, map(clean_pasted, visit.form.get(field, "").split(",")))
+    texts = filter(None, map(clean_pasted, split_commas(visit.form.get(field, ""))))
     return [await asyncio.to_thread(_person, visit.peer, text) for text in texts]
 
 

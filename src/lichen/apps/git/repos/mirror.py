@@ -150,7 +150,7 @@ class Filler:
             or repo.owner == peer.id
             or peer.id in reading.stars_of(peer, repo)
         )
-        relations = {author: peer.relation(author) for author in authors}
+        relations = {author: peer.real_relation(author) for author in authors}
         return _Facts(lineage, relations, is_kept, bare.quota_of(peer))
 
     def _histories(self, facts: _Facts) -> list[History]:

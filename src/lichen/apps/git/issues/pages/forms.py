@@ -25,6 +25,7 @@ from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.posts.asking import Options, message_at
 from lichen.node.posts.forms import TextForm, Typed
+from lichen.text.lines import split_commas
 
 
 class Sheet(msgspec.Struct, frozen=True):
@@ -186,7 +187,7 @@ async def change(visit: Visit) -> Answer:
     form, key = visit.form, message_at(visit)
     asked: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
     had = {*filter(None, form.get("had", "").split(","))}
-    typed = {label_of(each): each.strip() for each in form.get("labels", "").split(",")}
+    typed = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
     asked["labels"] = {typed.get(name, name): name in typed for name in had ^ {*typed} if name}
     asked["assignees"] = {
         form[name]: name == "assign" for name in ("assign", "unassign") if form.get(name)
