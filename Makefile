@@ -162,6 +162,7 @@ campaign-canonical: setup js ## one million values and messages compared with V8
 .PHONY: campaign-lab
 campaign-lab: setup ## thousands of lives under faults, and every planted bug until it is found
 	LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
+	$(BIN)/pytest -m campaign tests/research
 
 .PHONY: campaign-crash
 campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again

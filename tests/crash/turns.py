@@ -8,7 +8,6 @@ that a seed gives the same life each time.
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager
-from itertools import islice
 from typing import Any
 
 from lichen.store.audit.auditor import Auditor
@@ -73,7 +72,7 @@ class AuditByTurns(Auditor):
 
     def check_some(self, pieces: int = 10**6) -> None:
         """Check some pieces of feeds, or all that waits, and write down what was found."""
-        for piece in islice(list(self._pieces()), pieces):
+        for piece in [each for errand in self._errands() for each in errand][:pieces]:
             self._settle(self._check([piece]))
         self._write()
 

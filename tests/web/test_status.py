@@ -23,7 +23,7 @@ TITLES = {
         "Kanäle", "Namen und Bilder von Leuten", "Gefällt mir", "Suchindex",
         "Private Nachrichten", "Dateien in privaten Nachrichten", "Private Gruppen",
         "Nachrichten in privaten Gruppen", "Notizen an dich selbst", "Treffen",
-        "Tags", "Änderungen und Löschungen", "Repositorys", "Private Repositorys",
+        "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
     },
 }  # fmt: skip
