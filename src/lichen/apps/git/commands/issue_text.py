@@ -62,7 +62,7 @@ def _edit(start: str) -> str:
 def state_of(issue: dict[str, Any]) -> str:
     """Return the state of an issue in a word."""
     if issue["state"] == "open":
-        return _("Draft") if issue["isDraft"] else _("Unresolved")
+        return _("Draft") if issue["isDraft"] else _("Open")
     return _("Merged") if issue["state"] == "merged" else _("Closed")
 
 
