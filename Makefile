@@ -6,7 +6,9 @@ BIN := $(VENV)/bin
 BUILD := build
 READY := $(BUILD)/ready
 # Files of tests run side by side, each whole, so that its tests share what is slow to make.
-PARALLEL := --numprocesses logical --maxprocesses 4 --dist loadfile
+# One process more than cores, because tests wait for peers a third of the time.
+PROCESSES := $(shell $(PYTHON) -c 'import os; print(min(4, os.cpu_count() + 1))')
+PARALLEL := --numprocesses $(PROCESSES) --dist loadfile
 # Many containers set this. Every process would then compile all that it imports.
 unexport PYTHONDONTWRITEBYTECODE
 

@@ -1,6 +1,7 @@
 """What goes wrong between real peers: another network, another identity, sudden death."""
 
 import time
+from itertools import product
 
 import pytest
 from lichen_peer import LichenPeer
@@ -13,8 +14,10 @@ from scenes import (
     make_contents,
     wait_for_connection,
 )
+from sizes import sized
 
 KINDS = ("modern", "legacy")
+VICTIMS = ("lichen", "other")
 OTHER_NETWORK = "YSBuZXR3b3JrIG9mIG91ciBvd24sIG5vdCB0aGVpcnM="
 MESSAGES = 3000
 FLUSHED_S = 1.0
@@ -69,8 +72,9 @@ def test_nobody_talks_to_a_peer_with_another_identity_than_its_address_says(
     wait_for_connection(lichen, other)
 
 
-@pytest.mark.parametrize("victim", ["lichen", "other"])
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(
+    ("kind", "victim"), sized(list(zip(KINDS, VICTIMS, strict=True)), list(product(KINDS, VICTIMS)))
+)
 def test_nothing_is_lost_or_doubled_when_a_peer_dies_in_mid_sync(
     make_peer: MakePeer, kind: str, victim: str
 ) -> None:

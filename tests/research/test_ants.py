@@ -73,6 +73,7 @@ def test_one_flow_that_came_first_shares_with_one_that_comes_later() -> None:
     assert late.min() / late.max() > 0.9
 
 
+@pytest.mark.campaign
 def test_the_closed_loop_meets_what_its_gates_say_of_a_colony() -> None:
     rows = {row.label: row for row in load("ants/closed-loop").rows(Effort(1, 0.1))}
     for label in (

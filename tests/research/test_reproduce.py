@@ -117,10 +117,14 @@ MEETS = {
     "crosscheck/sources": 0.3,
     "crosscheck/jitter": 0.3,
 }
+SLOW = {"small_world/threshold", "beeps/stop-signals", "crosscheck/flood"}
 SHOWN = {"gossip/ssb-connectivity": 0.2, "stigmergy/evaporation": 0.2, "stigmergy/crowd": 0.2}
 
 
-@pytest.mark.parametrize("name", MEETS)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=pytest.mark.campaign) if name in SLOW else name for name in MEETS],
+)
 def test_tables_meet_their_gates(name: str) -> None:
     rows = load(name).rows(Effort(1, MEETS[name]))
     missed = [f"{row.label}: {row.ours}" for row in rows if row.passes is False]

@@ -20,6 +20,7 @@ LIVES_UNTIL_FOUND = 30
 ONLY_BY_KILLS = {"the_lock_stays"}
 RARE = {
     "the_log_is_not_flushed_at_a_clean_end",
+    "the_log_is_not_flushed_before_a_cut",
     "the_guard_is_not_flushed",
     "clocks_are_kept_when_a_feed_is_cut",
     "views_are_not_compared_with_the_log",
@@ -28,7 +29,6 @@ RARE = {
 QUICK = sorted(BUGS.keys() - ONLY_BY_KILLS - RARE)
 LIKELY_LIVES = {
     "the_log_is_cut_before_the_views_let_go": 1,
-    "the_log_is_not_flushed_before_a_cut": 8,
 }
 """Lives that showed a bug are tried first. One that no longer shows it only costs time."""
 
