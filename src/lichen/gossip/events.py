@@ -20,6 +20,8 @@ FROM_ROOM = "room"
 """How a peer was met: it is in a room."""
 FROM_INVITE = "invite"
 """How a peer was met: a person used its invite."""
+FROM_PUB = "pub"
+"""How a peer was met: a message names its address."""
 CALLED_US = "called-us"
 """How a peer was met: it dialled."""
 
@@ -167,6 +169,27 @@ class AddressAdded(msgspec.Struct, frozen=True):
     """A person asked to connect to an address (now, and again later if it says so)."""
 
     address: Address
+
+
+class AddressesOffered(msgspec.Struct, frozen=True):
+    """Addresses became known that nobody asked for: they may be dialled, and are not saved."""
+
+    addresses: tuple[Address, ...]
+
+
+class ClockRecalled(msgspec.Struct, frozen=True):
+    """A clock of an earlier run tells which feeds a peer carries. May precede ``Started``."""
+
+    peer: FeedId
+    clock: dict[FeedId, int]
+
+
+class LinksChanged(msgspec.Struct, frozen=True):
+    """A setting for dialling has changed; None: as before. May precede ``Started``."""
+
+    is_metered: bool | None = None
+    dials_all: bool | None = None
+    """All saved addresses and friends nearby are dialled, until each True was followed by False."""
 
 
 class IntroductionWanted(msgspec.Struct, frozen=True):
@@ -344,6 +367,9 @@ Event = (
     | IngestFailed
     | DialFailed
     | AddressAdded
+    | AddressesOffered
+    | ClockRecalled
+    | LinksChanged
     | IntroductionWanted
     | AddressForgotten
     | PeerDismissed

@@ -10,8 +10,10 @@ The same machine runs on sockets and in the lab's virtual world.
 from collections.abc import Callable, Mapping
 
 from lichen.feed.message import FeedId
+from lichen.gossip import events
 from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.calls.table import Calls
+from lichen.gossip.choices import Choices
 from lichen.gossip.connections.attendance import Room, RoomStatus
 from lichen.gossip.connections.doubts import Doubts
 from lichen.gossip.connections.guard import Guard
@@ -19,32 +21,7 @@ from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.effects import Effect, WakeAt
-from lichen.gossip.events import (
-    AddressAdded,
-    AddressForgotten,
-    Audited,
-    AuditFailed,
-    Connected,
-    ConnectionId,
-    DialFailed,
-    Disconnected,
-    Drained,
-    Event,
-    FromPeer,
-    GuardLifted,
-    HopsChanged,
-    Ingested,
-    IngestFailed,
-    MembersChanged,
-    MessagesSent,
-    NetworkChanged,
-    PeerDismissed,
-    PeerSeen,
-    PeerTrusted,
-    Resumed,
-    Started,
-    Woke,
-)
+from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.exchange.replication import FollowGraph
 from lichen.gossip.limits import (
     DRAIN_S_MAX,
@@ -86,28 +63,31 @@ class Node:
         lifecycle = self._lifecycle
         verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls.history)
         self._handlers: dict[type, Callable[..., None]] = {
-            Started: self._on_started,
-            Connected: lifecycle.on_connected,
-            Disconnected: lifecycle.on_disconnected,
-            FromPeer: self._on_from_peer,
-            Drained: self._on_drained,
-            MessagesSent: self._on_messages_sent,
-            Ingested: verdicts.on_ingested,
-            IngestFailed: verdicts.on_ingest_failed,
-            Audited: verdicts.on_audited,
-            AuditFailed: verdicts.on_audit_failed,
-            DialFailed: lifecycle.on_dial_failed,
-            AddressAdded: lifecycle.on_address_added,
-            AddressForgotten: lifecycle.on_address_forgotten,
-            PeerDismissed: lifecycle.on_peer_dismissed,
-            PeerTrusted: verdicts.on_peer_trusted,
-            PeerSeen: lifecycle.on_peer_seen,
-            HopsChanged: self._on_hops_changed,
-            MembersChanged: self._on_members_changed,
-            GuardLifted: self._guard.on_lifted,
-            Resumed: self._doubts.on_resumed,
-            NetworkChanged: self._doubts.on_network_changed,
-            Woke: self._on_woke,
+            events.Started: self._on_started,
+            events.Connected: lifecycle.on_connected,
+            events.Disconnected: lifecycle.on_disconnected,
+            events.FromPeer: self._on_from_peer,
+            events.Drained: self._on_drained,
+            events.MessagesSent: self._on_messages_sent,
+            events.Ingested: verdicts.on_ingested,
+            events.IngestFailed: verdicts.on_ingest_failed,
+            events.Audited: verdicts.on_audited,
+            events.AuditFailed: verdicts.on_audit_failed,
+            events.DialFailed: lifecycle.on_dial_failed,
+            events.AddressAdded: lifecycle.on_address_added,
+            events.AddressForgotten: lifecycle.on_address_forgotten,
+            events.PeerDismissed: lifecycle.on_peer_dismissed,
+            events.PeerTrusted: verdicts.on_peer_trusted,
+            events.PeerSeen: lifecycle.on_peer_seen,
+            events.HopsChanged: self._on_hops_changed,
+            events.MembersChanged: self._on_members_changed,
+            events.GuardLifted: self._guard.on_lifted,
+            events.Resumed: self._doubts.on_resumed,
+            events.NetworkChanged: self._doubts.on_network_changed,
+            events.AddressesOffered: self._on_woke,
+            events.ClockRecalled: self._on_woke,
+            events.LinksChanged: self._on_woke,
+            events.Woke: self._on_woke,
             **self._calls.events,
         }
         self._timer_handlers: dict[str, Callable[[ConnectionId, float], None]] = {
@@ -234,6 +214,10 @@ class Node:
         """Return how far away each known feed is; negative: blocked, or followed no longer."""
         return self._parts.replication.hops
 
+    def choices(self, now: float) -> Choices:
+        """Explain links and candidates. It is not in ``snapshot``, because it counts feeds."""
+        return Choices()
+
     def snapshot(self) -> NodeStatus:
         """Describe the node for people."""
         parts, sources = self._parts, self._parts.ebt.sources
@@ -258,7 +242,7 @@ class Node:
 
     # Start, settings, time
 
-    def _on_started(self, event: Started, now: float) -> None:
+    def _on_started(self, event: events.Started, now: float) -> None:
         parts = self._parts
         parts.clock_ms = event.clock_ms
         parts.replication.set_hops_max(event.hops_max)
@@ -274,15 +258,15 @@ class Node:
         parts.tell_guard()
         self._lifecycle.start(event.addresses, now)
 
-    def _on_hops_changed(self, event: HopsChanged, now: float) -> None:
+    def _on_hops_changed(self, event: events.HopsChanged, now: float) -> None:
         self._parts.replication.set_hops_max(event.hops_max)
         self._update_replication(now)
 
-    def _on_members_changed(self, event: MembersChanged, now: float) -> None:
+    def _on_members_changed(self, event: events.MembersChanged, now: float) -> None:
         self._parts.replication.set_members(event.feeds)
         self._update_replication(now)
 
-    def _on_woke(self, _event: Woke, _now: float) -> None:
+    def _on_woke(self, _event: events.Woke, _now: float) -> None:
         self._armed_at = None
 
     def _update_replication(self, now: float) -> None:
@@ -332,14 +316,14 @@ class Node:
 
     # What peers say and take
 
-    def _on_from_peer(self, event: FromPeer, now: float) -> None:
+    def _on_from_peer(self, event: events.FromPeer, now: float) -> None:
         session = self._parts.sessions.get(event.connection)
         if session is not None:
             self._calls.receive(session, event.event, now)
             if self._parts.own_feed.is_guarded:
                 self._parts.tell_guard()
 
-    def _on_drained(self, event: Drained, now: float) -> None:
+    def _on_drained(self, event: events.Drained, now: float) -> None:
         session = self._parts.sessions.get(event.connection)
         if session is not None:
             session.awaits_room = False
@@ -347,7 +331,7 @@ class Node:
             session.report_room(event.queued_bytes, now)
             self._parts.mark_dirty(session)
 
-    def _on_messages_sent(self, event: MessagesSent, now: float) -> None:
+    def _on_messages_sent(self, event: events.MessagesSent, now: float) -> None:
         parts = self._parts
         session = parts.sessions.get(event.connection)
         if session is not None:
