@@ -142,7 +142,7 @@ def test_what_a_person_asks_for_waits_for_nothing(make_probe: Any) -> None:
 
 
 def test_who_was_there_last_time_is_dialled_first(make_probe: Any) -> None:
-    probe = make_probe()
+    probe = make_probe(follows=0)
     dead = [Address(f"lab:{n}", lab_feed_id(n), failures=7) for n in range(1, 101)]
     found = probe.tell(events.Started((), (*dead, address(200)), 1, is_guarded=False))
     assert probe.of(effects.Dial, found)[0].address == "lab:200"

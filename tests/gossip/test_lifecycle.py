@@ -36,7 +36,7 @@ def test_back_off_doubles_up_to_a_limit_with_jitter() -> None:
     schedule = Schedule(random.Random(1))
     schedule.add(address(1), 0.0)
     now, waits = 0.0, []
-    for _ in range(16):
+    for _ in range(20):
         (entry,) = schedule.take_due(now, lambda _: True)
         failed = schedule.failed(entry.address, "no", now)
         assert failed is not None
@@ -44,9 +44,9 @@ def test_back_off_doubles_up_to_a_limit_with_jitter() -> None:
         assert schedule.take_due(failed.next_at - 0.01, lambda _: True) == []
         now = failed.next_at
     for number, wait_s in enumerate(waits):
-        expected = min(2.0**number, 600.0)
-        assert 0.5 * expected <= wait_s <= 1.5 * expected
-    assert len({wait_s / 600 for wait_s in waits[-4:]}) == 4
+        expected = min(2.0**number, 3 * 3600.0)
+        assert 0.75 * expected <= wait_s <= expected
+    assert len(set(waits[-4:])) == 4
 
 
 def test_a_dial_without_an_end_is_given_up() -> None:

@@ -1,10 +1,17 @@
 """Why each link exists and why each other peer is not dialled, as values for people."""
 
+from collections.abc import Container
 from typing import Literal
 
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.gossip.connections.coverage import Cover
+from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
+from lichen.gossip.connections.schedule import Entry
+from lichen.gossip.connections.session import Session
+from lichen.gossip.limits import CANDIDATES_SHOWN_MAX
+from lichen.gossip.parts import Parts
 
 Why = Literal[
     # Of links.
@@ -17,7 +24,7 @@ Why = Literal[
     "called-us",
     # Of candidates.
     "dialling",
-    "failed",  # it waits because the last dial failed
+    "failed",  # it waits because the last dial or connection failed
     "nothing-new",  # it waits because the last connection brought nothing
     "due",  # it is dialled as soon as it is its turn
     "not-needed",  # all places are taken
@@ -66,3 +73,99 @@ class Choices(msgspec.Struct, frozen=True):
     """Wanted feeds that no neighbour carries."""
     feeds_single: int = 0
     """Wanted feeds that exactly one neighbour carries."""
+
+
+def explain(
+    parts: Parts, neighbours: Neighbours, dismissed: Container[FeedId], now: float
+) -> Choices:
+    """Describe the neighbourhood by the numbers that ``Neighbours`` decides by."""
+    links = neighbours.links()
+    cover = neighbours.cover(links)
+    friends = [each for each in links if neighbours.is_friend(each.peer)]
+    described = {
+        each.peer: _link(neighbours, each, cover, _why(parts, neighbours, each, friends, now))
+        for each in parts.sessions.values()
+    }
+    entries = sorted(
+        neighbours.schedule.entries(),
+        key=lambda each: (each.is_dialling, not each.is_offered, neighbours.rank(each, cover)),
+        reverse=True,
+    )
+    may_need = neighbours.needs()
+    candidates: dict[FeedId, Choice] = {}
+    for entry in entries:
+        peer = entry.peer
+        if peer in described or peer in candidates or len(candidates) >= CANDIDATES_SHOWN_MAX:
+            continue
+        why: Why = "due" if may_need(peer) else "not-needed"
+        if parts.replication.is_blocked(peer):
+            why = "blocked"
+        elif peer in dismissed:
+            why = "dismissed"
+        elif entry.is_dialling:
+            why = "dialling"
+        elif entry.next_at > now and entry.last_error not in (None, NOT_NEEDED):
+            why = "nothing-new" if entry.has_answered and entry.misses else "failed"
+        candidates[peer] = _candidate(neighbours, entry, cover, why)
+    wanted = len(parts.replication.wanted)
+    return Choices(
+        links=tuple(described.values()),
+        candidates=tuple(candidates.values()),
+        addresses=len(entries) + neighbours.offers.unlisted,
+        dialled=sum(map(neighbours.takes_place, links)),
+        dialled_max=neighbours.dialled_max,
+        is_metered=neighbours.is_metered,
+        feeds_wanted=wanted,
+        feeds_uncovered=wanted - cover.once.bit_count(),
+        feeds_single=cover.scarce(cover.once),
+    )
+
+
+def _why(
+    parts: Parts, neighbours: Neighbours, link: Session, friends: list[Session], now: float
+) -> Why | None:
+    """Return the reason for a link, unless it lies in what the peer carries."""
+    if link.peer in parts.rooms:
+        return "room"
+    if not link.is_client:
+        return "called-us"
+    if link.is_pinned or neighbours.schedule.is_requested(link.peer):
+        return "asked"
+    if friends == [link]:
+        return "friend"
+    return "new" if link.is_new and now < link.trial_ends_at else None
+
+
+def _link(neighbours: Neighbours, link: Session, cover: Cover, why: Why | None) -> Choice:
+    feeds = neighbours.coverage.of_link(link)
+    scarce = (cover.minus(feeds) if neighbours.counts(link) else cover).scarce(feeds)
+    return Choice(
+        peer=link.peer,
+        address=link.address,
+        source=link.source,
+        why=why or ("covers" if scarce else "spare"),
+        is_friend=neighbours.is_friend(link.peer),
+        carries=feeds.bit_count(),
+        scarce=scarce,
+        is_estimate=link.carried is None and not neighbours.coverage.is_met(link.peer),
+        brought=link.brought,
+        last_error=link.last_error,
+    )
+
+
+def _candidate(neighbours: Neighbours, entry: Entry, cover: Cover, why: Why) -> Choice:
+    feeds = neighbours.coverage.of(entry.peer)
+    return Choice(
+        peer=entry.peer,
+        address=entry.address,
+        source=entry.source,
+        why=why,
+        is_friend=neighbours.is_friend(entry.peer),
+        carries=feeds.bit_count(),
+        scarce=cover.scarce(feeds),
+        is_estimate=not neighbours.coverage.is_met(entry.peer),
+        brought=entry.brought,
+        misses=entry.misses,
+        next_at=entry.next_at if why in ("failed", "nothing-new", "due") else None,
+        last_error=entry.last_error,
+    )

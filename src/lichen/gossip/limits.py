@@ -156,7 +156,8 @@ DIAL_S_MAX = 30.0
 """A dial that has neither connected nor failed by then counts as failed."""
 
 DIALS_MAX = 8
-"""Dials under way at once, besides those that a person asked for."""
+"""Dials under way at once, besides those that a person asked for. Offered addresses of strangers
+have as many of their own, so that they hold up nobody else."""
 
 ASKED_DIALS_MAX = 128
 """Dials under way that a person asked for: a program that asks for more must not use up the sockets
@@ -172,14 +173,79 @@ at once; this is for a return that nobody noticed."""
 BACKOFF_S_MIN = 1.0
 """Wait after a first failure; doubled with each further one."""
 
-BACKOFF_S_MAX = 600.0
-"""The longest wait."""
+BACKOFF_S_MAX = 3 * 3600.0
+"""The longest wait: an address that brings nothing costs about nine dials a day."""
+
+FRIEND_WAIT_S_MAX = 600.0
+"""The same for friends, joined rooms and whom a person asked for in this run."""
+
+SCOUT_WAIT_S_MIN = 30.0
+"""First wait of a stranger's offered address, four times longer each time: most are dead."""
+
+SCOUT_S = 100.0
+"""Average time between dials to such addresses, however many there are: 864 a day."""
+
+SCOUTS_BURST_MAX = 256
+"""And how many may be dialled at one go: the whole short list."""
+
+LASTING_S = 3600.0
+"""A connection that lasted so long resets the wait although it brought nothing: it was cheap."""
 
 STEADY_S = 10.0
 """A connection that lasted so long was a success, and the failures before it are forgotten."""
 
 ADDRESSES_MAX = 10_000
 """Addresses kept; further ones are not remembered by the brain."""
+
+# Neighbours.
+
+LINKS_MAX = 8
+"""Dialled links: each costs one note for every message, and further ones gain little time."""
+
+LINKS_METERED_MAX = 4
+"""The same on a metered line: half the notes, and still two carriers for most feeds."""
+
+NEW_NEIGHBOUR_S = 24 * 3600.0
+"""Between two unknown peers that replace a link: with 10,000 feeds each costs 1.2 MB of notes."""
+
+TRIAL_S = 3600.0
+"""Such a peer is the last to lose its place for so long, so that it can bring what it has."""
+
+GAIN_SHARE_MIN = 0.005
+"""Share of the wanted feeds by which a peer must be better to replace a link: that costs notes."""
+
+COMPARE_S_MIN = 1.0
+"""Between two comparisons of all candidates with the weakest link, however often peers call."""
+
+REVIEW_S = 10.0
+"""Candidates are judged anew so long after a change: follows and notes come in bursts."""
+
+MASS_FAILURE_S = 10.0
+"""Half of the neighbours lost within this time have a common cause."""
+
+SEARCH_S = 30.0
+"""How long more dials are allowed after that, after sleep and in a new network."""
+
+SEARCH_DIALS_MAX = 48
+"""Dials under way then: enough to fill all places if four of five addresses stay silent."""
+
+SILENT_S = 1.5
+"""A tested connection without a sign of life for so long is dialled anew while the test goes on."""
+
+OFFERS_LISTED_MAX = 256
+"""Offered addresses of friends, and of others, that are compared: about a millisecond of work."""
+
+OFFERS_PER_PEER_MAX = 4
+"""Offered addresses of one peer: anybody may publish wrong ones."""
+
+CLOCKS_KEPT_MAX = 1_000
+"""Peers of which it is remembered what they carry: 1.3 MB with 10,000 feeds."""
+
+ESTIMATE_FEEDS_MAX = 1_000
+"""With more wanted feeds an estimate goes through our friends alone, or it would read all edges."""
+
+CANDIDATES_SHOWN_MAX = 50
+"""Candidates that are explained: more than a person reads."""
 
 # Peers nearby.
 

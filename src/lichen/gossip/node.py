@@ -18,7 +18,7 @@ from lichen.gossip.connections.attendance import Room, RoomStatus
 from lichen.gossip.connections.doubts import Doubts
 from lichen.gossip.connections.guard import Guard
 from lichen.gossip.connections.lifecycle import Lifecycle
-from lichen.gossip.connections.schedule import Schedule
+from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
@@ -45,6 +45,7 @@ class Node:
         "_guard",
         "_handlers",
         "_lifecycle",
+        "_neighbours",
         "_parts",
         "_timer_handlers",
     )
@@ -54,9 +55,9 @@ class Node:
     ) -> None:
         """Without ``blobs`` the node keeps none, and offers no calls about them."""
         self._parts = Parts(own, log, parse, blobs)
-        schedule = Schedule(rng)
-        self._calls = Calls(self._parts, schedule)
-        self._lifecycle = Lifecycle(self._parts, self._calls, schedule)
+        self._neighbours = neighbours = Neighbours(self._parts, rng)
+        self._calls = Calls(self._parts, neighbours.schedule)
+        self._lifecycle = Lifecycle(self._parts, self._calls, neighbours)
         self._doubts = Doubts(self._parts, self._lifecycle, self._calls.whoami)
         self._guard = Guard(self._parts, self._calls.history)
         self._armed_at: float | None = None
@@ -84,9 +85,9 @@ class Node:
             events.GuardLifted: self._guard.on_lifted,
             events.Resumed: self._doubts.on_resumed,
             events.NetworkChanged: self._doubts.on_network_changed,
-            events.AddressesOffered: self._on_woke,
-            events.ClockRecalled: self._on_woke,
-            events.LinksChanged: self._on_woke,
+            events.AddressesOffered: neighbours.on_offered,
+            events.ClockRecalled: neighbours.on_clock_recalled,
+            events.LinksChanged: neighbours.on_links_changed,
             events.Woke: self._on_woke,
             **self._calls.events,
         }
@@ -94,6 +95,10 @@ class Node:
             "graph": lambda _, now: self._update_replication(now),
             "stalls": lambda _, now: self._check_stalls(now),
             "dial": lambda _, now: lifecycle.dial(now),
+            "compare": lambda _, now: lifecycle.dial(now),
+            "review": lambda _, now: neighbours.review(now),
+            "mass-failure": lambda _, now: self._doubts.test_all(now),
+            "silent": self._doubts.check_silent,
             "nearby": lifecycle.check_nearby,
             "guard": lambda _, now: self._guard.open(now),
             "drain": lifecycle.check_drain,
@@ -127,9 +132,10 @@ class Node:
 
     def _do_what_is_due(self, now: float) -> None:
         sessions, handlers = self._parts.sessions, self._timer_handlers
-        for kind, connection in self._parts.timers.take_due(now):
-            if not connection or connection in sessions:
-                handlers[kind](ConnectionId(connection), now)
+        for _ in range(2):  # what is due may make a dial due
+            for kind, connection in self._parts.timers.take_due(now):
+                if not connection or connection in sessions:
+                    handlers[kind](ConnectionId(connection), now)
 
     def _tidy(self, now: float) -> None:
         """Close whom we had enough of, and see to blobs."""
@@ -170,7 +176,8 @@ class Node:
         return (self._parts.rooms.get(room) or Room()).status()
 
     def limit_connections(self, connections_max: int) -> None:
-        """Set how many peers are accepted from now on: a pub takes more than a peer."""
+        """Set how many peers are accepted from now on: a pub takes more, and dials all it saved."""
+        self._neighbours.is_server = True
         self._lifecycle.connections_max = connections_max
 
     def is_reached(self, peer: FeedId) -> bool:
@@ -216,7 +223,7 @@ class Node:
 
     def choices(self, now: float) -> Choices:
         """Explain links and candidates. It is not in ``snapshot``, because it counts feeds."""
-        return Choices()
+        return self._lifecycle.choices(now)
 
     def snapshot(self) -> NodeStatus:
         """Describe the node for people."""
@@ -284,6 +291,7 @@ class Node:
             if author == parts.own:
                 self._lifecycle.dial(now)
         self._calls.rooms.follows_changed(now)
+        self._neighbours.review_soon(now)
         if not (changes.added or changes.removed):
             return
         for peer in (*changes.added, *changes.removed):

@@ -78,6 +78,7 @@ class RoomCalls(CallPart):
             room.has_alias = peer in event.with_alias
         for session in parts.sessions.values():
             self.connected(session, now)
+        parts.timers.set("dial", now)
 
     def connected(self, session: Session, now: float) -> None:
         """Enter a room."""

@@ -40,6 +40,6 @@ class Whoami(CallPart):
         self._parts.timers.set("test", now + TEST_S_MAX, session.connection)
 
     def _pass(self, session: Session, _event: object, _now: float) -> None:
-        session.test_call = 0
+        session.test_call, session.is_silent = 0, False
         self._parts.timers.cancel("test", session.connection)
         self._parts.out.append(Reached(session.peer))

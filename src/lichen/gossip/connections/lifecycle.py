@@ -5,13 +5,15 @@ greater id dialled; otherwise the newer one replaces the older, which may be dea
 knowing. A connection ends, with a counted reason, when its peer is blocked, silent for too long
 or does not read what it is sent.
 
-Who is nearby is dialled unasked only if we follow them. Whom a person dismissed is not dialled at
-all until the person asks for it.
+Who is nearby is dialled unasked only if we follow them, or carry their feed and have met before.
+Whom a person dismissed is not dialled at all until the person asks for it.
 """
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.table import Calls
-from lichen.gossip.connections.schedule import AddressStatus, Entry, Lost, Schedule
+from lichen.gossip.choices import Choices, explain
+from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
+from lichen.gossip.connections.schedule import AddressStatus, Entry
 from lichen.gossip.connections.session import Session
 from lichen.gossip.connections.staging import StagedPeer, Staging, local_address, split_address
 from lichen.gossip.effects import Close, Dial, ForgetAddress, Notify, SaveAddress
@@ -29,7 +31,6 @@ from lichen.gossip.events import (
     PeerSeen,
 )
 from lichen.gossip.limits import (
-    BACKOFF_S_MIN,
     CONNECTIONS_MAX,
     DRAIN_S_MAX,
     IDLE_S_MAX,
@@ -47,16 +48,18 @@ class Lifecycle:
         "_calls",
         "_dismissed",
         "_is_open",
+        "_neighbours",
         "_parts",
         "_schedule",
         "_staging",
         "connections_max",
     )
 
-    def __init__(self, parts: Parts, calls: Calls, schedule: Schedule) -> None:
+    def __init__(self, parts: Parts, calls: Calls, neighbours: Neighbours) -> None:
         self._parts = parts
         self._calls = calls
-        self._schedule = schedule
+        self._neighbours = neighbours
+        self._schedule = neighbours.schedule
         self._staging = Staging()
         self._by_peer: dict[FeedId, Session] = {}
         self._dismissed: dict[FeedId, None] = {}
@@ -82,13 +85,19 @@ class Lifecycle:
             return False
         if peer in self._by_peer or len(parts.sessions) < self.connections_max:
             return True
-        return not parts.is_stranger(peer) and self._oldest_stranger() is not None
+        return self._giving_way_to(peer) is not None
 
-    def _oldest_stranger(self) -> Session | None:
-        """Return who gives way to a peer whose feed we carry."""
-        is_stranger = self._parts.is_stranger
-        strangers = (each for each in self._parts.sessions.values() if is_stranger(each.peer))
-        return next(strangers, None)
+    def _giving_way_to(self, peer: FeedId) -> Session | None:
+        """Return a stranger for a peer whose feed we carry; any caller for the first friend."""
+        parts, is_friend = self._parts, self._neighbours.is_friend
+        if parts.is_stranger(peer):
+            return None
+        found = next(
+            (each for each in parts.sessions.values() if parts.is_stranger(each.peer)), None
+        )
+        if found is None and is_friend(peer) and not any(map(is_friend, self._by_peer)):
+            return next((each for each in parts.sessions.values() if not each.is_client), None)
+        return found
 
     # Open and close
 
@@ -97,17 +106,17 @@ class Lifecycle:
         parts = self._parts
         if event.is_client:
             self._reached(event, now)
-        reason = self._find_objection(event, now)
+        session = Session(event, now)
+        session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
+        reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
             parts.out.append(Close(event.connection, reason))
             parts.count_close(reason)
             return
         if len(parts.sessions) >= self.connections_max and event.peer not in self._by_peer:
-            stranger = self._oldest_stranger()
+            stranger = self._giving_way_to(event.peer)
             assert stranger is not None, "there is no objection only if somebody gives way"
             self.close(stranger, "gave-way", now)
-        session = Session(event, now)
-        session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
         old = self._by_peer.get(event.peer)
         if old is not None:
             self.close(old, "replaced", now)
@@ -117,6 +126,16 @@ class Lifecycle:
         parts.out.append(Notify("connected", peer=event.peer, detail=event.address))
         self._calls.connected(session, now)
         parts.timers.set("idle", now + IDLE_S_MAX, event.connection)
+
+    def _find_place(self, session: Session, now: float) -> str | None:
+        """Refuse a dialled peer that came too late for a place, before it costs any notes."""
+        self._neighbours.arrived(session, now)
+        if not session.is_client or session.peer in self._by_peer:
+            return None
+        if self._neighbours.surplus(now, session) is not session:
+            return None
+        self._neighbours.lost(session, NOT_NEEDED, now)
+        return NOT_NEEDED
 
     def _find_objection(self, event: Connected, now: float) -> str | None:
         parts = self._parts
@@ -131,7 +150,7 @@ class Lifecycle:
         old = self._by_peer.get(event.peer)
         if old is None:
             return None if self.may_connect(event.peer) else "too-many-connections"
-        if old.is_client == event.is_client or now - old.since > SIMULTANEOUS_S:
+        if old.is_silent or old.is_client == event.is_client or now - old.since > SIMULTANEOUS_S:
             return None
         we_dial = parts.own > event.peer
         return "duplicate-connection" if old.is_client == we_dial else None
@@ -151,23 +170,18 @@ class Lifecycle:
     def _forget(self, session: Session, reason: str, now: float) -> None:
         parts = self._parts
         del parts.sessions[session.connection]
+        del self._by_peer[session.peer]
+        if reason != "replaced":
+            self._neighbours.lost(session, reason, now)
         self._calls.disconnected(session, now)
         if parts.own_feed.is_guarded:
             parts.own_feed.left(session.peer, now)
             parts.tell_guard()
         parts.count_close(reason)
-        for kind in ("drain", "idle", "test"):
+        for kind in ("drain", "idle", "silent", "test"):
             parts.timers.cancel(kind, session.connection)
         parts.ebt.dirty.pop(session.connection, None)
         parts.out.append(Notify("disconnected", peer=session.peer, detail=reason))
-        self._lost(session, reason, now)
-
-    def _lost(self, session: Session, reason: str, now: float) -> None:
-        if self._by_peer.get(session.peer) is session:
-            del self._by_peer[session.peer]
-        lost = Lost(session.peer, session.address, reason, lasted_s=now - session.since)
-        self._schedule.disconnected(lost, now)
-        self.arm_dial(now)
 
     # Dialling
 
@@ -185,12 +199,14 @@ class Lifecycle:
             self._schedule.appeared(Address(place, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
         if session is not None:
+            session.is_pinned = True
             self._calls.whoami.test(session, now)
         self.dial(now)
 
     def on_address_forgotten(self, event: AddressForgotten, now: float) -> None:
         """Dial an address no longer, and keep it no longer."""
         self._schedule.forget(event.address)
+        self._neighbours.offers.forget(event.address)
         self._parts.out.append(ForgetAddress(event.address))
         self.arm_dial(now)
 
@@ -207,7 +223,7 @@ class Lifecycle:
     def on_dial_failed(self, event: DialFailed, now: float) -> None:
         """Try another time, later each time."""
         entry = self._schedule.failed(event.address, event.reason, now)
-        if entry is not None:
+        if entry is not None and not entry.is_offered:
             self._save(entry, failures=entry.failures)
             self._parts.out.append(
                 Notify("dial-failed", peer=entry.peer, detail=f"{event.address}: {event.reason}")
@@ -227,18 +243,23 @@ class Lifecycle:
             )
 
     def dial(self, now: float) -> None:
-        """Dial what is due."""
-        for entry in self._schedule.take_due(now, self._may_dial):
+        """Close the links that are too many, and dial those that are due and needed."""
+        neighbours, timers = self._neighbours, self._parts.timers
+        while (surplus := neighbours.surplus(now)) is not None:
+            self.close(surplus, NOT_NEEDED, now)
+        for entry in self._schedule.take_due(now, self._may_dial, neighbours.choose):
             self._parts.out.append(Dial(entry.address, entry.peer))
-        self.arm_dial(now)
+            if entry.is_offered and neighbours.offers.unlisted:
+                neighbours.review_soon(now)
+        at = self._schedule.next_at(self._may_dial, now)
+        if at is None:
+            timers.cancel("dial")
+        else:
+            timers.set("dial", at)
 
     def arm_dial(self, now: float) -> None:
-        """Set the time of the next dial."""
-        at = self._schedule.next_at(self._may_dial)
-        if at is None:
-            self._parts.timers.cancel("dial")
-        else:
-            self._parts.timers.set("dial", at if at > now else now + BACKOFF_S_MIN)
+        """Have ``dial`` called at the end of this event."""
+        self._parts.timers.set("dial", now)
 
     def set_online(self, *, is_online: bool) -> None:
         """Note whether this machine has a network."""
@@ -250,29 +271,42 @@ class Lifecycle:
             self._parts.out.append(Dial(entry.address, entry.peer))
         self.dial(now)
 
+    def do_without(self, session: Session, now: float) -> None:
+        """Dial as if a connection were gone. A single exchange rather waits for a slow peer."""
+        if not self._neighbours.dials_all:
+            session.is_silent = True
+            self.arm_dial(now)
+
     def _may_dial(self, peer: FeedId) -> bool:
-        if peer in self._by_peer or peer in self._dismissed:
+        session = self._by_peer.get(peer)
+        if (session is not None and not session.is_silent) or peer in self._dismissed:
             return False
         return not self._parts.replication.is_blocked(peer)
 
     def addresses(self) -> tuple[AddressStatus, ...]:
         """Describe the known addresses for people."""
-        return self._schedule.status(self._may_dial)
+        needs = self._neighbours.needs()
+        return self._schedule.status(lambda peer: self._may_dial(peer) and needs(peer))
+
+    def choices(self, now: float) -> Choices:
+        """Explain links and candidates."""
+        return explain(self._parts, self._neighbours, self._dismissed, now)
 
     # Who is nearby
 
     def on_peer_seen(self, event: PeerSeen, now: float) -> None:
-        """Show a peer as being nearby; dial it if we follow it."""
+        """Show a peer as being nearby; it is a candidate if we know it."""
         parts, peer = self._parts, event.peer
         if not self._is_open or peer == parts.own or parts.replication.is_blocked(peer):
             return
-        is_followed = parts.replication.is_followed(peer)
+        is_met = parts.replication.is_wanted(peer) and self._neighbours.coverage.is_met(peer)
+        is_known = is_met or parts.replication.is_followed(peer)
         has_come = False
         for part in split_address(event.address):
             address = local_address(part, peer)
             if address is None or not self._stage(peer, address, event.is_verified, now):
                 continue
-            if not is_followed and not self._schedule.is_saved(address):
+            if not is_known and not self._schedule.is_saved(address):
                 self._schedule.left(address)
             elif self._schedule.appeared(Address(address, peer, False, FROM_LAN), now):
                 has_come = True

@@ -1,32 +1,26 @@
-"""Whom to dial and when: the address book with exponential back-off.
+"""When an address may be dialled: the more often it brought nothing new, the later.
 
-One connection per peer is enough, so an address is dialled only while its peer is not connected.
-A failed address waits twice as long each time, with jitter, so that peers that lost each other do
-not call in step. A connection that did not last counts as a failure. An address that is dialled
-because its peer is nearby is kept for as long as it is.
+A failed dial and a connection without a new message are both a miss, and each miss lengthens the
+wait, with jitter, so that peers that lost each other do not call in step. A new message resets it,
+as do waking up and a new network. Which of the due addresses are dialled is for ``neighbours``.
+An address that is dialled because its peer is nearby is kept for as long as it is.
 
 What a person asked for is dialled at once, whatever else is under way. A dial that failed because
 this machine has no network makes no wait longer; once the network is back everybody is dialled.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Iterable
+from math import inf
 
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.gossip.events import FROM_ADDRESS, Address
-from lichen.gossip.limits import (
-    ADDRESSES_MAX,
-    ASKED_DIALS_MAX,
-    BACKOFF_S_MAX,
-    BACKOFF_S_MIN,
-    DIAL_S_MAX,
-    DIALS_MAX,
-    NEXT_ADDRESS_S,
-    NO_WAY_RETRY_S,
-    STEADY_S,
-)
+from lichen.gossip import limits
+from lichen.gossip.addresses import AddressStatus, Entry
+from lichen.gossip.events import FROM_ADDRESS, FROM_LAN, Address
 from lichen.gossip.ports import Random
+
+__all__ = ["NO_ANSWER", "NO_WAY", "AddressStatus", "Entry", "Lost", "Schedule"]
 
 NO_ANSWER = "no-answer"
 """The last error of a dial that nothing was heard of."""
@@ -38,89 +32,52 @@ _UNHEARD = frozenset({NO_WAY, NO_ANSWER, "unknown-host"})
 """Reasons that say nothing of a peer while this machine has no network: nobody has answered."""
 
 _DOUBLINGS_MAX = 16
+_JITTER = 0.25
 
 
-class AddressStatus(msgspec.Struct, frozen=True):
-    """One known address. ``next_at`` is on the clock that ``Node.handle`` is given."""
-
-    address: str
-    peer: FeedId
-    source: str
-    """How the peer was met: ``address`` (a person typed it), ``lan``, ``room`` or ``invite``."""
-    autoconnect: bool
-    failures: int
-    next_at: float | None
-    """When it is dialled next; None while it is being dialled, is not needed or not wanted."""
-    is_dialling: bool
-    last_error: str | None
-    """The reason why the last dial or the last connection failed; None once connected."""
+Choose = Callable[[list[Entry], float], Iterable[Entry]]
 
 
 class Lost(msgspec.Struct, frozen=True):
-    """A connection that has ended: with whom, where to, why, and how long it lasted."""
+    """A connection that has ended: with whom, where to, why, and what came of it."""
 
     peer: FeedId
     address: str
     reason: str
     lasted_s: float
-
-
-class Entry:
-    """One address: how it went, and when it is tried next."""
-
-    __slots__ = (
-        "address",
-        "autoconnect",
-        "failures",
-        "is_asked",
-        "is_dialling",
-        "is_nearby",
-        "last_error",
-        "next_at",
-        "peer",
-        "source",
-    )
-
-    def __init__(self, address: Address, next_at: float) -> None:
-        self.address = address.address
-        self.peer = address.peer
-        self.autoconnect = address.autoconnect
-        self.source = address.source
-        self.failures = 0
-        self.last_error: str | None = None
-        self.next_at = next_at
-        """When to dial; while dialling, when to give up."""
-        self.is_asked = False
-        """A person waits for this peer."""
-        self.is_dialling = False
-        self.is_nearby = False
-        """On the local network or in a room just now, and to be dialled unasked."""
-
-    def status(self, *, may_dial: bool) -> AddressStatus:
-        """Describe the address for people."""
-        is_due = may_dial and not self.is_dialling
-        return AddressStatus(
-            address=self.address,
-            peer=self.peer,
-            source=self.source,
-            autoconnect=self.autoconnect,
-            failures=self.failures,
-            next_at=self.next_at if is_due else None,
-            is_dialling=self.is_dialling,
-            last_error=self.last_error,
-        )
+    brought: int = 0
+    is_missed: bool = False
+    """It is wanted back whatever it brought."""
 
 
 class Schedule:
     """The address book of one node."""
 
-    __slots__ = ("_by_peer", "_entries", "_rng", "is_online")
+    __slots__ = (
+        "_by_peer",
+        "_dials",
+        "_entries",
+        "_is_close",
+        "_rng",
+        "_scout_at",
+        "_search_ends_at",
+        "is_online",
+    )
 
-    def __init__(self, rng: Random) -> None:
+    def __init__(self, rng: Random, is_close: Callable[[FeedId], bool] = lambda _: False) -> None:
+        """``is_close`` tells whose wait stays as short as a friend's."""
         self._rng = rng
+        self._is_close = is_close
         self.is_online = True
         self._entries: dict[str, Entry] = {}
         self._by_peer: dict[FeedId, dict[str, Entry]] = {}
+        self._dials: dict[str, int] = {}
+        """Dials under way in each lane, counted by ``take_due``."""
+        self._scout_at = self._search_ends_at = -inf
+
+    def make_entry(self, address: Address, now: float) -> Entry:
+        """Return an entry that is due, and not in the book yet."""
+        return Entry(address, now, self._rng.random())
 
     def add(self, address: Address, now: float) -> Entry | None:
         """Take in an address, to be tried at once; None if there are too many."""
@@ -128,7 +85,7 @@ class Schedule:
         if entry is None:
             return None
         entry.autoconnect = entry.autoconnect or address.autoconnect
-        entry.failures = address.failures
+        entry.failures = entry.misses = entry.unanswered = address.failures
         if not entry.is_dialling:
             entry.next_at = now
         return entry
@@ -137,23 +94,27 @@ class Schedule:
         """Take in an address that a person waits for; a dial that is under way begins anew."""
         entry = self.add(address, now)
         if entry is not None:
-            entry.is_asked = True
+            entry.is_asked = entry.is_pinned = True
             entry.is_dialling = False
             entry.next_at = now
         return entry
 
     def _find_or_insert(self, address: Address, now: float) -> Entry | None:
         entry = self._entries.get(address.address)
-        if entry is not None and entry.peer == address.peer:
+        if entry is not None and entry.peer == address.peer and not entry.is_offered:
             return entry
         if entry is not None:
-            self._remove(entry)
-        elif len(self._entries) >= ADDRESSES_MAX:
+            self.remove(entry)
+        elif len(self._entries) >= limits.ADDRESSES_MAX:
             return None
-        entry = Entry(address, now)
-        self._entries[address.address] = entry
-        self._by_peer.setdefault(address.peer, {})[address.address] = entry
+        entry = self.make_entry(address, now)
+        self.insert(entry)
         return entry
+
+    def insert(self, entry: Entry) -> None:
+        """Put an entry into the book, unless its address is there."""
+        if self._entries.setdefault(entry.address, entry) is entry:
+            self._by_peer.setdefault(entry.peer, {})[entry.address] = entry
 
     def appeared(self, address: Address, now: float) -> bool:
         """Have an address dialled while its peer is nearby; tell whether it has just come."""
@@ -172,13 +133,21 @@ class Schedule:
             return
         entry.is_nearby = False
         if not entry.autoconnect and not entry.is_dialling:
-            self._remove(entry)
+            self.remove(entry)
 
     def forget(self, address: str) -> None:
         """Drop an address; it need not be known."""
         entry = self._entries.get(address)
         if entry is not None:
-            self._remove(entry)
+            self.remove(entry)
+
+    def entries(self) -> Collection[Entry]:
+        """Return all addresses."""
+        return self._entries.values()
+
+    def of(self, peer: FeedId) -> Collection[Entry]:
+        """Return the addresses of a peer."""
+        return self._by_peer.get(peer, {}).values()
 
     def is_known(self, peer: FeedId) -> bool:
         """Tell whether there is an address of a peer."""
@@ -191,7 +160,7 @@ class Schedule:
 
     def is_requested(self, peer: FeedId) -> bool:
         """Tell whether a person asked for a peer, at any address."""
-        return any(entry.autoconnect for entry in self._by_peer.get(peer, {}).values())
+        return any(entry.autoconnect for entry in self.of(peer))
 
     def source(self, address: str) -> str:
         """Return how the peer of an address was met."""
@@ -199,64 +168,111 @@ class Schedule:
         return FROM_ADDRESS if entry is None else entry.source
 
     def status(self, may_dial: Callable[[FeedId], bool]) -> tuple[AddressStatus, ...]:
-        """Describe every address for people."""
-        return tuple(
-            entry.status(may_dial=may_dial(entry.peer)) for entry in self._entries.values()
-        )
+        """Describe every address for people, except the offered ones."""
+        own = (entry for entry in self.entries() if not entry.is_offered)
+        return tuple(entry.status(may_dial=may_dial(entry.peer)) for entry in own)
 
-    def _remove(self, entry: Entry) -> None:
+    def remove(self, entry: Entry) -> None:
+        """Take an entry out of the book; it need not be there."""
+        if self._entries.get(entry.address) is not entry:
+            return
+        entry.is_dialling = False
         del self._entries[entry.address]
         entries = self._by_peer[entry.peer]
         del entries[entry.address]
         if not entries:
             del self._by_peer[entry.peer]
 
-    def take_due(self, now: float, may_dial: Callable[[FeedId], bool]) -> list[Entry]:
+    def take_due(
+        self, now: float, may_dial: Callable[[FeedId], bool], choose: Choose = lambda due, _: due
+    ) -> list[Entry]:
         """Return the addresses to dial now; they count as being dialled."""
-        self._give_up_dials(now)
-        begun: dict[FeedId, float] = {}
-        """When the last dial to each peer began."""
-        room = {True: ASKED_DIALS_MAX, False: DIALS_MAX}
-        due = []
-        for entry in self._entries.values():
-            if entry.is_dialling:
-                begun[entry.peer] = max(begun.get(entry.peer, 0.0), entry.next_at - DIAL_S_MAX)
-                room[entry.is_asked] -= 1
-            elif entry.next_at <= now:
-                due.append(entry)
-        taken = []
+        self._dials = dict.fromkeys(("asked", "known", "scout"), 0)
+        for entry in [each for each in self.entries() if each.is_dialling]:
+            if entry.next_at <= now:
+                self.failed(entry.address, NO_ANSWER, now)
+            else:
+                self._dials[self._lane(entry)] += 1
+        due = [each for each in self.entries() if each.next_at <= now and may_dial(each.peer)]
+        taken = [each for each in due if each.is_asked and self._take(each, now)]
+        awaited = self.awaited(now)
+        best: dict[FeedId, Entry] = {}
         for entry in sorted(due, key=_urgency):
-            is_held = entry.peer in begun and now < begun[entry.peer] + NEXT_ADDRESS_S
-            if room[entry.is_asked] <= 0 or (is_held and not entry.is_asked):
-                continue
-            if may_dial(entry.peer):
-                room[entry.is_asked] -= 1
-                begun[entry.peer] = now
-                _begin(entry, now)
-                taken.append(entry)
-        return taken
+            if not entry.is_asked and entry.peer not in awaited:
+                best.setdefault(entry.peer, entry)
+        return taken + [each for each in choose(list(best.values()), now) if self._take(each, now)]
+
+    def awaited(self, now: float) -> dict[FeedId, None]:
+        """Return the peers that were dialled a moment ago, and may well answer."""
+        dials = (each for each in self.entries() if each.is_dialling)
+        return {each.peer: None for each in dials if now < each.overdue_at}
+
+    def _lane(self, entry: Entry) -> str:
+        if entry.is_asked:
+            return "asked"
+        is_scout = entry.is_offered and not entry.brought and not self._is_close(entry.peer)
+        return "scout" if is_scout else "known"
+
+    def has_room(self, entry: Entry, now: float) -> bool:
+        """Tell, during ``take_due``, whether a dial to an address may begin."""
+        lane = self._lane(entry)
+        if entry.is_dialling or (lane == "scout" and now < self._scout_at):
+            return False
+        dials_max = limits.SEARCH_DIALS_MAX if self.is_searching(now) else limits.DIALS_MAX
+        return self._dials[lane] < (limits.ASKED_DIALS_MAX if entry.is_asked else dials_max)
+
+    def _take(self, entry: Entry, now: float) -> bool:
+        if not self.has_room(entry, now):
+            return False
+        lane = self._lane(entry)
+        self._dials[lane] += 1
+        if lane == "scout":
+            saved_up = now - limits.SCOUTS_BURST_MAX * limits.SCOUT_S
+            self._scout_at = max(self._scout_at, saved_up) + limits.SCOUT_S
+        entry.begin(now)
+        return True
+
+    def search(self, now: float) -> None:
+        """Allow more dials for a while, and end the waits of all but fruitless strangers."""
+        self._scout_at, self._search_ends_at = -inf, now + limits.SEARCH_S
+        for entry in self.entries():
+            is_fruitless = self._lane(entry) == "scout" and entry.misses > 1
+            if not entry.is_dialling and not is_fruitless:
+                entry.next_at = min(entry.next_at, now)
+
+    def is_searching(self, now: float) -> bool:
+        """Tell whether a search is under way."""
+        return now < self._search_ends_at
 
     def hurry(self, now: float, peer: FeedId | None = None) -> list[Entry]:
-        """Make every address due, or those of one peer; return whose dial has to begin anew."""
-        entries = self._entries if peer is None else self._by_peer.get(peer, {})
+        """Reset every wait, or those of one peer; return whose dial has to begin anew."""
+        if peer is None:
+            self.search(now)
         again = []
-        for entry in entries.values():
-            entry.next_at = now
+        for entry in self.entries() if peer is None else self.of(peer):
+            entry.next_at, entry.misses = now, 0
             if entry.is_dialling:
-                _begin(entry, now)
+                entry.begin(now)
                 again.append(entry)
         return again
+
+    def hurry_others(self, lost: FeedId, claim: Callable[[FeedId], bool], now: float) -> None:
+        """Make due the peers of whom a claim holds, except one."""
+        for entry in self.entries():
+            if not entry.is_dialling and entry.peer != lost and claim(entry.peer):
+                entry.next_at = min(entry.next_at, now)
+
+    def shorten_waits(self, now: float) -> None:
+        """End the long waits of those who have become friends."""
+        for entry in self.entries():
+            if entry.next_at > now + limits.FRIEND_WAIT_S_MAX and self._is_close(entry.peer):
+                entry.next_at = now
 
     def hurry_through(self, room: FeedId, now: float) -> None:
         """Make the addresses that lead through a room due."""
         for entry in self._entries.values():
             if not entry.is_dialling and f"tunnel:{room}:" in entry.address:
                 entry.next_at = now
-
-    def _give_up_dials(self, now: float) -> None:
-        for entry in list(self._entries.values()):
-            if entry.is_dialling and entry.next_at <= now:
-                self.failed(entry.address, NO_ANSWER, now)
 
     def failed(self, address: str, reason: str, now: float) -> Entry | None:
         """Note that a dial came to nothing; return the address, if it is known and this is news."""
@@ -265,64 +281,71 @@ class Schedule:
             return None
         is_no_way = reason == NO_WAY or (not self.is_online and reason in _UNHEARD)
         is_news = not is_no_way or entry.last_error != reason
-        entry.is_dialling = entry.is_asked = False
+        entry.is_dialling = entry.is_asked = entry.has_answered = False
         entry.last_error = reason
         if is_no_way:
-            self._try_later(entry, NO_WAY_RETRY_S, now)
+            self._try_later(entry, limits.NO_WAY_RETRY_S, now)
         else:
-            self._back_off(entry, now)
+            entry.failures += 1
+            entry.misses += 1
+            entry.unanswered += 1
+            self._try_later(entry, self._wait_s(entry), now)
         return entry if is_news else None
 
-    def _back_off(self, entry: Entry, now: float) -> None:
-        entry.failures += 1
-        doublings = min(entry.failures - 1, _DOUBLINGS_MAX)
-        self._try_later(entry, min(BACKOFF_S_MIN * 2**doublings, BACKOFF_S_MAX), now)
+    def _wait_s(self, entry: Entry) -> float:
+        growth = 2.0 ** min(max(entry.misses - 1, 0), _DOUBLINGS_MAX)
+        if entry.misses and self._lane(entry) == "scout":
+            return min(limits.SCOUT_WAIT_S_MIN * growth**2, limits.BACKOFF_S_MAX)
+        longest_s = limits.FRIEND_WAIT_S_MAX if self._is_close(entry.peer) else limits.BACKOFF_S_MAX
+        return min(limits.BACKOFF_S_MIN * growth, longest_s)
 
     def _try_later(self, entry: Entry, wait_s: float, now: float) -> None:
-        if entry.autoconnect or entry.is_nearby:
-            entry.next_at = now + wait_s * (0.5 + self._rng.random())
+        if entry.autoconnect or entry.is_nearby or entry.is_offered:
+            entry.next_at = now + wait_s * (1 - _JITTER * self._rng.random())
         else:
-            self._remove(entry)
+            self.remove(entry)
 
     def connected(self, peer: FeedId, address: str) -> Entry | None:
         """Note that a dial has reached its peer; return the address, if it is known."""
         self.reached(peer)
         entry = self._entries.get(address)
         if entry is not None:
-            entry.is_dialling = False
-            entry.last_error = None
+            entry.is_dialling, entry.has_answered = False, True
+            entry.last_error, entry.unanswered = None, 0
         return entry
 
     def reached(self, peer: FeedId) -> None:
         """Note that nobody waits for a peer any longer, and that all dials to it are over."""
-        for entry in self._by_peer.get(peer, {}).values():
+        for entry in self.of(peer):
             entry.is_asked = entry.is_dialling = False
 
     def disconnected(self, lost: Lost, now: float) -> None:
-        """Have a lost peer dialled again: soon after a steady connection, later after a short."""
-        for entry in list(self._by_peer.get(lost.peer, {}).values()):
+        """Have a lost peer dialled again: soon if it brought something, else later each time."""
+        was_good = lost.brought or lost.is_missed or lost.lasted_s >= limits.LASTING_S
+        for entry in list(self.of(lost.peer)):
             if entry.is_dialling or entry.is_asked:
                 continue
-            if lost.lasted_s >= STEADY_S:
-                entry.failures = 0
             if entry.address == lost.address:
                 entry.last_error = lost.reason
-            self._back_off(entry, now)
+            entry.failures = 1 if lost.lasted_s >= limits.STEADY_S else entry.failures + 1
+            entry.misses = 0 if was_good else entry.misses + 1
+            entry.brought = lost.brought
+            # The wait counts from the dial, so a quiet link that held for long is back at once.
+            self._try_later(
+                entry, max(self._wait_s(entry) - lost.lasted_s, limits.BACKOFF_S_MIN), now
+            )
 
-    def next_at(self, may_dial: Callable[[FeedId], bool]) -> float | None:
-        """Return when there is something to do, None for never."""
-        times = [
-            entry.next_at
-            for entry in self._entries.values()
-            if entry.is_dialling or may_dial(entry.peer)
-        ]
-        return min(times, default=None)
+    def next_at(self, may_dial: Callable[[FeedId], bool], now: float = -inf) -> float | None:
+        """Return when the next wait ends after ``now``, None for never."""
+        times = [self._scout_at]
+        for entry in self.entries():
+            if entry.is_dialling:
+                times += entry.overdue_at, entry.next_at
+            elif entry.next_at > now and may_dial(entry.peer):
+                times.append(entry.next_at)
+        return min((at for at in times if at > now), default=None)
 
 
-def _begin(entry: Entry, now: float) -> None:
-    entry.is_dialling = True
-    entry.next_at = now + DIAL_S_MAX
-
-
-def _urgency(entry: Entry) -> tuple[bool, float, int, str]:
-    return not entry.is_asked, entry.next_at, entry.failures, entry.address
+def _urgency(entry: Entry) -> tuple[int, bool, bool, float, str]:
+    is_far = entry.source != FROM_LAN
+    return entry.unanswered, is_far, entry.is_offered, entry.next_at, entry.address

@@ -79,6 +79,8 @@ class Session(Pipe):
         "address",
         "caller",
         "calls",
+        "carried",
+        "claim_counts",
         "duplicate_count",
         "ebt",
         "ebt_retries",
@@ -87,6 +89,9 @@ class Session(Pipe):
         "ignored_count",
         "is_asked_for_receipt",
         "is_client",
+        "is_new",
+        "is_pinned",
+        "is_silent",
         "last_error",
         "malformed_count",
         "peer",
@@ -101,6 +106,7 @@ class Session(Pipe):
         "source",
         "test_call",
         "tested_at",
+        "trial_ends_at",
     )
 
     def __init__(self, event: Connected, now: float) -> None:
@@ -131,6 +137,22 @@ class Session(Pipe):
         """The call whose answer shows that the connection is alive; 0 for none."""
         self.tested_at = now
         """When that call was made, or the pipe last took something since."""
+        self.is_silent = False
+        """That answer is overdue: the connection is still open, and no longer relied on."""
+        self.is_pinned = False
+        """A person asked for it: it is not given up for a better one."""
+        self.is_new = False
+        """It was dialled as the new neighbour of the day."""
+        self.trial_ends_at = now
+        """When it has had time to show what it carries."""
+        self.carried: int | None = None
+        self.claim_counts = (0, 0)
+        """Noted and declined feeds when ``Coverage`` last worked out ``carried``."""
+
+    @property
+    def brought(self) -> int:
+        """New messages from the peer; none count if it has sent invalid ones."""
+        return 0 if self.faults else self.received_count
 
     def open_call(
         self,

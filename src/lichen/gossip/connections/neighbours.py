@@ -1,0 +1,311 @@
+"""Which peers to dial, of those whose wait is over, and which link to give up for them.
+
+1. Joined rooms and whom a person asked for are always dialled.
+2. Without a link to a friend (a followed peer), friends are dialled, whatever the limit says.
+3. A free place goes to whoever carries most of the wanted feeds that fewer than two neighbours do.
+4. Without a free place, a better peer that we know replaces the weakest link. An unknown one does
+   so once a day, because its first notes name every feed.
+
+A link is given up only when its successor has answered. What a stranger who dialled us says that
+it carries does not count: strangers cannot make our own links look needless.
+"""
+
+from collections.abc import Callable, Iterator
+from math import inf
+from typing import NamedTuple
+
+from lichen.feed.message import FeedId
+from lichen.gossip import limits
+from lichen.gossip.connections.coverage import Cover, Coverage
+from lichen.gossip.connections.offers import Offers
+from lichen.gossip.connections.schedule import Entry, Lost, Schedule
+from lichen.gossip.connections.session import Session
+from lichen.gossip.events import FROM_LAN, AddressesOffered, ClockRecalled, LinksChanged
+from lichen.gossip.parts import Parts
+from lichen.gossip.ports import Random
+
+NOT_NEEDED = "not-needed"
+"""Why a link was closed: its place went to a better one."""
+
+_OUR_CHOICE = frozenset({NOT_NEEDED, "blocked", "dismissed", "gave-way"})
+
+
+class Worth(NamedTuple):
+    """What a peer adds to the other neighbours; the greater, the better."""
+
+    is_first: bool
+    """Its address is saved, or it is a friend whose feed no other neighbour carries."""
+    scarce: int
+    is_local: bool
+
+
+class Neighbours:
+    """Chooses the links that one node dials."""
+
+    __slots__ = (
+        "_compared_at",
+        "_losses",
+        "_new_at",
+        "_parts",
+        "_rng",
+        "_searched_at",
+        "coverage",
+        "dials_all",
+        "is_metered",
+        "is_server",
+        "newcomer",
+        "offers",
+        "schedule",
+    )
+
+    def __init__(self, parts: Parts, rng: Random) -> None:
+        self._parts = parts
+        self._rng = rng
+        self.schedule = Schedule(rng, self._is_close)
+        self.coverage = Coverage(parts)
+        self.offers = Offers(parts.replication, self.schedule)
+        self.is_metered = self.is_server = False
+        self.dials_all = 0
+        """How many callers want every saved address and every friend nearby dialled."""
+        self.newcomer: FeedId | None = None
+        """Who was last dialled as the new neighbour of the day."""
+        self._new_at: float | None = None
+        self._compared_at = self._searched_at = -inf
+        self._losses: dict[FeedId, float] = {}
+
+    def on_offered(self, event: AddressesOffered, now: float) -> None:
+        """Take in further candidates."""
+        self.offers.add(event.addresses, now)
+        self.offers.sort(self.coverage.is_met)
+        self._parts.timers.set("dial", now)
+
+    def on_clock_recalled(self, event: ClockRecalled, now: float) -> None:
+        """Learn what a peer carried, unless it has told us in this run."""
+        if event.clock and not self.coverage.is_met(event.peer):
+            self.coverage.remember(event.peer, self.coverage.in_clock(event.clock))
+            self.review_soon(now)
+
+    def on_links_changed(self, event: LinksChanged, now: float) -> None:
+        """Dial more or fewer links."""
+        if event.is_metered is not None:
+            self.is_metered = event.is_metered
+        if event.dials_all is not None:
+            self.dials_all = max(0, self.dials_all + (1 if event.dials_all else -1))
+        self._parts.timers.set("dial", now)
+
+    def review_soon(self, now: float) -> None:
+        """Have ``review`` called: what we know of the candidates has changed."""
+        self._parts.timers.set_if_unset("review", now + limits.REVIEW_S)
+
+    def review(self, now: float) -> None:
+        """Judge the candidates by the follow graph as it is now."""
+        self.coverage.forget_estimates()
+        self.offers.sort(self.coverage.is_met)
+        self.schedule.shorten_waits(now)
+        self._parts.timers.set("dial", now)
+
+    @property
+    def dialled_max(self) -> int:
+        """How many links are dialled, besides those to rooms."""
+        return limits.LINKS_METERED_MAX if self.is_metered else limits.LINKS_MAX
+
+    def is_friend(self, peer: FeedId) -> bool:
+        """Tell whether a peer is followed, and is more than a room."""
+        return self._parts.replication.is_followed(peer) and peer not in self._parts.rooms
+
+    def is_duty(self, peer: FeedId) -> bool:
+        """Tell whether a peer is dialled whatever it carries."""
+        takes_all = self.is_server or self.dials_all
+        for entry in self.schedule.of(peer):
+            if entry.is_pinned or (takes_all and not entry.is_offered):
+                return True
+        return peer in self._parts.rooms
+
+    def _is_close(self, peer: FeedId) -> bool:
+        return self.is_friend(peer) or self.is_duty(peer)
+
+    def counts(self, session: Session) -> bool:
+        """Tell whether a connection is a neighbour that we rely on for feeds."""
+        return self.takes_place(session) or self._parts.replication.is_wanted(session.peer)
+
+    def takes_place(self, session: Session) -> bool:
+        """Tell whether a connection counts against the limit."""
+        return session.is_client and session.peer not in self._parts.rooms
+
+    def links(self) -> list[Session]:
+        """Return the neighbours."""
+        return [each for each in self._parts.sessions.values() if self.counts(each)]
+
+    def needs(self) -> Callable[[FeedId], bool]:
+        """Return a test of whether a peer is sure to be dialled once its wait is over."""
+        links = self.links()
+        if sum(map(self.takes_place, links)) < self.dialled_max:
+            return lambda _: True
+        return self.is_duty if any(self.is_friend(each.peer) for each in links) else self._is_close
+
+    def cover(self, links: list[Session]) -> Cover:
+        """Return what some neighbours carry."""
+        cover = Cover()
+        for link in links:
+            cover = cover.plus(self.coverage.of_link(link))
+        return cover
+
+    def worth(self, one: Entry | Session, others: Cover) -> Worth:
+        """Return what a candidate or a link adds to others."""
+        peer = one.peer
+        feeds = self.coverage.of(peer) if isinstance(one, Entry) else self.coverage.of_link(one)
+        is_only = self.is_friend(peer) and not self.coverage.has(others.once, peer)
+        is_first = is_only or self.schedule.is_requested(peer)
+        return Worth(is_first, others.scarce(feeds), one.source == FROM_LAN)
+
+    def rank(self, entry: Entry, cover: Cover) -> tuple[int, Worth, int, bool, float]:
+        """Return what orders candidates. Dead addresses come last, or they would use all dials."""
+        is_met = self.coverage.is_met(entry.peer)
+        return -entry.unanswered, self.worth(entry, cover), -entry.misses, is_met, entry.lot
+
+    def choose(self, due: list[Entry], now: float) -> Iterator[Entry]:
+        """Yield whom to dial. The schedule begins each dial before it takes the next."""
+        candidates = []
+        for entry in due:
+            if self.is_duty(entry.peer):
+                yield entry
+            else:
+                candidates.append(entry)
+        if candidates:
+            yield from self._fill(candidates, now)
+
+    def _fill(self, candidates: list[Entry], now: float) -> Iterator[Entry]:
+        schedule = self.schedule
+        links = [each for each in self.links() if not each.is_silent]
+        awaited = [peer for peer in schedule.awaited(now) if peer not in self._parts.rooms]
+        free = self.dialled_max - sum(map(self.takes_place, links)) - len(awaited)
+        friends = sum(map(self.is_friend, (*(each.peer for each in links), *awaited)))
+        friends_min = self.dialled_max // 2 if schedule.is_searching(now) else 1
+        if free > 0 or not friends:
+            cover = self.cover(links)
+            for peer in awaited:
+                cover = cover.plus(self.coverage.of(peer))
+            while free > 0 or not friends:
+                pool = [each for each in candidates if schedule.has_room(each, now)]
+                if friends < friends_min:
+                    others = pool if free > 0 else []
+                    pool = [each for each in pool if self.is_friend(each.peer)] or others
+                if not pool:
+                    break
+                best = self._best(pool, cover)
+                yield best
+                awaited.append(best.peer)
+                cover = cover.plus(self.coverage.of(best.peer))
+                free -= 1
+                friends += self.is_friend(best.peer)
+        if free <= 0 and not awaited:
+            yield from self._improve(candidates, links, now)
+
+    def _best(self, pool: list[Entry], cover: Cover) -> Entry:
+        return max(pool, key=lambda each: self.rank(each, cover))
+
+    def _improve(self, due: list[Entry], links: list[Session], now: float) -> Iterator[Entry]:
+        """Yield who is to replace the weakest link, if anybody."""
+        timers = self._parts.timers
+        if self._new_at is None:
+            # At a random time, so that restarts make it neither more frequent nor impossible.
+            self._new_at = now + limits.NEW_NEIGHBOUR_S * self._rng.random()
+        if self._compared_at <= now < self._compared_at + limits.COMPARE_S_MIN:
+            timers.set("compare", self._compared_at + limits.COMPARE_S_MIN)
+            return
+        self._compared_at = now
+        ends = (self._new_at, *(each.trial_ends_at for each in links))
+        if later := [at for at in ends if at > now]:
+            timers.set("compare", min(later))
+        cover = self.cover(links)
+        weakest = self._weakest(links, cover, now)
+        if weakest is None:
+            return
+        carried = self.coverage.of_link(weakest)
+        others = cover.minus(carried)
+        least = self.worth(weakest, others)
+        others = others._replace(once=cover.once)  # a friend's feed arrives as things are
+        pool = [each for each in due if self.schedule.has_room(each, now)]
+        known = [each for each in pool if not carried or not self._is_unknown(each.peer)]
+        if better := [each for each in known if self._beats(self.worth(each, others), least)]:
+            yield self._best(better, others)
+        elif now >= self._new_at and not least.is_first:
+            unmet = [each for each in pool if not self.coverage.is_met(each.peer)]
+            if pool:
+                best = self._best(unmet, others) if unmet else min(pool, key=_due_since)
+                self.newcomer = best.peer
+                yield best
+
+    def _is_unknown(self, peer: FeedId) -> bool:
+        is_chosen = self.is_friend(peer) or self.schedule.is_requested(peer)
+        return not is_chosen and not self.coverage.is_met(peer)
+
+    def _beats(self, new: Worth, old: Worth) -> bool:
+        if new.is_first != old.is_first or new.is_local > old.is_local:
+            return new > old
+        return new.scarce - old.scarce > len(self._parts.replication.wanted) * limits.GAIN_SHARE_MIN
+
+    def _weakest(self, links: list[Session], cover: Cover, now: float) -> Session | None:
+        """Return the link that would be missed least, of those that may be given up."""
+        friends = [each for each in links if self.is_friend(each.peer) and not each.is_silent]
+
+        def rank(link: Session) -> tuple[bool, bool, Worth, int, int]:
+            worth = self.worth(link, cover.minus(self.coverage.of_link(link)))
+            is_on_trial = link.is_new and now < link.trial_ends_at
+            return not link.is_silent, is_on_trial, worth, link.brought, -link.connection
+
+        loose = [
+            each
+            for each in filter(self.takes_place, links)
+            if not (each.is_pinned or self.is_duty(each.peer) or friends == [each])
+        ]
+        return min(loose, key=rank, default=None)
+
+    def surplus(self, now: float, *arriving: Session) -> Session | None:
+        """Return a link to close because there are too many, those that arrive included."""
+        links = [*self.links(), *filter(self.counts, arriving)]
+        if sum(map(self.takes_place, links)) <= self.dialled_max:
+            return None
+        return self._weakest(links, self.cover(links), now)
+
+    def arrived(self, session: Session, now: float) -> None:
+        """Note a connection, before anything is sent on it."""
+        session.trial_ends_at = now + limits.REVIEW_S
+        if not session.is_client:
+            return
+        entries = self.schedule.of(session.peer)
+        session.is_pinned = not entries or any(each.is_pinned for each in entries)
+        if session.peer == self.newcomer:
+            self.newcomer, self._new_at = None, now + limits.NEW_NEIGHBOUR_S
+            session.is_new, session.trial_ends_at = True, now + limits.TRIAL_S
+
+    def lost(self, session: Session, reason: str, now: float) -> None:
+        """Note the end of a connection: when its peer is dialled next, and whether to search."""
+        peer, lasted_s = session.peer, now - session.since
+        if not (self.counts(session) or self.schedule.is_known(peer)):
+            return
+        self.coverage.of_link(session)
+        if session.carried is not None:
+            self.coverage.remember(peer, session.carried)
+        links = self.links()
+        was_steady = lasted_s >= limits.STEADY_S and reason not in _OUR_CHOICE
+        was_last = self.is_friend(peer) and not any(self.is_friend(each.peer) for each in links)
+        is_missed = was_steady and (was_last or self.is_duty(peer))
+        lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed)
+        self.schedule.disconnected(lost, now)
+        self._parts.timers.set("dial", now)
+        if not was_steady or not self.counts(session):
+            return
+        if was_last:
+            self.schedule.hurry_others(peer, self.is_friend, now)
+        since = now - limits.MASS_FAILURE_S
+        self._losses = {each: at for each, at in self._losses.items() if at > since} | {peer: now}
+        is_mass = len(self._losses) >= max(2, len(links))
+        if is_mass and abs(now - self._searched_at) >= limits.FRIEND_WAIT_S_MAX:
+            self._searched_at = now
+            self.schedule.search(now)
+            self._parts.timers.set("mass-failure", now)
+
+
+def _due_since(entry: Entry) -> float:
+    return entry.next_at

@@ -1,0 +1,74 @@
+"""Addresses that nobody asked for. Anybody can publish many, and most lead nowhere.
+
+Only a short list of them is in the schedule, so that a dial costs the same however many there are.
+Friends have a list of their own. An address that brings nothing gives way to an untried one.
+"""
+
+from collections.abc import Callable, Iterable
+from math import inf
+
+from lichen.feed.message import FeedId
+from lichen.gossip.connections.schedule import Entry, Schedule
+from lichen.gossip.events import Address
+from lichen.gossip.exchange.replication import Replication
+from lichen.gossip.limits import ADDRESSES_MAX, OFFERS_LISTED_MAX, OFFERS_PER_PEER_MAX
+
+
+class Offers:
+    """The offered addresses of one node."""
+
+    __slots__ = ("_by_peer", "_replication", "_schedule", "unlisted")
+
+    def __init__(self, replication: Replication, schedule: Schedule) -> None:
+        self._replication = replication
+        self._schedule = schedule
+        self._by_peer: dict[FeedId, dict[str, Entry]] = {}
+        self.unlisted = 0
+        """How many wait for a place in the schedule."""
+
+    def add(self, addresses: Iterable[Address], now: float) -> None:
+        """Take in addresses; in force after ``sort``. One that is known keeps its wait."""
+        for address in addresses:
+            if address.peer == self._replication.own:
+                continue
+            entries = self._by_peer.setdefault(address.peer, {})
+            if address.address not in entries:
+                entry = entries[address.address] = self._schedule.make_entry(address, now)
+                entry.autoconnect, entry.is_offered = False, True
+            if len(entries) > OFFERS_PER_PEER_MAX:
+                self._drop(min(entries.values(), key=lambda each: each.has_answered))
+
+    def forget(self, address: str) -> None:
+        """Drop an address; it need not be known."""
+        for entry in [each[address] for each in self._by_peer.values() if address in each]:
+            self._drop(entry)
+
+    def _drop(self, entry: Entry) -> None:
+        self._schedule.remove(entry)
+        del self._by_peer[entry.peer][entry.address]
+        if not self._by_peer[entry.peer]:
+            del self._by_peer[entry.peer]
+
+    def sort(self, is_met: Callable[[FeedId], bool]) -> None:
+        """Put the most promising addresses into the schedule, and drop those that are too many."""
+        replication = self._replication
+
+        def rank(entry: Entry) -> tuple[float, ...]:
+            peer, tries = entry.peer, max(entry.misses, entry.unanswered)
+            hops = replication.hops.get(peer, inf)
+            return hops < 0, hops != 1, tries, not is_met(peer), hops, entry.lot
+
+        found = [entry for entries in self._by_peer.values() for entry in entries.values()]
+        found.sort(key=rank)
+        for entry in found[ADDRESSES_MAX:]:
+            self._drop(entry)
+        places = {True: OFFERS_LISTED_MAX, False: OFFERS_LISTED_MAX}
+        self.unlisted = 0
+        for entry in found[:ADDRESSES_MAX]:
+            is_friend = replication.is_followed(entry.peer)
+            places[is_friend] -= 1
+            if places[is_friend] >= 0 or entry.is_dialling:
+                self._schedule.insert(entry)
+            else:
+                self._schedule.remove(entry)
+                self.unlisted += 1
