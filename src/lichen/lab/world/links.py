@@ -66,7 +66,6 @@ class Pipe:
 
     __slots__ = (
         "_arrives_at",
-        "_base_s",
         "_deliver",
         "_end",
         "_free_at",
@@ -78,6 +77,7 @@ class Pipe:
         "bytes_per_s",
         "bytes_sent",
         "clogged_until",
+        "delay_s",
         "is_read",
         "is_stuck",
         "queued_bytes_peak",
@@ -88,19 +88,20 @@ class Pipe:
         world: World,
         end: End,
         deliver: Callable[[End, Command, int], None],
-        base_s: float,
+        delay_s: float,
         bytes_per_s: float,
     ) -> None:
         self._world = world
         self._end = end
         self._deliver = deliver
-        self._base_s = base_s
         self._leaving: deque[tuple[float, int]] = deque()
         self._leaving_bytes = 0
         self._unread: deque[tuple[Command, int]] = deque()
         self._unread_bytes = 0
         self._free_at = self._arrives_at = 0.0
         self.bytes_per_s = bytes_per_s
+        self.delay_s = delay_s
+        """The delay without jitter and slow peers. A change applies to what is sent after it."""
         self.clogged_until = 0.0
         """Nothing arrives before; then all of it does, in order."""
         self.is_read = True
@@ -150,12 +151,10 @@ class Pipe:
         self._leaving_bytes += size
         if self._leaving_bytes + self._unread_bytes > self.queued_bytes_peak:
             self._note_peak()
-        at = left + self._base_s
+        delay_s = self.delay_s * max(sender.slowness, self._end.other.owner.slowness)
         if world.jitter:
-            at = left + self._base_s * (1.0 + world.jitter * sender.chance.random())
-        at = max(at, self._arrives_at)
-        at = max(at, self.clogged_until)
-        self._arrives_at = at
+            delay_s *= 1.0 + world.jitter * sender.chance.random()
+        at = self._arrives_at = max(left + delay_s, self._arrives_at, self.clogged_until)
         world.at(at, self._arrive, command, size)
 
     def _note_peak(self) -> None:

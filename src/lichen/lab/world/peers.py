@@ -125,7 +125,10 @@ class LabPeer:
         """Batches and audits that have changed the log, of which the brain does not know yet."""
         self.uplink_bytes_per_s = world.uplink_bytes_per_s
         self.uplink_free_at = 0.0
+        self.slowness = 1.0
+        """Factor on the delay of its links, both ways, from now on. The slower end counts."""
         self.clock_offset_s = 0.0
+        """How far the clock of its brain is behind that of the world."""
         self.crook: Crook | None = None
         self.speaks_ebt = True
         self.brain: Brain
@@ -179,6 +182,11 @@ class LabPeer:
             ),
         )
         self.world.audit_later(self)
+
+    def jump_clock(self, by_s: float) -> None:
+        """Put the clock of the brain forward, or back; the brain sets its alarm again."""
+        self.clock_offset_s -= by_s
+        self.world.tell(self, events.Woke())
 
     def distrust_clocks(self) -> None:
         """Forget what others had: messages may have been lost since it was written down."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from math import inf, nextafter
 from typing import TYPE_CHECKING
 
 from lichen.gossip import effects, events
@@ -136,7 +137,11 @@ class Performer:
 
     def _wake_at(self, peer: LabPeer, effect: effects.WakeAt) -> None:
         """Arm the alarm; only an earlier one than all that are set costs a step of the world."""
-        at = peer.wake_at = max(effect.at + peer.clock_offset_s, self._world.now)
+        at = effect.at + peer.clock_offset_s
+        # A sum that was rounded down wakes the brain too early, and it asks for that time again.
+        while at - peer.clock_offset_s < effect.at:
+            at = nextafter(at, inf)
+        at = peer.wake_at = max(at, self._world.now)
         if peer.woken_at is None or at < peer.woken_at:
             peer.woken_at = at
             self._world.at(at, self._wake, peer, peer.run_count, at)
