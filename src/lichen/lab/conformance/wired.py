@@ -33,7 +33,7 @@ class WiredPipe(Pipe):
     __slots__ = ("_stack", "under_way")
 
     def __init__(self, pipe: Pipe, stack: Connection) -> None:
-        super().__init__(pipe._world, pipe._end, pipe._deliver, pipe._base_s, pipe.bytes_per_s)
+        super().__init__(pipe._world, pipe._end, pipe._deliver, pipe.delay_s, pipe.bytes_per_s)
         self._stack = stack
         self.under_way: deque[bytes] = deque()
 
