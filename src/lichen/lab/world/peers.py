@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 START_MS = 1_577_836_800_000
 """What peers take for the time at second 0."""
+NOTICE_S = 2.0
+"""A real peer looks at its clocks this often, so it notices a sleep at most this late."""
 
 
 class Brain(Protocol):
@@ -105,6 +107,12 @@ class LabPeer:
         self.pushes: dict[BlobId, tuple[FeedId, ...]] = {}
         self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
         self.addresses: dict[str, Address] = {}
+        self.offered: dict[str, Address] = {}
+        """Addresses that nobody asked for: the brain chooses among them."""
+        self.dials_all = False
+        """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
+        self.is_silent = False
+        """Its machine is off or asleep: a dial gets no answer, not even a refusal."""
         self.is_guarded = False
         self.asked_peers: tuple[FeedId, ...] = ()
         self.notices: list[effects.Notify] = []
@@ -154,7 +162,7 @@ class LabPeer:
 
     def start(self) -> None:
         """Begin a run; after a crash the saved clocks of others are not trusted."""
-        self.is_up = True
+        self.is_up, self.is_silent = True, False
         self.run_count += 1
         self.dials.clear()
         self.woken_at = None
@@ -168,6 +176,10 @@ class LabPeer:
             self.brain = Node(self.id, self.log, self.chance, parse, self.blobs)
         else:
             self.brain = self._make_brain(self)
+        if self.dials_all:
+            self.world.tell(self, events.LinksChanged(dials_all=True))
+        for other, clock in self.saved_clocks.items():
+            self.world.tell(self, events.ClockRecalled(other, clock))
         self.world.tell(
             self,
             events.Started(
@@ -181,7 +193,45 @@ class LabPeer:
                 distrusted=tuple(self.distrusted),
             ),
         )
+        if self.offered:
+            self.world.tell(self, events.AddressesOffered(tuple(self.offered.values())))
         self.world.audit_later(self)
+
+    def offer(self, *others: LabPeer) -> None:
+        """Make addresses known, now and in later runs, as ``pub`` messages do."""
+        addresses = tuple(Address(each.address, each.id, False, events.FROM_PUB) for each in others)
+        self.offered.update((each.address, each) for each in addresses)
+        self.world.tell(self, events.AddressesOffered(addresses))
+
+    def vanish(self) -> None:
+        """Stand still without telling anybody. The links carry nothing ever again."""
+        self._write_down()
+        self.is_up, self.is_silent = False, True
+        for end in self.ends.values():
+            end.pipe.is_stuck = end.other.pipe.is_stuck = True
+
+    def sleep(self, for_s: float, *, is_reset: bool = False) -> None:
+        """Vanish for a while, with the clock of the brain stopped.
+
+        ``is_reset``: the old links report their end after the sleep, instead of staying silent.
+        """
+        self.vanish()
+        self.world.after(for_s, self._wake, for_s, list(self.ends.values()) if is_reset else [])
+
+    def _wake(self, slept_s: float, reset: list[End]) -> None:
+        world = self.world
+        self.is_up, self.is_silent, self.is_auditing = True, False, False
+        self.jump_clock(-slept_s)
+        world.audit_later(self)
+        world.after(NOTICE_S, world.tell, self, events.Resumed())
+        for end in reset:
+            world.after(NOTICE_S + end.pipe.delay_s + end.other.pipe.delay_s, self._reset, end)
+
+    def _reset(self, end: End) -> None:
+        if end.is_alive:
+            self.world.break_link(end, "reset")
+        else:  # the other side closed it during the sleep
+            self.world.tell(self, events.Disconnected(end.connection, "reset"))
 
     def jump_clock(self, by_s: float) -> None:
         """Put the clock of the brain forward, or back; the brain sets its alarm again."""

@@ -1,0 +1,124 @@
+"""Run the gates of the network in virtual time: ``make bench-network``, or some of them by name.
+
+python bench/network.py                                     all gates, seeds 1 to 3
+python bench/network.py carriers --seeds 7 --scale 0.4      one gate, one seed, a smaller world
+
+A row shows the mean over the seeds and their range. It passes if every seed is within its bound.
+The exit code is 1 if a row does not pass. docs/gates.md describes the scenarios.
+"""
+
+import argparse
+import math
+import os
+import statistics
+import sys
+import time
+from collections.abc import Iterable, Sequence
+from concurrent.futures import ProcessPoolExecutor
+
+import msgspec
+
+from lichen.lab.gates import community, laptop
+from lichen.lab.gates.gate import Figure
+from lichen.lab.world.garbage import rare_collections
+
+GATES = {gate.name: gate for gate in (*community.GATES, *laptop.GATES)}
+SIZE_MIN = 20
+"""A smaller scenario has too few peers for its roles."""
+
+
+class Run(msgspec.Struct, frozen=True):
+    """One gate with one seed."""
+
+    gate: str
+    seed: int
+    size: int
+    cpu_s: float
+    passes: bool
+    figures: Sequence[Figure]
+
+
+def run(name: str, seed: int, scale: float) -> Run:
+    """Measure one gate."""
+    size, before = max(SIZE_MIN, round(GATES[name].size * scale)), time.process_time()
+    with rare_collections():
+        figures = GATES[name].measure(seed, size)
+    passes = all(figure.passes for figure in figures)
+    return Run(name, seed, size, time.process_time() - before, passes, figures)
+
+
+def print_gate(runs: Sequence[Run]) -> None:
+    """Print the figures of one gate over all seeds."""
+    cpu_s = sum(each.cpu_s for each in runs)
+    print(f"\n{runs[0].gate} (size {runs[0].size:,}; {cpu_s:.0f} s of CPU)")
+    for row in zip(*(each.figures for each in runs), strict=True):
+        first, values = row[0], [figure.ours for figure in row]
+        ours = f"{_mean(values)} {first.unit}".strip()
+        if min(values) != max(values):
+            ours += f" ({_write(min(values))} to {_write(max(values))})"
+        bounds = []
+        if first.at_least is not None:
+            bounds.append(f">= {_mean(figure.at_least for figure in row)}")
+        if first.at_most is not None:
+            bounds.append(f"<= {_mean(figure.at_most for figure in row)}")
+        verdict = "pass" if all(figure.passes for figure in row) else "MISS"
+        rivals = (f"{who} {_mean(each.rivals[who] for each in row)}" for who in first.rivals)
+        _print_row(verdict if bounds else "", first.name, " ".join(bounds), ours, ", ".join(rivals))
+
+
+def _print_row(verdict: str, name: str, bound: str, ours: str, rivals: str) -> None:
+    print(f"  {verdict:4}  {name:52}  {bound:8}  {ours:28}  {rivals}".rstrip(), flush=True)
+
+
+def _mean(values: Iterable[float]) -> str:
+    return _write(statistics.fmean(values))
+
+
+def _write(value: float) -> str:
+    if math.isinf(value):
+        return "timeout"
+    return f"{value:,.0f}" if value >= 100 else f"{round(value, 3):.4g}"
+
+
+def main() -> int:
+    """Run what was asked for; return the exit code."""
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(GATES))
+    parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3], metavar="SEED")
+    parser.add_argument("--scale", type=float, default=1.0, help="factor on the size of each gate")
+    parser.add_argument("--jobs", type=int, default=min(4, os.cpu_count() or 1), help="processes")
+    parser.add_argument("--json", action="store_true", help="write a line of JSON for each run")
+    chosen = parser.parse_args()
+    for name in chosen.names:
+        if name not in GATES:
+            parser.error(f"there is no gate {name!r}; choose from {', '.join(GATES)}")
+    if chosen.jobs < 1 or not 0 < chosen.scale < math.inf:
+        parser.error("--jobs and --scale must be positive numbers")
+    if not chosen.json:
+        _print_row("", f"seeds {', '.join(map(str, chosen.seeds))}", "gate", "Lichen", "rivals")
+    missed = []
+    # A process for each run, so that the memory of a large world is given back.
+    pool = ProcessPoolExecutor(chosen.jobs, max_tasks_per_child=1)
+    try:
+        started = [
+            [pool.submit(run, name, seed, chosen.scale) for seed in chosen.seeds]
+            for name in chosen.names or GATES
+        ]
+        for futures in started:
+            runs = [future.result() for future in futures]
+            missed += [f"{each.gate} (seed {each.seed})" for each in runs if not each.passes]
+            if chosen.json:
+                print(msgspec.json.Encoder().encode_lines(runs).decode(), end="", flush=True)
+            else:
+                print_gate(runs)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    if missed:
+        print(f"\nMissed: {', '.join(missed)}.", file=sys.stderr)
+    return 1 if missed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

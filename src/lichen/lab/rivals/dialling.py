@@ -1,0 +1,196 @@
+"""Other ways to choose neighbours. The deployed brain replicates, but learns no address."""
+
+from collections.abc import Callable, Iterable
+from math import inf
+from typing import Final
+
+from msgspec.structs import replace
+
+from lichen.gossip import events
+from lichen.gossip.effects import Close, Dial, Effect
+from lichen.gossip.events import Address, ConnectionId, Event
+from lichen.gossip.exchange.replication import FOLLOW
+from lichen.gossip.node import Node
+from lichen.lab.world.peers import LabPeer
+
+LOOK_S: Final = 2.0
+"""Between two looks at the address book, as in ssb-conn."""
+DIAL_S_MAX: Final = 10.0
+"""ssb-conn gives up a dial after so long."""
+LINK_S_MAX: Final = 1_800.0
+"""ssb-conn closes a link of this age."""
+FRIENDS_MAX: Final = 3
+"""ssb-conn dials newly found friends until it has so many."""
+RANDOM_LINKS: Final = 8
+"""As many as the deployed brain dials."""
+
+
+class _Entry:
+    """One address and its state."""
+
+    __slots__ = (
+        "changed_at", "connection", "dial", "failures", "has_answered", "is_ours", "is_used",
+    )  # fmt: skip
+
+    def __init__(self, address: Address) -> None:
+        self.dial = Dial(address.address, address.peer)
+        self.connection: ConnectionId | None = None
+        self.changed_at = -inf
+        self.failures = 0
+        self.has_answered = False
+        self.is_used = False
+        """Being dialled, or connected."""
+        self.is_ours = False
+        """Used, and we were the one to dial."""
+
+    def has_waited(self, step_s: float, wait_s_max: float, now: float) -> bool:
+        return now > self.changed_at + min(step_s * (1 << min(self.failures, 20)), wait_s_max)
+
+    def release(self, now: float) -> None:
+        self.failures += self.connection is None
+        self.is_used = self.is_ours = False
+        self.connection, self.changed_at = None, now
+
+
+class _Dialler(Node):
+    """Keeps the address book. ``_choose`` says whom to dial."""
+
+    __slots__ = ("_book", "_links", "_look_at", "_peer")
+
+    def __init__(self, peer: LabPeer) -> None:
+        super().__init__(peer.id, peer.log, peer.chance, peer.world.feed_format.parse, peer.blobs)
+        super().handle(events.LinksChanged(dials_all=True), 0.0)  # or it would close our links
+        self._peer = peer
+        self._book: dict[str, _Entry] = {}
+        self._links: dict[ConnectionId, _Entry] = {}
+        self._look_at = -inf
+
+    def handle(self, event: Event, now: float) -> list[Effect]:
+        """Take the addresses out of an event, pass it on, and dial if it is time."""
+        if isinstance(event, events.Started | events.AddressesOffered):
+            self._book = {each.address: _Entry(each) for each in event.addresses} | self._book
+            event = replace(event, addresses=())
+        self._note(event, now)
+        out = super().handle(event, now)
+        for effect in out:
+            if type(effect) is Close:
+                self._note(events.Disconnected(effect.connection, effect.reason), now)
+        world = self._peer.world
+        if world.now >= self._look_at:
+            self._look_at = world.now + LOOK_S
+            world.at(self._look_at, world.tell, self._peer, events.Woke())
+            self._look(out, now)
+        return out
+
+    def _note(self, event: Event, now: float) -> None:
+        if type(event) is events.Connected and event.address in self._book:
+            entry = self._links[event.connection] = self._book[event.address]
+            entry.connection, entry.changed_at, entry.failures = event.connection, now, 0
+            entry.is_used = entry.has_answered = True
+            entry.is_ours = event.is_client
+        elif type(event) is events.Disconnected and event.connection in self._links:
+            entry = self._links.pop(event.connection)
+            if entry.connection == event.connection:  # of two links, the older may remain
+                others = [link for link, each in self._links.items() if each is entry]
+                if others:
+                    entry.connection, entry.is_ours = others[0], not entry.is_ours
+                else:
+                    entry.release(now)
+        elif type(event) is events.DialFailed and self._book[event.address].connection is None:
+            self._book[event.address].release(now)
+
+    def _look(self, out: list[Effect], now: float) -> None:
+        for entry in self._book.values():
+            if entry.is_used and entry.connection is None and now > entry.changed_at + DIAL_S_MAX:
+                entry.release(now)
+        for entry in self._choose(now):
+            entry.is_used = entry.is_ours = True
+            entry.changed_at = now
+            out.append(entry.dial)
+
+    def _choose(self, now: float) -> Iterable[_Entry]:
+        raise NotImplementedError
+
+
+class RandomNeighbours(_Dialler):
+    """Keeps eight links to any addresses. One that fails waits twice as long, up to 10 minutes."""
+
+    __slots__ = ()
+
+    def _choose(self, now: float) -> Iterable[_Entry]:
+        book = self._book.values()
+        free = RANDOM_LINKS - sum(each.is_ours for each in self._links.values())
+        if free <= 0:
+            return ()
+        free -= sum(each.is_used and each.connection is None for each in book)
+        due = [each for each in book if not each.is_used and each.has_waited(1.0, 600.0, now)]
+        return self._peer.chance.sample(due, max(0, min(free, len(due))))
+
+
+class SsbConn(_Dialler):
+    """The schedule of ssb-conn 3.2.1 (``conn-scheduler.js``), for addresses of pubs.
+
+    Every address may be dialled unasked. Links beyond a quota stay until they are old, and
+    downloads do not delay dials: both favour this rival.
+    """
+
+    __slots__ = ()
+
+    def handle(self, event: Event, now: float) -> list[Effect]:
+        """Also close every link after a sleep or in another network."""
+        if type(event) not in (events.Resumed, events.NetworkChanged):
+            return super().handle(event, now)
+        out: list[Effect] = []
+        for connection in list(self._links):
+            out.append(Close(connection, "reset"))
+            out += super().handle(events.Disconnected(connection, "reset"), now)
+        return out
+
+    def _look(self, out: list[Effect], now: float) -> None:
+        links = self._links.items()
+        out += [Close(link, "old") for link, each in links if now > each.changed_at + LINK_S_MAX]
+        super()._look(out, now)
+
+    def _choose(self, now: float) -> Iterable[_Entry]:
+        book = list(self._book.values())
+        if not self._links:
+            yield from self._fill(book, 1, (1.0, 6.0), 0.0, now)
+        good = [each for each in book if each.has_answered]
+        yield from self._fill(good, 2, (10.0, 600.0), 5.0, now)
+        failed = [each for each in book if each.failures and not each.has_answered]
+        yield from self._fill(failed, 3, (60.0, 10_800.0), 300.0, now)
+        if len(good) + len(failed) == len(book):
+            return
+        # A dial takes an address out of this group, so its quota limits only the pace.
+        new = [each for each in book if each.changed_at == -inf]
+        yield from self._fill(new, 2, (30.0, 1_800.0), 15.0, now)
+        follows = self.graph.edges(self._peer.id)
+        friends = [each for each in book if follows.get(each.dial.peer) == FOLLOW]
+        free = max(0, FRIENDS_MAX - sum(each.is_used for each in friends))
+        yield from [each for each in friends if each.changed_at == -inf][:free]
+
+    def _fill(
+        self,
+        group: list[_Entry],
+        quota: int,
+        waits_s: tuple[float, float],
+        pause_s: float,
+        now: float,
+    ) -> list[_Entry]:
+        """Return whom to dial of a group: nobody for ``pause_s`` after one of them failed."""
+        idle = [each for each in group if not each.is_used]
+        free = quota - (len(group) - len(idle))
+        if free <= 0 or not idle or now < max([each.changed_at for each in idle]) + pause_s:
+            return []
+        due = [each for each in idle if each.has_waited(*waits_s, now)]
+        if self._peer.chance.happens(0.3):
+            self._peer.chance.shuffle(due)
+        else:
+            due.sort(key=lambda each: each.changed_at)
+        return due[:free]
+
+
+DIALLERS: Final[dict[str, Callable[[LabPeer], Node]]] = {
+    "random": RandomNeighbours,
+    "ssb-conn": SsbConn,
+}
