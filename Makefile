@@ -108,6 +108,10 @@ RIVALS := $(BUILD)/rivals
 bench-lab: setup $(RIVALS)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
 	$(BIN)/python bench/lab.py
 
+.PHONY: bench-network
+bench-network: setup ## the gates of the network beside their rivals, then real processes against the lab
+	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates
+
 $(RIVALS)/ready: bench/rivals.lock
 	$(PYTHON) -m venv $(RIVALS)
 	$(RIVALS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<

@@ -228,6 +228,7 @@ def flood_among_peers(graph: Graph) -> float:
     for first, second in zip(graph.first.tolist(), graph.second.tolist(), strict=True):
         address = peers[first].address
         peers[second].addresses[address] = Address(address, peers[first].id)
+        peers[second].dials_all = True
     with rare_collections():
         for peer in peers:
             lab.admit(peer)

@@ -43,9 +43,7 @@ def lacks_friend(peer: LabPeer) -> bool:
     friends = (world.by_id.get(feed) for feed, value in edges.items() if value == FOLLOW)
     return any(
         friend is not None
-        and friend.is_up
         and (friend.address in peer.offered or friend.address in peer.addresses)
-        and not world.is_cut(peer, friend)
-        and friend.brain.may_connect(peer.id)
+        and friend.answers(peer)
         for friend in friends
     )

@@ -210,6 +210,14 @@ class Acts:
         peer.uplink_bytes_per_s = SLOW_BYTES_PER_S * fault.count
         peer.disk.write_s = (0.1, 1.0)
 
+    def lag(self, fault: Fault) -> None:
+        """Multiply the delay of all links of a peer."""
+        self._world.peers[fault.first].slowness = fault.count
+
+    def jump(self, fault: Fault) -> None:
+        """Put the clock of a peer forward, by a time that no float holds exactly."""
+        self._world.peers[fault.first].jump_clock(fault.count + 0.1)
+
     # Disks
 
     def fill(self, fault: Fault) -> None:

@@ -51,6 +51,8 @@ def draw_plan(seed: int, faults: int = 40) -> Plan:
         fault = _draw_fault(chance, round(at_s, 3), peers, links, tuple(roles))
         if blocks or fault.kind not in {"block", "unblock"}:
             found.append(fault)
+    found += _draw_time_faults(Chance(seed, "time"), peers, at_s)
+    found.sort(key=lambda fault: fault.at_s)
     return Plan(
         seed=seed,
         peers=peers,
@@ -64,6 +66,15 @@ def draw_plan(seed: int, faults: int = 40) -> Plan:
         sync_s=chance.pick((1.0, 1.0, 20.0)),
         audit_s=chance.pick((0.05, 1.0, 5.0)),
     )
+
+
+def _draw_time_faults(chance: Chance, peers: int, end_s: float) -> list[Fault]:
+    """In some lives delays change or a clock jumps."""
+    return [
+        Fault(round(chance.within(2.0, end_s), 3), kind, chance.below(peers), count=chance.pick(by))
+        for kind, by in (("lag", (3, 10, 30)), ("jump", (5, 700, 100_000)))
+        if chance.happens(0.2)
+    ]
 
 
 def _draw_roles(chance: Chance, peers: int) -> dict[int, str]:

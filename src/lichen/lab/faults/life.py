@@ -96,6 +96,7 @@ class Life:
                 end.pipe.bytes_per_s = world.bytes_per_s
             peer.uplink_bytes_per_s = 0.0
             peer.uplink_free_at = 0.0
+            peer.slowness = 1.0
             peer.disk.is_full = False
             peer.disk.faults_left = 0
             peer.disk.write_s = world.ingest_s

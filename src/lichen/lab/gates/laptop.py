@@ -99,6 +99,7 @@ def quiet(seed: int, size: int, rival: Rival) -> list[Figure]:
     return [
         Figure("a quiet day, both directions", "MB", meter.byte_count / 1e6, at_most=2.0),
         Figure("dials on that day", "", meter.dials.total()),
+        Figure("links at its end", "", len(laptop.ends), at_least=1),
     ]
 
 

@@ -32,12 +32,12 @@ class _Entry:
         "changed_at", "connection", "dial", "failures", "has_answered", "is_ours", "is_used",
     )  # fmt: skip
 
-    def __init__(self, address: Address) -> None:
+    def __init__(self, address: Address, server: LabPeer | None) -> None:
         self.dial = Dial(address.address, address.peer)
         self.connection: ConnectionId | None = None
         self.changed_at = -inf
         self.failures = 0
-        self.has_answered = False
+        self.has_answered = server is not None and not server.is_silent
         self.is_used = False
         """Being dialled, or connected."""
         self.is_ours = False
@@ -68,7 +68,9 @@ class _Dialler(Node):
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Take the addresses out of an event, pass it on, and dial if it is time."""
         if isinstance(event, events.Started | events.AddressesOffered):
-            self._book = {each.address: _Entry(each) for each in event.addresses} | self._book
+            for each in event.addresses:
+                server = self._peer.world.by_address.get(each.address)
+                self._book.setdefault(each.address, _Entry(each, server))
             event = replace(event, addresses=())
         self._note(event, now)
         out = super().handle(event, now)
@@ -130,8 +132,9 @@ class RandomNeighbours(_Dialler):
 class SsbConn(_Dialler):
     """The schedule of ssb-conn 3.2.1 (``conn-scheduler.js``), for addresses of pubs.
 
-    Every address may be dialled unasked. Links beyond a quota stay until they are old, and
-    downloads do not delay dials: both favour this rival.
+    Every address may be dialled unasked. The original begins by trying each once; this model
+    knows the outcome from the start. Callers use no quota, links beyond a quota stay until they are
+    old, and downloads do not delay dials.
     """
 
     __slots__ = ()
@@ -153,21 +156,16 @@ class SsbConn(_Dialler):
 
     def _choose(self, now: float) -> Iterable[_Entry]:
         book = list(self._book.values())
-        if not self._links:
-            yield from self._fill(book, 1, (1.0, 6.0), 0.0, now)
-        good = [each for each in book if each.has_answered]
-        yield from self._fill(good, 2, (10.0, 600.0), 5.0, now)
-        failed = [each for each in book if each.failures and not each.has_answered]
-        yield from self._fill(failed, 3, (60.0, 10_800.0), 300.0, now)
-        if len(good) + len(failed) == len(book):
-            return
-        # A dial takes an address out of this group, so its quota limits only the pace.
-        new = [each for each in book if each.changed_at == -inf]
-        yield from self._fill(new, 2, (30.0, 1_800.0), 15.0, now)
         follows = self.graph.edges(self._peer.id)
         friends = [each for each in book if follows.get(each.dial.peer) == FOLLOW]
         free = max(0, FRIENDS_MAX - sum(each.is_used for each in friends))
         yield from [each for each in friends if each.changed_at == -inf][:free]
+        if not self._links:
+            yield from self._fill(book, 1, (1.0, 6.0), 0.0, now)
+        good = [each for each in book if each.has_answered]
+        yield from self._fill(good, 2, (10.0, 600.0), 5.0, now)
+        failed = [each for each in book if not each.has_answered]
+        yield from self._fill(failed, 3, (60.0, 10_800.0), 300.0, now)
 
     def _fill(
         self,
@@ -179,7 +177,7 @@ class SsbConn(_Dialler):
     ) -> list[_Entry]:
         """Return whom to dial of a group: nobody for ``pause_s`` after one of them failed."""
         idle = [each for each in group if not each.is_used]
-        free = quota - (len(group) - len(idle))
+        free = quota - len([each for each in group if each.is_ours])
         if free <= 0 or not idle or now < max([each.changed_at for each in idle]) + pause_s:
             return []
         due = [each for each in idle if each.has_waited(*waits_s, now)]

@@ -104,17 +104,9 @@ class LabPeer:
         self.log = MemoryLog(self.id, world.feed_format)
         self.blobs = MemoryBlobs()
         self.disk = Disk(world.ingest_s)
-        self.pushes: dict[BlobId, tuple[FeedId, ...]] = {}
-        self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
-        self.addresses: dict[str, Address] = {}
-        self.offered: dict[str, Address] = {}
-        """Addresses that nobody asked for: the brain chooses among them."""
-        self.dials_all = False
-        """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
+        self._set_up_local_state()
         self.is_silent = False
         """Its machine is off or asleep: a dial gets no answer, not even a refusal."""
-        self.is_guarded = False
-        self.asked_peers: tuple[FeedId, ...] = ()
         self.notices: list[effects.Notify] = []
         self.ends: dict[ConnectionId, End] = {}
         self.dials: dict[str, int] = {}
@@ -144,6 +136,18 @@ class LabPeer:
         self._contacts = contacts
         self._clean_end = True
         world.register(self)
+
+    def _set_up_local_state(self) -> None:
+        """Begin with nothing of what a peer keeps between runs besides its log and blobs."""
+        self.pushes: dict[BlobId, tuple[FeedId, ...]] = {}
+        self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
+        self.addresses: dict[str, Address] = {}
+        self.offered: dict[str, Address] = {}
+        """Addresses that nobody asked for: the brain chooses among them."""
+        self.dials_all = False
+        """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
+        self.is_guarded = False
+        self.asked_peers: tuple[FeedId, ...] = ()
 
     @property
     def node(self) -> Node:
@@ -300,6 +304,11 @@ class LabPeer:
     def read(self, feed: FeedId, first: int, last: int, end: End) -> tuple[bytes, ...]:
         """Return messages to be sent over a link."""
         return tuple(self.log.feeds.get(feed, [])[first - 1 : last])
+
+    def answers(self, caller: LabPeer) -> bool:
+        """Tell whether a dial of another peer would succeed now."""
+        is_reached = self.is_up and not self.world.is_cut(caller, self)
+        return is_reached and self.brain.may_connect(caller.id)
 
     def open_end(self, connection: ConnectionId) -> End | None:
         """Return the end of a link that has come up and is not gone."""

@@ -34,7 +34,7 @@ class Performer:
             effects.PauseReading: self._pause,
             effects.ResumeReading: self._resume,
             effects.Ingest: self._ingest,
-            effects.Dial: self._dial,
+            effects.Dial: lambda peer, effect: world.dial(peer, effect.address),
             effects.WakeAt: self._wake_at,
             effects.SaveClock: self._save_clock,
             effects.SaveReceipt: lambda _peer, _effect: None,
@@ -51,11 +51,6 @@ class Performer:
         link that is gone."""
 
     # Links
-
-    def _dial(self, peer: LabPeer, effect: effects.Dial) -> None:
-        server = self._world.by_address.get(effect.address)
-        if server is None or not server.is_silent:
-            self._world.dial(peer, effect.address)
 
     def _send(self, peer: LabPeer, effect: effects.Send) -> None:
         end = peer.ends.get(effect.connection)

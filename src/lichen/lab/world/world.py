@@ -36,6 +36,8 @@ AUDIT_MESSAGES = 25
 """Signatures checked in one step of an audit."""
 BREAK_S = 0.001
 """A link that is not open on one side yet is looked at again after so long."""
+SILENCE_S = 15.0
+"""A real peer gives up a dial without any answer after so long."""
 
 
 class TooLong(Exception):  # noqa: N818 (it says what is the matter)
@@ -268,12 +270,9 @@ class World:
         dial = client.dials[address] = self._dial_last
         number = client.number if server is None else server.number
         delay_s = 2 * self.latency.draw_s(client.chance, client.number, number)
-        if (
-            server is None
-            or not server.is_up
-            or self.is_cut(client, server)
-            or not server.brain.may_connect(client.id)
-        ):
+        if server is not None and server.is_silent:
+            self.after(SILENCE_S, self._dial_failed, client, dial, address)
+        elif server is None or not server.answers(client):
             self.after(delay_s, self._dial_failed, client, dial, address)
         else:
             self.after(delay_s, self._join, client, server, dial, address)

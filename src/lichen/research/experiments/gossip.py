@@ -119,6 +119,7 @@ class Gossip:
             kind = TwoFaced if role == "equivocate" else LabPeer
             peer = kind(world, number, hops_max=1, contacts=follows)
             peer.addresses = {each.address: each for each in addresses[number]}
+            peer.dials_all = True
             peer.crook = make_crook(role, Chance(seed, "crook", number))
             world.admit(peer)
 

@@ -74,6 +74,7 @@ def _world(
         follows = (Contact(own, author, 1, 1),) if number else ()
         peer = LabPeer(world, number, hops_max=1, contacts=follows, make_brain=brain)
         peer.addresses = dials[number]
+        peer.dials_all = True
         world.admit(peer)
     for _ in range(WARM_MESSAGES):
         world.run(world.now + PAUSE_S)
