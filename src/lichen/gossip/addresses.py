@@ -1,10 +1,15 @@
 """One entry of the address book: how its dials went, and how it is described to people."""
 
+from typing import Literal
+
 import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import Address
 from lichen.gossip.limits import DIAL_S_MAX, NEXT_ADDRESS_S
+
+Trial = Literal["new", "turn"] | None
+"""Why a peer gets a place for a while unearned: it is the day's new one, or it is its turn."""
 
 
 class AddressStatus(msgspec.Struct, frozen=True):
@@ -36,6 +41,7 @@ class Entry:
         "is_dialling",
         "is_nearby",
         "is_offered",
+        "is_owed",
         "is_pinned",
         "last_error",
         "lot",
@@ -44,6 +50,7 @@ class Entry:
         "overdue_at",
         "peer",
         "source",
+        "trial",
         "unanswered",
     )
 
@@ -68,6 +75,9 @@ class Entry:
         """When to dial; while dialling, when to give up."""
         self.overdue_at = next_at
         """While dialling, when to try another address as well."""
+        self.trial: Trial = None
+        self.is_owed = False
+        """It gets the next turn: it has just come nearby, or its link broke after bringing news."""
         self.is_offered = False
         self.is_pinned = False
         """A person asked for it in this run."""
@@ -81,6 +91,11 @@ class Entry:
         """Note that it is being dialled."""
         self.is_dialling = True
         self.overdue_at, self.next_at = now + NEXT_ADDRESS_S, now + DIAL_S_MAX
+
+    def end_wait(self, now: float) -> None:
+        """Make it due, unless it is being dialled."""
+        if not self.is_dialling:
+            self.next_at = min(self.next_at, now)
 
     def status(self, *, may_dial: bool) -> AddressStatus:
         """Describe the address for people."""

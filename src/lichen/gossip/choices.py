@@ -133,7 +133,7 @@ def _why(
         return "asked"
     if friends == [link]:
         return "friend"
-    return "new" if link.is_new and now < link.trial_ends_at else None
+    return "new" if link.trial == "new" and now < link.trial_ends_at else None
 
 
 def _link(neighbours: Neighbours, link: Session, cover: Cover, why: Why | None) -> Choice:

@@ -205,11 +205,17 @@ LINKS_MAX = 8
 LINKS_METERED_MAX = 4
 """The same on a metered line: half the notes, and still two carriers for most feeds."""
 
+CHOSEN_LINKS_MIN = 2
+"""Places left however many links a person asked for: one for a friend, and one to take turns."""
+
 NEW_NEIGHBOUR_S = 24 * 3600.0
 """Between two unknown peers that replace a link: with 10,000 feeds each costs 1.2 MB of notes."""
 
 TRIAL_S = 3600.0
 """Such a peer is the last to lose its place for so long, so that it can bring what it has."""
+
+TURN_S = 600.0
+"""Between two turns of friends and saved addresses that have no place and brought nothing new."""
 
 GAIN_SHARE_MIN = 0.005
 """Share of the wanted feeds by which a peer must be better to replace a link: that costs notes."""

@@ -5,6 +5,7 @@
 3. A free place goes to whoever carries most of the wanted feeds that fewer than two neighbours do.
 4. Without a free place, a better peer that we know replaces the weakest link. An unknown one does
    so once a day, because its first notes name every feed.
+5. Friends and saved addresses without a place take turns: they may have what no neighbour gets.
 
 A link is given up only when its successor has answered. What a stranger who dialled us says that
 it carries does not count: strangers cannot make our own links look needless.
@@ -44,16 +45,17 @@ class Neighbours:
 
     __slots__ = (
         "_compared_at",
+        "_hurried_at",
         "_losses",
         "_new_at",
         "_parts",
         "_rng",
         "_searched_at",
+        "_turn_at",
         "coverage",
         "dials_all",
         "is_metered",
         "is_server",
-        "newcomer",
         "offers",
         "schedule",
     )
@@ -67,17 +69,18 @@ class Neighbours:
         self.is_metered = self.is_server = False
         self.dials_all = 0
         """How many callers want every saved address and every friend nearby dialled."""
-        self.newcomer: FeedId | None = None
-        """Who was last dialled as the new neighbour of the day."""
         self._new_at: float | None = None
-        self._compared_at = self._searched_at = -inf
+        self._compared_at = self._searched_at = self._hurried_at = self._turn_at = -inf
         self._losses: dict[FeedId, float] = {}
 
     def on_offered(self, event: AddressesOffered, now: float) -> None:
         """Take in further candidates."""
         self.offers.add(event.addresses, now)
-        self.offers.sort(self.coverage.is_met)
-        self._parts.timers.set("dial", now)
+        if self.offers.unlisted and not any(self.is_friend(each.peer) for each in event.addresses):
+            self.review_soon(now)  # one sort for many batches
+        else:
+            self.offers.sort(self.coverage.is_met)
+            self._parts.timers.set("dial", now)
 
     def on_clock_recalled(self, event: ClockRecalled, now: float) -> None:
         """Learn what a peer carried, unless it has told us in this run."""
@@ -136,10 +139,18 @@ class Neighbours:
         """Return the neighbours."""
         return [each for each in self._parts.sessions.values() if self.counts(each)]
 
+    def _is_loose(self, link: Session) -> bool:
+        return self.takes_place(link) and not link.is_pinned and not self.is_duty(link.peer)
+
+    def _free(self, links: list[Session]) -> int:
+        """Return how many further links may be dialled; below zero, there are too many."""
+        free = self.dialled_max - sum(map(self.takes_place, links))
+        return max(free, limits.CHOSEN_LINKS_MIN - sum(map(self._is_loose, links)))
+
     def needs(self) -> Callable[[FeedId], bool]:
         """Return a test of whether a peer is sure to be dialled once its wait is over."""
         links = self.links()
-        if sum(map(self.takes_place, links)) < self.dialled_max:
+        if self._free(links) > 0:
             return lambda _: True
         return self.is_duty if any(self.is_friend(each.peer) for each in links) else self._is_close
 
@@ -178,7 +189,7 @@ class Neighbours:
         schedule = self.schedule
         links = [each for each in self.links() if not each.is_silent]
         awaited = [peer for peer in schedule.awaited(now) if peer not in self._parts.rooms]
-        free = self.dialled_max - sum(map(self.takes_place, links)) - len(awaited)
+        free = self._free(links) - len(awaited)
         friends = sum(map(self.is_friend, (*(each.peer for each in links), *awaited)))
         friends_min = self.dialled_max // 2 if schedule.is_searching(now) else 1
         if free > 0 or not friends:
@@ -210,16 +221,20 @@ class Neighbours:
         if self._new_at is None:
             # At a random time, so that restarts make it neither more frequent nor impossible.
             self._new_at = now + limits.NEW_NEIGHBOUR_S * self._rng.random()
-        if self._compared_at <= now < self._compared_at + limits.COMPARE_S_MIN:
+            self._turn_at = now + limits.TURN_S
+        if now < self._compared_at + limits.COMPARE_S_MIN:
             timers.set("compare", self._compared_at + limits.COMPARE_S_MIN)
             return
         self._compared_at = now
-        ends = (self._new_at, *(each.trial_ends_at for each in links))
+        ends = (self._new_at, self._turn_at, *(each.trial_ends_at for each in links))
         if later := [at for at in ends if at > now]:
             timers.set("compare", min(later))
         cover = self.cover(links)
         weakest = self._weakest(links, cover, now)
-        if weakest is None:
+        if weakest is None or any(_has_turn(each, now) for each in links):
+            return
+        if _is_delivering(weakest, now):
+            timers.set("compare", now + limits.STALL_S)
             return
         carried = self.coverage.of_link(weakest)
         others = cover.minus(carried)
@@ -227,14 +242,27 @@ class Neighbours:
         others = others._replace(once=cover.once)  # a friend's feed arrives as things are
         pool = [each for each in due if self.schedule.has_room(each, now)]
         known = [each for each in pool if not carried or not self._is_unknown(each.peer)]
-        if better := [each for each in known if self._beats(self.worth(each, others), least)]:
+        worths = {each: self.worth(each, others) for each in known}
+        better = [each for each in known if self._beats(worths[each], least)]
+        waiting = [each for each in known if self._is_turn(each, worths[each], now)]
+        if waiting and (least.is_first or not better):
+            best = min(waiting, key=_due_since)
+            best.trial = "turn"
+            yield best
+        elif better:
             yield self._best(better, others)
-        elif now >= self._new_at and not least.is_first:
+        elif pool and now >= self._new_at:
             unmet = [each for each in pool if not self.coverage.is_met(each.peer)]
-            if pool:
-                best = self._best(unmet, others) if unmet else min(pool, key=_due_since)
-                self.newcomer = best.peer
-                yield best
+            best = self._best(unmet, others) if unmet else min(pool, key=_due_since)
+            best.trial = "new"
+            yield best
+
+    def _is_turn(self, entry: Entry, worth: Worth, now: float) -> bool:
+        if entry.is_owed or (worth.is_first and not entry.misses):
+            return True
+        # Who was away may have written meanwhile, and has told nobody.
+        is_due = entry.unanswered > 0 or now >= self._turn_at
+        return is_due and (worth.is_first or self.is_friend(entry.peer))
 
     def _is_unknown(self, peer: FeedId) -> bool:
         is_chosen = self.is_friend(peer) or self.schedule.is_requested(peer)
@@ -251,20 +279,16 @@ class Neighbours:
 
         def rank(link: Session) -> tuple[bool, bool, Worth, int, int]:
             worth = self.worth(link, cover.minus(self.coverage.of_link(link)))
-            is_on_trial = link.is_new and now < link.trial_ends_at
+            is_on_trial = link.trial is not None and now < link.trial_ends_at
             return not link.is_silent, is_on_trial, worth, link.brought, -link.connection
 
-        loose = [
-            each
-            for each in filter(self.takes_place, links)
-            if not (each.is_pinned or self.is_duty(each.peer) or friends == [each])
-        ]
+        loose = [each for each in links if self._is_loose(each) and friends != [each]]
         return min(loose, key=rank, default=None)
 
     def surplus(self, now: float, *arriving: Session) -> Session | None:
         """Return a link to close because there are too many, those that arrive included."""
         links = [*self.links(), *filter(self.counts, arriving)]
-        if sum(map(self.takes_place, links)) <= self.dialled_max:
+        if self._free(links) >= 0:
             return None
         return self._weakest(links, self.cover(links), now)
 
@@ -275,9 +299,15 @@ class Neighbours:
             return
         entries = self.schedule.of(session.peer)
         session.is_pinned = not entries or any(each.is_pinned for each in entries)
-        if session.peer == self.newcomer:
-            self.newcomer, self._new_at = None, now + limits.NEW_NEIGHBOUR_S
-            session.is_new, session.trial_ends_at = True, now + limits.TRIAL_S
+        for entry in entries:
+            trial, entry.trial = entry.trial, None
+            if trial == "turn":
+                session.trial = trial
+                if now >= self._turn_at:
+                    self._turn_at = now + limits.TURN_S
+            elif trial == "new" and self._new_at is not None and now >= self._new_at:
+                session.trial, session.trial_ends_at = trial, now + limits.TRIAL_S
+                self._new_at = now + limits.NEW_NEIGHBOUR_S
 
     def lost(self, session: Session, reason: str, now: float) -> None:
         """Note the end of a connection: when its peer is dialled next, and whether to search."""
@@ -293,18 +323,39 @@ class Neighbours:
         is_missed = was_steady and (was_last or self.is_duty(peer))
         lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed)
         self.schedule.disconnected(lost, now)
+        for entry in self.schedule.of(peer):
+            entry.is_owed = session.is_client and session.brought > 0 and reason not in _OUR_CHOICE
         self._parts.timers.set("dial", now)
         if not was_steady or not self.counts(session):
             return
         if was_last:
-            self.schedule.hurry_others(peer, self.is_friend, now)
+            # Friends that did not answer are not dialled for every break of a flapping link.
+            is_rare = now >= self._hurried_at + limits.FRIEND_WAIT_S_MAX
+            self._hurried_at = now if is_rare else self._hurried_at
+            for entry in self.schedule.entries():
+                if (
+                    entry.peer != peer
+                    and self.is_friend(entry.peer)
+                    and (is_rare or not entry.unanswered)
+                ):
+                    entry.end_wait(now)
         since = now - limits.MASS_FAILURE_S
         self._losses = {each: at for each, at in self._losses.items() if at > since} | {peer: now}
         is_mass = len(self._losses) >= max(2, len(links))
-        if is_mass and abs(now - self._searched_at) >= limits.FRIEND_WAIT_S_MAX:
+        if is_mass and now >= self._searched_at + limits.FRIEND_WAIT_S_MAX:
             self._searched_at = now
             self.schedule.search(now)
             self._parts.timers.set("mass-failure", now)
+
+
+def _has_turn(link: Session, now: float) -> bool:
+    return link.trial == "turn" and now < link.trial_ends_at
+
+
+def _is_delivering(link: Session, now: float) -> bool:
+    """Tell whether a young link may still be bringing what we had missed."""
+    heard_at = link.received_at if link.ebt is None else link.ebt.heard_at
+    return now < min(max(heard_at, link.since) + limits.STALL_S, link.since + limits.TURN_S)
 
 
 def _due_since(entry: Entry) -> float:

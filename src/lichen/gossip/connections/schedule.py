@@ -58,6 +58,7 @@ class Schedule:
         "_dials",
         "_entries",
         "_is_close",
+        "_refill_at",
         "_rng",
         "_scout_at",
         "_search_ends_at",
@@ -73,7 +74,7 @@ class Schedule:
         self._by_peer: dict[FeedId, dict[str, Entry]] = {}
         self._dials: dict[str, int] = {}
         """Dials under way in each lane, counted by ``take_due``."""
-        self._scout_at = self._search_ends_at = -inf
+        self._scout_at = self._refill_at = self._search_ends_at = -inf
 
     def make_entry(self, address: Address, now: float) -> Entry:
         """Return an entry that is due, and not in the book yet."""
@@ -121,9 +122,8 @@ class Schedule:
         entry = self._find_or_insert(address, now)
         if entry is None or entry.is_nearby:
             return False
-        entry.is_nearby = True
-        if not entry.is_dialling:
-            entry.next_at = min(entry.next_at, now)
+        entry.is_nearby = entry.is_owed = True
+        entry.end_wait(now)
         return True
 
     def left(self, address: str) -> None:
@@ -234,11 +234,14 @@ class Schedule:
 
     def search(self, now: float) -> None:
         """Allow more dials for a while, and end the waits of all but fruitless strangers."""
-        self._scout_at, self._search_ends_at = -inf, now + limits.SEARCH_S
+        self._search_ends_at = now + limits.SEARCH_S
+        if now >= self._refill_at:
+            self._scout_at, self._refill_at = -inf, now + limits.BACKOFF_S_MAX
+        self._scout_at = min(self._scout_at, now - limits.DIALS_MAX * limits.SCOUT_S)
         for entry in self.entries():
             is_fruitless = self._lane(entry) == "scout" and entry.misses > 1
-            if not entry.is_dialling and not is_fruitless:
-                entry.next_at = min(entry.next_at, now)
+            if not is_fruitless:
+                entry.end_wait(now)
 
     def is_searching(self, now: float) -> bool:
         """Tell whether a search is under way."""
@@ -255,12 +258,6 @@ class Schedule:
                 entry.begin(now)
                 again.append(entry)
         return again
-
-    def hurry_others(self, lost: FeedId, claim: Callable[[FeedId], bool], now: float) -> None:
-        """Make due the peers of whom a claim holds, except one."""
-        for entry in self.entries():
-            if not entry.is_dialling and entry.peer != lost and claim(entry.peer):
-                entry.next_at = min(entry.next_at, now)
 
     def shorten_waits(self, now: float) -> None:
         """End the long waits of those who have become friends."""
@@ -282,7 +279,7 @@ class Schedule:
         is_no_way = reason == NO_WAY or (not self.is_online and reason in _UNHEARD)
         is_news = not is_no_way or entry.last_error != reason
         entry.is_dialling = entry.is_asked = entry.has_answered = False
-        entry.last_error = reason
+        entry.last_error, entry.trial = reason, None
         if is_no_way:
             self._try_later(entry, limits.NO_WAY_RETRY_S, now)
         else:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.gossip.addresses import Trial
 from lichen.gossip.connections.pipe import Pipe
 from lichen.gossip.effects import Effect, SendMessages
 from lichen.gossip.events import CALLED_US, Connected, MessagesSent
@@ -89,7 +90,6 @@ class Session(Pipe):
         "ignored_count",
         "is_asked_for_receipt",
         "is_client",
-        "is_new",
         "is_pinned",
         "is_silent",
         "last_error",
@@ -106,6 +106,7 @@ class Session(Pipe):
         "source",
         "test_call",
         "tested_at",
+        "trial",
         "trial_ends_at",
     )
 
@@ -141,8 +142,7 @@ class Session(Pipe):
         """That answer is overdue: the connection is still open, and no longer relied on."""
         self.is_pinned = False
         """A person asked for it: it is not given up for a better one."""
-        self.is_new = False
-        """It was dialled as the new neighbour of the day."""
+        self.trial: Trial = None
         self.trial_ends_at = now
         """When it has had time to show what it carries."""
         self.carried: int | None = None

@@ -1,0 +1,369 @@
+"""Whom one brain dials, keeps and gives up, among peers that answer as the test says."""
+
+import random
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping
+from functools import cache
+from math import inf
+
+import orjson
+import pytest
+
+from lichen.feed.content import Contact
+from lichen.gossip import effects, events, limits
+from lichen.gossip.events import Address, ConnectionId
+from lichen.gossip.node import Node
+from lichen.lab.world.formats import encode_message, parse_message
+from lichen.lab.world.memory import MemoryLog
+from lichen.lab.world.peers import lab_feed_id
+from lichen.wire.events import BodyType, CallEnded, ItemsReceived, OpenCall
+
+HOUR_S, DAY_S = 3600.0, 86400.0
+ABSENT = 99
+"""A friend without an address, who follows ``FEEDS``."""
+FEEDS = range(100, 140)
+STRANGERS = range(20, 40)
+
+feed = cache(lab_feed_id)
+
+
+def address(number: int) -> Address:
+    return Address(f"lab:{number}", feed(number))
+
+
+class Scene:
+    """Peer 0 and those who are ``up``, each with the feeds that it carries besides its own."""
+
+    def __init__(
+        self,
+        up: Mapping[int, Collection[int]],
+        *,
+        friends: Iterable[int] = (),
+        saved: Iterable[int] = (),
+        follows: Mapping[int, Iterable[int]] | None = None,
+    ) -> None:
+        self.up = dict(up)
+        self.silent: set[int] = set()
+        self.now, self.wake_at = 0.0, inf
+        self.links: dict[int, ConnectionId] = {}
+        self.dials: list[int] = []
+        self.opened = 0
+        self.node = Node(feed(0), MemoryLog(feed(0)), random.Random(1), parse_message)
+        graph = {0: [ABSENT, *friends], ABSENT: FEEDS, **(follows or {})}
+        edges = [Contact(feed(a), feed(b), 1, 1) for a, each in graph.items() for b in each]
+        self.tell(events.Started(tuple(edges), tuple(map(address, saved)), 2, is_guarded=False))
+
+    def tell(self, *told: events.Event) -> None:
+        queue = list(told)
+        for event in queue:
+            for effect in self.node.handle(event, self.now):
+                queue += self._perform(effect)
+
+    def _perform(self, effect: effects.Effect) -> list[events.Event]:
+        match effect:
+            case effects.WakeAt(at):
+                self.wake_at = at
+            case effects.Close(connection):
+                self.links = {n: each for n, each in self.links.items() if each != connection}
+            case effects.Send(connection, OpenCall(call, ("whoami",))):
+                if connection not in map(self.links.get, self.silent):
+                    return [events.FromPeer(connection, CallEnded(call, "no"))]
+            case effects.Dial(text):
+                number = int(text.split("~")[0].rpartition(":")[2])
+                self.dials.append(number)
+                if number in self.silent:
+                    return []
+                return (
+                    self.open(number, text)
+                    if number in self.up
+                    else [events.DialFailed(text, "no")]
+                )
+        return []
+
+    def open(self, number: int, text: str) -> list[events.Event]:
+        self.opened += 1
+        connection = self.links[number] = ConnectionId(self.opened)
+        notes = orjson.dumps({feed(each): 0 for each in (number, *self.up[number])})
+        return [
+            events.Connected(connection, feed(number), True, text, {}),
+            self.says(number, notes),
+        ]
+
+    def says(self, number: int, item: bytes) -> events.Event:
+        return events.FromPeer(self.links[number], ItemsReceived(1, BodyType.JSON, [item]))
+
+    def offer(self, numbers: Iterable[int], *, is_met: bool = False) -> None:
+        for number in numbers if is_met else ():
+            self.tell(events.ClockRecalled(feed(number), {feed(n): 1 for n in self.up[number]}))
+        self.tell(events.AddressesOffered(tuple(map(address, numbers))))
+
+    def lose(self, *numbers: int) -> None:
+        self.tell(*[events.Disconnected(self.links.pop(each), "reset") for each in numbers])
+
+    def run(self, seconds: float) -> list[int]:
+        """Wake the brain only when it asks for it; return whom it dialled."""
+        end, before = self.now + seconds, len(self.dials)
+        while self.wake_at <= end:
+            self.now, self.wake_at = max(self.now, self.wake_at), inf
+            self.tell(events.Woke())
+            assert self.wake_at > self.now
+        self.now = end
+        return self.dials[before:]
+
+    def whys(self) -> Counter[str]:
+        choices = self.node.choices(self.now)
+        return Counter(each.why for each in (*choices.links, *choices.candidates))
+
+
+@pytest.fixture(autouse=True)
+def _without_pings(monkeypatch: pytest.MonkeyPatch) -> None:
+    """These peers send no pings, and stay connected all the same."""
+    monkeypatch.setattr("lichen.gossip.connections.lifecycle.IDLE_S_MAX", 10_000 * DAY_S)
+    monkeypatch.setattr("lichen.gossip.calls.ping.Pings.connected", lambda *_: None)
+
+
+def among_strangers(*friends: int) -> Scene:
+    """Return a peer whose places are taken by strangers who carry everything."""
+    scene = Scene(dict.fromkeys(STRANGERS, (*FEEDS, *friends)), friends=friends)
+    scene.offer(STRANGERS)
+    scene.run(60)
+    assert len(scene.links) == len(scene.dials) == 8
+    return scene
+
+
+def test_scarce_feeds_count_and_not_many_feeds() -> None:
+    scene = Scene({**dict.fromkeys(STRANGERS, FEEDS[:30]), 50: [138], 51: [139]})
+    scene.offer(scene.up, is_met=True)
+    assert set(scene.dials[2:4]) == {50, 51}
+    assert scene.whys() == {"covers": 2, "spare": 6, "not-needed": 14}
+    choices = scene.node.choices(scene.now)
+    assert (choices.feeds_wanted, choices.feeds_single, choices.feeds_uncovered) == (42, 2, 10)
+    assert scene.node.snapshot().addresses == ()
+
+
+def test_who_was_never_met_is_judged_by_the_follow_graph() -> None:
+    scene = Scene(dict.fromkeys(FEEDS, ()), follows={117: [ABSENT]})
+    scene.offer(FEEDS)
+    assert scene.dials[0] == 117
+
+
+def test_a_better_known_peer_replaces_a_link_once_it_answers() -> None:
+    scene = among_strangers()
+    before = set(scene.links)
+    scene.up[50] = [ABSENT]
+    scene.silent.add(50)
+    scene.offer([50], is_met=True)
+    scene.run(40)
+    assert set(scene.links) == before
+    scene.silent.clear()
+    assert scene.run(600) == [50]
+    assert 50 in scene.links
+    assert len(scene.links) == 8
+
+
+def test_one_new_neighbour_a_day() -> None:
+    scene = among_strangers()
+    for _ in range(3):
+        before = set(scene.dials)
+        (new,) = scene.run(DAY_S)
+        assert new in scene.links.keys() - before
+        assert len(scene.links) == 8
+
+
+@pytest.mark.parametrize("jump_s", [-DAY_S, 365 * DAY_S])
+def test_a_clock_that_jumps_causes_no_burst(jump_s: float) -> None:
+    scene = among_strangers()
+    scene.now += max(jump_s, 0)  # only the time of day can go back
+    scene.tell(events.ClockSet(jump_s * 1000))
+    scene.run(HOUR_S)
+    assert len(scene.dials) <= 9
+    scene.lose(min(scene.links))
+    assert len(scene.links) == 8
+
+
+def test_a_friend_keeps_a_place_however_little_it_carries() -> None:
+    scene = among_strangers(1, 2)
+    scene.up[1] = ()
+    scene.offer([1, 2])
+    assert len(scene.links) == 8
+    scene.tell(events.LinksChanged(is_metered=True))
+    scene.run(2 * DAY_S)
+    assert len(scene.links) == 4
+    assert scene.whys()["friend"] == scene.dials.count(1) == 1
+    scene.up[2] = scene.up.pop(1)
+    scene.lose(1)
+    assert 2 in scene.links
+    scene.tell(events.LinksChanged(is_metered=False))
+    assert len(scene.links) == 8
+
+
+def test_callers_cannot_keep_the_first_friend_out() -> None:
+    scene = Scene({1: ()}, friends=[1])
+    scene.node.limit_connections(len(FEEDS))
+    scene.tell(*[events.Connected(ConnectionId(n), feed(n), False, "", {}) for n in FEEDS])
+    scene.offer([1])
+    assert scene.whys() == {"friend": 1, "called-us": len(FEEDS) - 1}
+
+
+def test_of_equal_peers_the_local_one_is_taken() -> None:
+    friends = range(1, 10)
+    scene = Scene(dict.fromkeys(friends, friends), friends=friends)
+    scene.offer(friends[:8])
+    scene.run(60)
+    scene.tell(events.PeerSeen(f"net:192.168.1.9:9~shs:{feed(9)[1:-8]}", feed(9), True))
+    assert 9 in scene.links
+    assert len(scene.links) == 8
+
+
+def test_what_a_person_asks_for_is_beyond_the_limit() -> None:
+    scene = among_strangers()
+    asked = range(50, 60)
+    scene.up |= dict.fromkeys(asked, ())
+    scene.tell(*[events.AddressAdded(address(each)) for each in asked])
+    scene.run(DAY_S)
+    scene.lose(50)
+    scene.run(1)
+    assert scene.links.keys() >= set(asked)
+    assert len(scene.links) == len(asked) + limits.CHOSEN_LINKS_MIN
+
+
+def test_rooms_take_no_place_and_one_exchange_reaches_all_saved() -> None:
+    scene = Scene(dict.fromkeys(STRANGERS, ()), saved=STRANGERS)
+    scene.tell(events.RoomsChanged((feed(min(set(STRANGERS) - set(scene.links))),)))
+    assert len(scene.links) == 9
+    assert all(each.next_at is None for each in scene.node.snapshot().addresses)
+    scene.tell(events.LinksChanged(dials_all=True), events.LinksChanged(dials_all=True))
+    scene.tell(events.LinksChanged(dials_all=False))
+    assert len(scene.links) == len(STRANGERS)
+    scene.tell(events.LinksChanged(dials_all=False))
+    assert scene.whys() == {"room": 1, "asked": 8, "not-needed": 11}
+
+
+@pytest.mark.parametrize("are_friends", [True, False])
+def test_who_cannot_be_replaced_and_has_no_place_gets_turns(are_friends: bool) -> None:
+    peers = range(1, 13)
+    up = dict.fromkeys(peers, ())
+    scene = Scene(up, friends=peers) if are_friends else Scene(up, saved=peers)
+    scene.offer(peers)
+    scene.run(60)
+    assert set(scene.dials) == set(peers)
+    left_out = set(peers) - set(scene.links)
+    assert len(left_out) == 4
+    dials = scene.run(HOUR_S)
+    assert left_out <= set(dials)
+    assert len(dials) < 10
+
+
+def test_a_friend_who_returns_is_heard_although_others_carry_its_feed() -> None:
+    scene = among_strangers(1, 2)
+    scene.up[1] = ()
+    scene.offer([1, 2])
+    scene.run(HOUR_S)
+    scene.up[2], opened = (), scene.opened
+    assert 2 in scene.run(limits.FRIEND_WAIT_S_MAX)
+    assert scene.opened > opened
+
+
+def test_who_brought_news_gets_its_place_back() -> None:
+    scene = among_strangers()
+    bringer = min(scene.links)
+    scene.tell(scene.says(bringer, encode_message(feed(100), 1, {"type": "post"})))
+    scene.lose(bringer)
+    scene.run(60)
+    assert bringer in scene.links
+
+
+def test_a_flapping_friend_or_network_does_not_multiply_other_dials() -> None:
+    scene = Scene({1: ()}, friends=[1, 2])
+    scene.offer([1, 2, *range(1000, 1300)])
+    scene.run(HOUR_S)
+    scene.dials.clear()
+    for _ in range(30):
+        scene.lose(1)
+        scene.run(15)
+    assert scene.dials.count(2) <= 2
+    for _ in range(10):
+        scene.tell(events.NetworkChanged(is_online=True))
+    assert len(scene.dials) < 2 * limits.SCOUTS_BURST_MAX
+
+
+def test_who_answers_too_late_gets_no_place() -> None:
+    scene = Scene(dict.fromkeys(STRANGERS, ()))
+    scene.silent.add(20)
+    scene.offer([20])
+    scene.offer(STRANGERS)
+    scene.run(2)
+    scene.tell(*scene.open(20, "lab:20"))
+    assert 20 not in scene.links
+    assert len(scene.links) == 8
+
+
+@pytest.mark.parametrize("reset", [events.Resumed(), events.NetworkChanged(is_online=True)])
+def test_waits_grow_to_three_hours_and_ten_minutes(reset: events.Event) -> None:
+    scene = Scene({}, friends=[1], saved=[20])
+    scene.offer([1, 21])
+    scene.run(DAY_S / 2)
+    dials = Counter(scene.run(DAY_S))
+    assert 144 <= dials[1] <= 192
+    assert {dials[20], dials[21]} <= {8, 9, 10}
+    scene.offer([21])
+    assert scene.whys() == {"failed": 3}, "to be offered again resets nothing"
+    scene.tell(reset)
+    assert set(scene.run(30)) == {1, 20, 21}
+
+
+def test_a_flapping_link_is_dialled_less_often_until_it_brings_news() -> None:
+    scene = Scene({20: FEEDS})
+    scene.offer([20])
+    while scene.now < DAY_S / 2 or not scene.links:
+        scene.lose(*scene.links)
+        assert scene.whys() == {"nothing-new": 1}
+        scene.run(20)
+    assert len(scene.dials) < 12
+    scene.tell(scene.says(20, encode_message(feed(100), 1, {"type": "post"})))
+    scene.lose(20)
+    assert scene.run(1) == [20]
+
+
+def test_after_all_are_gone_nobody_waits_and_friends_come_first() -> None:
+    scene = Scene(dict.fromkeys(STRANGERS[:8], FEEDS), friends=[1], saved=[50])
+    scene.offer([1, *scene.up])
+    scene.run(DAY_S / 2)
+    scene.up, scene.dials = {1: (), 50: ()}, []
+    scene.lose(*scene.links)
+    assert scene.dials[0] == 1
+    assert set(scene.links) == {1, 50}
+
+
+def test_after_sleep_silent_links_do_not_hold_their_places() -> None:
+    scene = among_strangers()
+    scene.silent = set(scene.links)
+    scene.tell(events.Resumed())
+    scene.run(limits.SILENT_S + limits.NEXT_ADDRESS_S)
+    assert len(scene.links.keys() - scene.silent) == len(scene.links) == 8
+
+
+def test_ten_thousand_addresses_cost_few_dials_and_hide_no_friend() -> None:
+    scene = Scene({1: ()}, friends=[1])
+    scene.offer(range(1000, 11_500))
+    scene.run(1000)
+    assert len(set(scene.dials)) == len(scene.dials), "untried ones move up"
+    assert limits.OFFERS_LISTED_MAX < len(scene.dials) < limits.SCOUTS_BURST_MAX + 12
+    scene.offer([1])
+    assert set(scene.links) == {1}
+    choices = scene.node.choices(scene.now)
+    assert (choices.addresses, len(choices.candidates)) == (10_000, 50)
+
+
+def test_offers_displace_neither_a_saved_address_nor_one_that_answered() -> None:
+    scene = Scene({20: ()}, saved=[50])
+    scene.offer([20])
+    before = scene.node.snapshot().addresses
+    scene.tell(events.AddressesOffered(tuple(Address(f"lab:{n}", feed(20)) for n in range(41, 51))))
+    assert scene.node.snapshot().addresses == before
+    scene.lose(20)
+    scene.run(60)
+    assert 20 in scene.links
+    scene.tell(events.AddressForgotten("lab:20"))
+    scene.lose(20)
+    assert 20 not in scene.run(HOUR_S)
