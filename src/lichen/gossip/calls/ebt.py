@@ -16,6 +16,7 @@ from lichen.gossip.calls.part import CallPart, Method, first_option
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, share_out
 from lichen.gossip.exchange.ebt import Verdict
 from lichen.gossip.exchange.notes import looks_like_notes, parse_notes
 from lichen.gossip.exchange.slots import EbtSession
@@ -53,7 +54,12 @@ class EbtCalls(CallPart):
             ("ebt", "replicateFormat"): replicate,
             ("ebt", "clock"): Method(CallKind.ASYNC, self._answer_clock),
         }
-        self.timers = {"ebt": self._check, "clocks": self._save_clocks}
+        self.timers = {
+            "ebt": self._check,
+            "clocks": self._save_clocks,
+            "first-word": self._check_news,
+            "share": self._share,
+        }
 
     # Sessions
 
@@ -132,6 +138,29 @@ class EbtCalls(CallPart):
             session.saved_clock = self._parts.ebt.close(session.connection, now)
             self._parts.out.append(SaveClock(session.peer, session.saved_clock))
 
+    # Sources
+
+    def _check_news(self, _connection: ConnectionId, now: float) -> None:
+        parts = self._parts
+        busy = {session.connection for session in parts.sessions.values() if session.pending}
+        parts.ebt.first_word.check(now, busy)
+        parts.ebt.first_word.arm(parts.timers)
+
+    def _share(self, _connection: ConnectionId, now: float) -> None:
+        parts = self._parts
+        if sum(session.pending for session in parts.sessions.values()) <= STORE_BUSY_MESSAGES:
+            share_out(parts.ebt.sources, parts.ebt.sessions.values(), now)
+
+    def _await_store(self, ebt: EbtSession, batch: list[RawMessage], now: float) -> None:
+        """Take note of what has come, so that nobody else is asked for it."""
+        parts, sources = self._parts, self._parts.ebt.sources
+        arrived = {raw.author: raw.sequence for raw in batch}
+        sources.unstored.update(arrived)
+        sources.behind.update(dict.fromkeys(arrived))
+        if len(sources.behind) > 1 and len(parts.ebt.sessions) > 1:
+            ebt.recent_count += len(batch)
+            parts.timers.set_if_unset("share", now + SHARE_S)
+
     # Clocks
 
     def _save_clocks(self, _connection: ConnectionId, _now: float) -> None:
@@ -180,8 +209,8 @@ class EbtCalls(CallPart):
                 self._receive_notes(session, ebt, item, event.body_type, now)
         if batch:
             parts.ingest(session, batch)
-            for raw in batch:
-                parts.ebt.sources.behind[raw.author] = None
+            self._await_store(ebt, batch, now)
+        parts.ebt.first_word.arm(parts.timers)
         parts.timers.set_if_unset("clocks", now + SAVE_CLOCK_S)
         if session.malformed_count > MALFORMED_MAX:
             parts.doom(session, "malformed-items")

@@ -58,8 +58,13 @@ class Verdicts:
             if audited >= progress.first:
                 self._announce(progress.feed, audited)
             parts.ebt.sources.grew(progress.feed, progress.last)
+            parts.ebt.first_word.grew(progress.feed, now)
             if progress.feed == parts.own:
                 self._guard.grew(progress.last, event.connection, now)
+        parts.ebt.first_word.arm(parts.timers)
+        for refused in event.rejected:
+            if refused.author is not None:
+                parts.ebt.sources.unstored.pop(refused.author, None)
         if not parts.ebt.sources.behind and not parts.own_feed.is_guarded:
             parts.timers.cancel("stalls")
         for fork in event.forks:

@@ -16,6 +16,7 @@ from enum import Enum
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.choosing.first_word import FirstWord
 from lichen.gossip.exchange.notes import Note, decode_note, encode_note
 from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.slots import UNTOLD, EbtSession, Slot, merge_claim
@@ -35,7 +36,16 @@ class Verdict(Enum):
 class Ebt:
     """The EBT sessions of one node, for the classic feed format."""
 
-    __slots__ = ("_log", "_own", "_replication", "dirty", "mentions_own", "sessions", "sources")
+    __slots__ = (
+        "_log",
+        "_own",
+        "_replication",
+        "dirty",
+        "first_word",
+        "mentions_own",
+        "sessions",
+        "sources",
+    )
 
     def __init__(self, own: FeedId, log: Log, replication: Replication) -> None:
         self._own = own
@@ -45,6 +55,7 @@ class Ebt:
         self.dirty: dict[ConnectionId, None] = {}
         """Sessions with notes or messages to send."""
         self.sources = Sources(log, replication, self.sessions)
+        self.first_word = FirstWord(log, self.sources)
         self.mentions_own = False
         """The own feed is noted to everybody, although the peer is believed to be as far as we."""
 
@@ -143,8 +154,8 @@ class Ebt:
 
     def _receive_note(self, session: EbtSession, feed: FeedId, note: Note, now: float) -> None:
         sequence = note.sequence if note.replicates and note.sequence >= 0 else -1
-        claim = merge_claim(session.claims.get(feed), sequence)
-        session.claims[feed] = claim
+        before = session.claims.get(feed, -1)
+        claim = session.claims[feed] = merge_claim(before, sequence)
         own, audited = self._log.received(feed), self._log.audited(feed)
         slot = session.slots.get(feed)
         if sequence < 0:
@@ -158,10 +169,15 @@ class Ebt:
                 session.note(feed, audited, receives=False)
         elif slot.is_refused:
             return
-        elif claim > own and not slot.is_asked:
-            self.sources.offer(session, feed, claim, now)
+        elif not slot.is_asked:
+            if claim > before and slot.sent != UNTOLD:
+                slot.heard_at = now
+            if claim > own:
+                self.sources.offer(session, feed, claim, now)
         if claim > own:
             self.sources.behind[feed] = None
+            if not slot.is_asked:
+                self.first_word.hear(session, feed, now)
         slot.wants = note.receives
         slot.sent = sequence
         if claim < own and audited < own and slot.is_asked:
@@ -190,6 +206,7 @@ class Ebt:
             return Verdict.NOT_ASKED
         if sequence > session.claims.get(author, 0):
             session.claims[author] = sequence
+            slot.heard_at = now
         slot.sent = max(slot.sent, sequence)
         if sequence <= self._log.received(author):
             if not slot.is_asked and now >= slot.resync_at:
@@ -198,7 +215,7 @@ class Ebt:
             return Verdict.DUPLICATE
         session.heard_count += 1
         session.heard_at = slot.heard_at = now
-        slot.broken = 0
+        session.misses = slot.broken = 0
         return Verdict.TAKE
 
     def grew(self, feed: FeedId, last: int) -> None:

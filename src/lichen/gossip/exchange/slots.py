@@ -9,6 +9,7 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.notes import encode_note
+from lichen.gossip.limits import BROKEN_PROMISES_MAX
 
 UNTOLD = -1
 """``Slot.sent`` before the peer has said where it stands."""
@@ -28,6 +29,7 @@ class Slot(msgspec.Struct, gc=False):
     """Promises in a row that the peer did not keep."""
     asked_at: float = 0.0
     heard_at: float = 0.0
+    """When the peer last sent a new message, or announced one while it was not the source."""
     resync_at: float = 0.0
 
 
@@ -47,10 +49,12 @@ class EbtSession:
         "has_spoken",
         "heard_at",
         "heard_count",
+        "misses",
         "must_note",
         "notes",
         "peer",
         "ready",
+        "recent_count",
         "slots",
         "unsaved",
     )
@@ -74,6 +78,10 @@ class EbtSession:
         self.heard_at = 0.0
         self.heard_count = 0
         """Notes and messages heard, so that an unchanged clock is not saved again."""
+        self.recent_count = 0
+        """New messages since a backlog was last shared out."""
+        self.misses = 0
+        """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
         self.claims: dict[FeedId, int] = {}
         self.slots: dict[FeedId, Slot] = {}
         self.unsaved: dict[FeedId, None] = {}
@@ -93,6 +101,18 @@ class EbtSession:
         """Feeds that have grown by a little: every other run is one of these."""
         self._was_fresh = False
         self._dirty = dirty
+
+    @property
+    def is_doubted(self) -> bool:
+        """Tell whether the peer was asked in vain so often that any other is preferred."""
+        return self.misses >= BROKEN_PROMISES_MAX
+
+    def can_send(self, feed: FeedId, sequence: int) -> bool:
+        """Tell whether the peer claims a feed up to a sequence, and is believed."""
+        if self.claims.get(feed, -1) < sequence:
+            return False
+        slot = self.slots.get(feed)
+        return slot is not None and not slot.is_refused and slot.broken < BROKEN_PROMISES_MAX
 
     def note(self, feed: FeedId, sequence: int, *, receives: bool) -> None:
         """Write a note to be sent with the next ones."""

@@ -4,7 +4,7 @@ EBT keeps every message to about one transmission per peer by asking a single pe
 and telling the others not to send (odd notes). This module holds that choice. Unlike the
 JavaScript original it is kept in one table, so that no feed has two sources or is forgotten when
 its source goes. A source that promised messages and sends none is replaced after ``STALL_S``; one
-that did so three times in a row is a last resort only.
+that did so three times in a row is a last resort only. ``choosing`` looks for better sources.
 
 The source is told what was received, everybody else what was audited: so nobody sends again what
 is here, and nobody is promised what may yet turn out to be wrong. Hence a peer that has less than
@@ -12,6 +12,7 @@ we is not asked for a feed that is still being audited.
 """
 
 from collections.abc import Container, Iterator
+from math import inf
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
@@ -38,6 +39,7 @@ class Sources:
         "_source",
         "behind",
         "frozen",
+        "unstored",
     )
 
     def __init__(
@@ -47,12 +49,27 @@ class Sources:
         self._replication = replication
         self._sessions = sessions
         self._source: dict[FeedId, ConnectionId] = {}
+        """In the order in which the feeds were asked for."""
         self._doubted: dict[FeedId, None] = {}
         """Feeds of which a source broke its word so often that another peer may be asked."""
         self.behind: dict[FeedId, None] = {}
         """Feeds of which a peer claims more than we have; looked over every ``STALL_S``."""
         self.frozen: dict[FeedId, None] = {}
         """Forked feeds: what we have is given on, nothing is asked for."""
+        self.unstored: dict[FeedId, int] = {}
+        """The last message of each feed that has come and waits for the store."""
+
+    def arrived(self, feed: FeedId) -> int:
+        """Return up to where a feed has come, stored or not."""
+        return max(self._log.received(feed), self.unstored.get(feed, 0))
+
+    def promised(self) -> Iterator[tuple[FeedId, EbtSession, int]]:
+        """Yield feed, source and how many messages it has still to send, first asked first."""
+        for feed in self._source:
+            if feed in self.behind and (source := self.source(feed)) is not None:
+                count = source.claims.get(feed, 0) - self.arrived(feed)
+                if count > 0:
+                    yield feed, source, count
 
     def source(self, feed: FeedId) -> EbtSession | None:
         """Return the session that a feed is asked of."""
@@ -112,22 +129,30 @@ class Sources:
         return self._log.audited(feed) == own or session.claims.get(feed, 0) >= own
 
     def offer(self, session: EbtSession, feed: FeedId, claim: int, now: float) -> bool:
-        """Ask a peer that claims more than we have, if it is a better source; tell whether so."""
+        """Ask a peer that claims more than we have, unless the source is worth waiting for.
+
+        It is if the claim is news, and the source has brought news before. Tell whether we asked.
+        """
         slot = session.slots[feed]
         if feed in self.frozen or slot.is_asked or slot.is_refused:
             return False
         self.behind[feed] = None
         source = self.source(feed)
-        if source is not None and slot.broken > source.slots[feed].broken:
-            return False
-        if source is None or claim > source.claims.get(feed, 0) or self._fails(source, feed, now):
-            self.ask(session, feed, now)
-            return True
-        return False
+        if source is not None:
+            held, promised = source.slots[feed], source.claims.get(feed, 0)
+            if slot.broken > held.broken or (session.is_doubted and not source.is_doubted):
+                return False
+            if self._fails(source, feed, now):
+                if promised > self.arrived(feed) and not slot.broken and not session.is_doubted:
+                    self.count_broken(source, feed)
+            elif (held.heard_at and slot.heard_at) or claim <= promised:
+                return False
+        self.ask(session, feed, now)
+        return True
 
     def _fails(self, source: EbtSession, feed: FeedId, now: float) -> bool:
         slot = source.slots[feed]
-        if slot.broken:
+        if slot.broken or source.is_doubted:
             return True
         silent_since = max(slot.asked_at, slot.heard_at, source.heard_at)
         return source.claims.get(feed, 0) > self._log.received(feed) and (
@@ -184,15 +209,26 @@ class Sources:
             self._stop(source, feed)
 
     def hand_over_idle(self, feed: FeedId, now: float) -> None:
-        """Ask a peer that is as far as we are, so that the feed's next message comes at once."""
-        own = self._log.received(feed)
-        for session in self._sessions.values():
-            slot = session.slots.get(feed)
-            if slot is None or slot.is_refused or slot.broken or feed in self.frozen:
-                continue
-            if session.has_spoken and session.claims.get(feed, -1) == own:
-                self.ask(session, feed, now)
-                return
+        """Ask the successor of a source that is gone, so that the next message comes at once."""
+        successor = self.successor(feed, self._log.received(feed))
+        if successor is not None:
+            self.ask(successor, feed, now)
+
+    def successor(self, feed: FeedId, sequence: int) -> EbtSession | None:
+        """Return who told of a message first, apart from the source."""
+        if feed in self.frozen:
+            return None
+
+        def rank(session: EbtSession) -> tuple[bool, int, float]:
+            slot = session.slots[feed]
+            return session.is_doubted, slot.broken, slot.heard_at or inf
+
+        tellers = (
+            session
+            for session in self._sessions.values()
+            if session.can_send(feed, sequence) and not session.slots[feed].is_asked
+        )
+        return min(tellers, key=rank, default=None)
 
     def _rotation(self, after: ConnectionId) -> Iterator[EbtSession]:
         sessions = list(self._sessions.values())
@@ -216,6 +252,8 @@ class Sources:
         ``busy`` are connections whose messages wait for our own store: those peers are not to
         blame for the silence.
         """
+        if not any(connection in busy for connection in self._sessions):
+            self.unstored.clear()
         for feed in list(self.behind):
             own = self._log.received(feed)
             if not self.is_behind(feed):
@@ -229,6 +267,8 @@ class Sources:
 
     def grew(self, feed: FeedId, last: int) -> None:
         """Look over a feed no longer if it has grown to what everybody claims."""
+        if self.unstored.get(feed, inf) <= last:
+            del self.unstored[feed]
         if feed in self.behind and not self._claims_exceed(feed, last):
             del self.behind[feed]
 
@@ -267,13 +307,15 @@ class Sources:
         is_liar = slot.broken >= BROKEN_PROMISES_MAX
         wait_s = LIAR_RETRY_S if is_liar else STALL_S * 2**slot.broken
         if self.hand_over(feed, source.connection, now):
-            self._break(slot, feed)
+            self.count_broken(source, feed)
         elif silent_s >= wait_s:
-            self._break(slot, feed)
+            self.count_broken(source, feed)
             self.ask(source, feed, now)
 
-    def _break(self, slot: Slot, feed: FeedId) -> None:
+    def count_broken(self, session: EbtSession, feed: FeedId) -> None:
         """Count a promise that was not kept."""
+        session.misses += 1
+        slot = session.slots[feed]
         slot.broken += 1
         if slot.broken >= BROKEN_PROMISES_MAX:
             self._doubted[feed] = None
