@@ -18,11 +18,11 @@ from concurrent.futures import ProcessPoolExecutor
 
 import msgspec
 
-from lichen.lab.gates import community, laptop
+from lichen.lab.gates import community, laptop, spreading
 from lichen.lab.gates.gate import Figure
 from lichen.lab.world.garbage import rare_collections
 
-GATES = {gate.name: gate for gate in (*community.GATES, *laptop.GATES)}
+GATES = {gate.name: gate for gate in (*spreading.GATES, *community.GATES, *laptop.GATES)}
 SIZE_MIN = 20
 """A smaller scenario has too few peers for its roles."""
 
