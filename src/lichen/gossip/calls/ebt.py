@@ -17,6 +17,7 @@ from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, share_out
+from lichen.gossip.exchange.choosing.spares import GATHER_S
 from lichen.gossip.exchange.ebt import Verdict
 from lichen.gossip.exchange.notes import looks_like_notes, parse_notes
 from lichen.gossip.exchange.slots import EbtSession
@@ -59,6 +60,7 @@ class EbtCalls(CallPart):
             "clocks": self._save_clocks,
             "first-word": self._check_news,
             "share": self._share,
+            "spares": lambda _connection, _now: parts.ebt.spares.ask(),
         }
 
     # Sessions
@@ -134,9 +136,11 @@ class EbtCalls(CallPart):
     def disconnected(self, session: Session, now: float) -> None:
         """End the EBT session of a connection, if there is one, and keep the peer's clock."""
         if session.ebt is not None:
-            session.ebt = None
+            ended, session.ebt = session.ebt, None
             session.saved_clock = self._parts.ebt.close(session.connection, now)
             self._parts.out.append(SaveClock(session.peer, session.saved_clock))
+            if self._parts.ebt.spares.count_loss(ended, now):
+                self._parts.timers.set_if_unset("spares", now + GATHER_S)
 
     # Sources
 

@@ -58,6 +58,7 @@ class Verdicts:
             if audited >= progress.first:
                 self._announce(progress.feed, audited)
             parts.ebt.sources.grew(progress.feed, progress.last)
+            parts.ebt.spares.grew(progress.feed, event.connection, now)
             parts.ebt.first_word.grew(progress.feed, now)
             if progress.feed == parts.own:
                 self._guard.grew(progress.last, event.connection, now)

@@ -17,6 +17,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.choosing.first_word import FirstWord
+from lichen.gossip.exchange.choosing.spares import Spares
 from lichen.gossip.exchange.notes import Note, decode_note, encode_note
 from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.slots import UNTOLD, EbtSession, Slot, merge_claim
@@ -45,6 +46,7 @@ class Ebt:
         "mentions_own",
         "sessions",
         "sources",
+        "spares",
     )
 
     def __init__(self, own: FeedId, log: Log, replication: Replication) -> None:
@@ -56,6 +58,7 @@ class Ebt:
         """Sessions with notes or messages to send."""
         self.sources = Sources(log, replication, self.sessions)
         self.first_word = FirstWord(log, self.sources)
+        self.spares = Spares(log, self.sources, self.sessions)
         self.mentions_own = False
         """The own feed is noted to everybody, although the peer is believed to be as far as we."""
 
@@ -352,6 +355,7 @@ class Ebt:
         if feed in self.sources.frozen:
             return
         self.sources.frozen[feed] = None
+        self.spares.dismiss(feed)
         source = self.sources.source(feed)
         if source is not None:
             self.sources.release(source, feed)

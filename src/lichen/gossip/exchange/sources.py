@@ -4,7 +4,8 @@ EBT keeps every message to about one transmission per peer by asking a single pe
 and telling the others not to send (odd notes). This module holds that choice. Unlike the
 JavaScript original it is kept in one table, so that no feed has two sources or is forgotten when
 its source goes. A source that promised messages and sends none is replaced after ``STALL_S``; one
-that did so three times in a row is a last resort only. ``choosing`` looks for better sources.
+that did so three times in a row is a last resort only. ``choosing`` looks for better sources,
+and asks spare ones for a single message after many links were lost.
 
 The source is told what was received, everybody else what was audited: so nobody sends again what
 is here, and nobody is promised what may yet turn out to be wrong. Hence a peer that has less than

@@ -1,0 +1,102 @@
+"""Spare sources: after several links were lost at once, a feed's next message may come thrice.
+
+A successor replaces a source that is gone. But when many peers fail together, a source that is
+still there may have lost its own, and successors may wait for each other. No note tells of that.
+So two more peers are asked, for one message, and the first to bring it becomes the source.
+"""
+
+from collections import deque
+from collections.abc import Mapping
+from heapq import nlargest, nsmallest
+
+from lichen.feed.message import FeedId
+from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.slots import EbtSession
+from lichen.gossip.exchange.sources import Sources
+from lichen.gossip.ports import Log
+
+TOGETHER_S = 5.0
+"""Links lost within this time count as one failure."""
+
+LOST_SHARE_MIN = 0.2
+"""Of the links, and at least two: fewer are the usual coming and going."""
+
+GATHER_S = 0.02
+"""Spares are asked so long after a loss, once for all links that broke in the same moment."""
+
+SPARES_MAX = 2
+"""Peers asked beside the source of a feed: each costs two notes and a copy of one message."""
+
+SPARE_FEEDS_MAX = 200
+"""Feeds that get spares at one failure, those with the latest news: about 300 kB in all."""
+
+
+class Spares:
+    """The peers that are asked for the next message of a feed beside its source."""
+
+    __slots__ = ("_asked", "_log", "_lost_at", "_sessions", "_sources")
+
+    def __init__(
+        self, log: Log, sources: Sources, sessions: Mapping[ConnectionId, EbtSession]
+    ) -> None:
+        self._log = log
+        self._sources = sources
+        self._sessions = sessions
+        self._lost_at: deque[float] = deque()
+        self._asked: dict[FeedId, list[ConnectionId]] = {}
+
+    def count_loss(self, session: EbtSession, now: float) -> bool:
+        """Count an ended session if it ever had news; tell whether spares are needed."""
+        if not any(slot.heard_at for slot in session.slots.values()):
+            return False
+        self._lost_at.append(now)
+        while abs(now - self._lost_at[0]) > TOGETHER_S:
+            self._lost_at.popleft()
+        lost, left = len(self._lost_at), len(self._sessions)
+        return lost > 1 and left > 1 and lost >= LOST_SHARE_MIN * (lost + left)
+
+    def ask(self) -> None:
+        """Ask spares for the complete feeds that had news last."""
+        log, sources = self._log, self._sources
+        news_at: dict[FeedId, float] = {}
+        for session in self._sessions.values():
+            for feed, slot in session.slots.items():
+                if slot.heard_at > news_at.get(feed, 0.0):
+                    news_at[feed] = slot.heard_at
+        for feed in nlargest(SPARE_FEEDS_MAX, news_at, key=news_at.__getitem__):
+            is_complete = feed not in sources.behind and log.audited(feed) == log.received(feed)
+            if is_complete and feed not in sources.frozen:
+                self._ask(feed)
+
+    def _ask(self, feed: FeedId) -> None:
+        def rank(session: EbtSession) -> tuple[bool, int, float]:
+            return session.is_doubted, -session.claims[feed], session.slots[feed].heard_at
+
+        asked = [each for each in self._asked.get(feed, ()) if each in self._sessions]
+        others = [
+            session
+            for connection, session in self._sessions.items()
+            if session.can_send(feed, 0)
+            and not (session.slots[feed].is_asked or connection in asked)
+        ]
+        for session in nsmallest(SPARES_MAX - len(asked), others, key=rank):
+            session.note(feed, self._log.audited(feed), receives=True)
+            asked.append(session.connection)
+        self._asked[feed] = asked
+
+    def dismiss(self, feed: FeedId) -> None:
+        """Tell the spares of a feed to send no more."""
+        for connection in self._asked.pop(feed, ()):
+            session = self._sessions.get(connection)
+            slot = None if session is None else session.slots.get(feed)
+            if session is not None and slot is not None and not (slot.is_asked or slot.is_refused):
+                session.note(feed, self._log.audited(feed), receives=False)
+
+    def grew(self, feed: FeedId, sender: ConnectionId | None, now: float) -> None:
+        """Make the spare that brought a message the source, and dismiss the others."""
+        if sender in self._sessions and sender in self._asked.get(feed, ()):
+            session = self._sessions[sender]
+            is_new = self._sources.source(feed) is not session
+            if is_new and session.can_send(feed, self._log.received(feed)):
+                self._sources.ask(session, feed, now)
+        self.dismiss(feed)
