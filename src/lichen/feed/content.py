@@ -97,7 +97,12 @@ def parse_pub(message: Message | ChainedMessage) -> Pub | None:
     """Read a message that says where a pub is; None for any other message."""
     if b'"pub"' not in message.content:
         return None
-    content = _read_object(message.content)
+    place = pub_address_of(_read_object(message.content))
+    return None if place is None else Pub(message.author, place, message.sequence)
+
+
+def pub_address_of(content: dict[str, JsonValue]) -> NetAddress | None:
+    """Read the content of a pub message that is decoded already; None for any other."""
     address = content.get("address")
     if content.get("type") != "pub":
         return None
@@ -110,7 +115,7 @@ def parse_pub(message: Message | ChainedMessage) -> Pub | None:
             return None
     except AddressError:
         return None
-    return Pub(message.author, place, message.sequence)
+    return place
 
 
 def _read_object(content: bytes) -> dict[str, JsonValue]:

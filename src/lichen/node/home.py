@@ -68,7 +68,13 @@ class Settings(msgspec.Struct, frozen=True):
     allows_loopback: bool = msgspec.field(
         default_factory=lambda: os.environ.get("LICHEN_ALLOW_LOOPBACK") == "1"
     )
-    """Invites may lead to this machine; for tests."""
+    """Invites and ``pub`` messages may lead to this machine; for tests."""
+    is_metered: bool | None = None
+    """Dial fewer neighbours; remembered."""
+    has_pubs: bool = False
+    """Read ``pub`` messages for addresses; only a peer that a person starts does."""
+    uses_pubs: bool | None = None
+    """Dial those addresses; remembered."""
 
 
 class Home(msgspec.Struct, frozen=True):

@@ -117,6 +117,8 @@ class Watch(msgspec.Struct, frozen=True):
     name: str
     function: Callable[[Any], Awaitable[JsonValue]]
     """Takes a ``Visit``."""
+    is_polled: bool = False
+    """The answer changes without a message or a notice, so it is also asked every second."""
 
 
 def digest_of(shown: object) -> str:

@@ -53,7 +53,13 @@ class Run(msgspec.Struct):
             assert service.doors is not None, "it was listening"
             # It is found where it was, and what was set since it started counts, not how it was.
             chosen = msgspec.structs.replace(
-                settings, port=service.doors.port, hops=None, lan=None, proxy=None
+                settings,
+                port=service.doors.port,
+                hops=None,
+                lan=None,
+                proxy=None,
+                is_metered=None,
+                uses_pubs=None,
             )
 
     async def _serve(self, chosen: Settings) -> Service:

@@ -38,6 +38,7 @@ from lichen.node.meeting.friend_links import FriendLinks
 from lichen.node.meeting.guests import Guests
 from lichen.node.meeting.outward import Outward
 from lichen.node.meeting.rooms import Rooms
+from lichen.node.neighbours.candidates import Candidates
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.doors import Doors
 from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
@@ -82,6 +83,7 @@ class Service:
         self.store: Store
         self.keyring: Keyring
         self.shell: Shell
+        self.candidates: Candidates
         self.hops_max = HOPS_DEFAULT
         self.format: FeedFormat
         self._lan: Lan | None = None
@@ -139,6 +141,7 @@ class Service:
         await self.doors.open()
         self._watch = Watch(self._hear_change, self.shell.remote_hosts)
         self._watch.start()
+        self.candidates.start()
         if self.settings.has_lan:
             self._lan = Lan(self)
             await self._lan.set_mode(chosen_mode(self))
@@ -146,6 +149,7 @@ class Service:
     async def close(self) -> None:
         """Close doors and connections, finish what is being written, leave a clean mark."""
         self._news.close()
+        await self.candidates.close()
         if self._watch is not None:
             self._watch.stop()
         if self._lan is not None:
@@ -321,6 +325,9 @@ class Service:
         self.shell = Shell(self.store, self.keyring, brain, self.hub)
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
+        self.candidates = Candidates(self)
+        self.shell.restricted = self.candidates.restricted
+        self.candidates.prepare(is_online)
         self.shell.deliver(
             events.Started(
                 contacts=tuple(contacts),

@@ -7,7 +7,7 @@ No protocol is decided here: retry, back-off, time-outs and the choice of peers 
 
 import asyncio
 from collections import Counter, deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
@@ -33,6 +33,7 @@ from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.relays import Relays
 from lichen.node.net.runs import Run, read_run
 from lichen.node.net.sending import Outgoing, Remote, Sending
+from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.secret_contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews
@@ -60,6 +61,8 @@ class Shell:
         self.accept_local: Callable[[Link], None] | None = None
         self.guests: Guests | None = None
         self.transports = list(TRANSPORTS)
+        self.restricted: Callable[[str], Sequence[Transport] | None] = lambda _address: None
+        """Gives other transports for an address that only a message has named."""
         self.is_guarded = True
         self.handshakes = Handshakes()
         self.links_max = limits.CONNECTIONS_MAX
@@ -258,7 +261,7 @@ class Shell:
             )
         )
         self.deliver(events.ReceiptRecalled(connection, self.copies.held_by(link.peer)))
-        if link.is_client:  # a stranger is dialled only at an address that a person gave
+        if link.is_client and self.restricted(link.address) is None:  # a person gave the address
             self.deliver(events.IntroductionWanted(link.peer))
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
@@ -305,7 +308,7 @@ class Shell:
                     self._timer.cancel()
                 self._timer = self._loop.call_at(effect.at, self.deliver, events.Woke())
             case effects.Dial():
-                self._dialling.begin(effect.address, effect.peer)
+                self._dialling.begin(effect.address, effect.peer, self.restricted(effect.address))
             case effects.Reached():
                 self._settle(effect.peer, None)
             case effects.CallOpened() | effects.Relay():

@@ -219,6 +219,12 @@ class Local:
             return {} if clock is None else _decode_clock(clock)
         return {}
 
+    def clock_before(self, row: int) -> tuple[int, FeedId, str] | None:
+        """Return row, peer and JSON of the clock saved last before a row, even if it is void."""
+        sql = "SELECT rowid, peer, clock FROM peer_clocks WHERE rowid<? ORDER BY rowid DESC LIMIT 1"
+        with self._readers.lend() as db:
+            return next(iter(db.execute(sql, (row,)).fetchall()), None)  # type: ignore[arg-type]
+
     def has_clocks(self) -> bool:
         """Tell whether the clock of any peer was ever saved."""
         with self._readers.lend() as db:

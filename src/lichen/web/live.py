@@ -72,11 +72,13 @@ class Live:
         """Yield the events of one line until it is closed, or the page's session is over."""
         told: dict[str, bytes] = {}
         loop = asyncio.get_running_loop()
+        is_polled = any(watch.is_polled for watch, _visit in questions.values())
         self._open_count += 1
         try:
             while not self._is_closed:
                 changed, asked_at = self._changed, loop.time()
-                is_unsettled = self._is_unsettled()  # before it asks: what settles then is told
+                # Before it asks: what settles then is told.
+                is_unsettled = is_polled or self._is_unsettled()
                 await self._folded()
                 for text, (watch, visit) in questions.items():
                     answer = await ask(watch, visit)

@@ -17,6 +17,7 @@ COMMANDS = Commands(
             "nearby": ("peer.nearby", _("List the peers found on the local network.")),
             "lan": ("peer.nearby", _("Show or set discovery on the local network.")),
             "proxy": ("peer.proxy", _("Show or set the SOCKS proxy, such as Tor.")),
+            "metered": ("peer.neighbours", _("Show or set whether to save data.")),
             "trust": ("peer.status", _("Trust a distrusted peer again.")),
             "hops": ("peer.status", _("Show or set how far to fetch other people's feeds.")),
             "doctor": ("peer.status", _("Check the data directory and the peer.")),

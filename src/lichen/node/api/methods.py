@@ -272,6 +272,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
         *(later(partial(_methods_for, app)) for app in apps),
         later("lichen.node.meeting.methods:METHODS"),
         later("lichen.node.carrying.methods:METHODS"),
+        later("lichen.node.neighbours.methods:METHODS"),
     )
 
 

@@ -119,8 +119,9 @@ async def forget(call: OwnCall) -> JsonValue:
     """Take an address out of the address book; a connection over it stays until it ends."""
     text = call.args[0] if call.args else None
     service = call.service
-    known = {each.address for each in service.store.local.addresses()}
-    known.update(each.address for each in service.shell.brain.snapshot().addresses)
+    known = {each.address: each.peer for each in service.store.local.addresses()}
+    known |= {each.address: each.peer for each in service.shell.brain.snapshot().addresses}
+    known |= service.candidates.offered
     named = (text.strip(), clean_pasted(text)) if isinstance(text, str) else ()
     address = next((each for each in named if each in known), None)
     if address is None:
@@ -130,4 +131,5 @@ async def forget(call: OwnCall) -> JsonValue:
             N_("lichen addresses lists its entries."),
         )
     service.shell.deliver(events.AddressForgotten(address))
+    service.candidates.forget(known[address])
     return {"address": address}

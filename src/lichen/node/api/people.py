@@ -209,6 +209,8 @@ FAILURES = {
     "tls-certificate": N_("its certificate is expired, not trusted, or for another name"),
     "tls-failed": N_("no TLS connection could be established"),
     "not-supported": N_("this kind of address is not supported yet; use net:HOST:PORT~shs:KEY"),
+    "not-public": N_("its address leads to this computer or into a private network"),
+    "not-needed": N_("other neighbours are more useful right now"),
     "dismissed": N_("you disconnected it"),
     "idle": N_("it was silent for too long"),
     "blocked": N_("you block it"),

@@ -49,8 +49,9 @@ def _options(call: OwnCall, kind: type[Options]) -> Options:
 async def sync(call: OwnCall) -> AsyncIterator[Item]:
     """Exchange messages once, and tell who has the own feed: ``{timeout, replicas, peers}``."""
     require_running(call.service)
-    async for report in Once(call.service, _options(call, Goal)).run():
-        yield to_json(report)
+    async with aclosing(Once(call.service, _options(call, Goal)).run()) as reports:
+        async for report in reports:
+            yield to_json(report)
 
 
 async def make_clock(call: OwnCall) -> JsonValue:

@@ -7,7 +7,7 @@ sent before, however slow the link is.
 """
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
@@ -106,19 +106,23 @@ class Once:
         log = self._service.store.log
         return log.count() - log.received(self._service.keyring.id)
 
-    async def run(self) -> AsyncIterator[Report]:
+    async def run(self) -> AsyncGenerator[Report, None]:
         """Yield how far it is whenever that has changed, and last what came of it."""
-        self._dial()
-        told = None
-        while True:
-            self._look()
-            is_over = self._is_over()
-            if is_over or self._now() >= self._began + self._goal.timeout:
-                yield self._report(is_done=True, is_timed_out=not is_over)
-                return
-            if told != (told := self._report()):
-                yield told
-            await asyncio.sleep(LOOK_S)
+        self._service.shell.deliver(events.LinksChanged(dials_all=True))
+        try:
+            self._dial()
+            told = None
+            while True:
+                self._look()
+                is_over = self._is_over()
+                if is_over or self._now() >= self._began + self._goal.timeout:
+                    yield self._report(is_done=True, is_timed_out=not is_over)
+                    return
+                if told != (told := self._report()):
+                    yield told
+                await asyncio.sleep(LOOK_S)
+        finally:
+            self._service.shell.deliver(events.LinksChanged(dials_all=False))
 
     def _dial(self) -> None:
         """Have connections tested, and everybody dialled who waits for the next attempt."""

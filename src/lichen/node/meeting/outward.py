@@ -103,21 +103,26 @@ class Outward:
         return sockets[: limits.PLACES_MAX]
 
     def _is_allowed(self, host: str, own: set[str]) -> bool:
-        if not is_ip(host):
-            name = host.lower().rstrip(".")
-            if name.rpartition(".")[2] == "localhost":
-                return self._allows_loopback
-            return "." in name and not name.endswith(_LOCAL_ENDINGS)
-        address = ip_address(host.partition("%")[0])
-        if address.is_loopback:
-            return self._allows_loopback
-        if isinstance(address, IPv6Address):
-            if address.is_site_local:
-                return False
-            translated = IPv4Address(address.packed[-4:]) if address in _NAT64 else None
-            address = address.ipv4_mapped or address.sixtofour or translated or address
-        is_special = address.is_multicast or address.is_reserved or address in _PROTOCOL_USE
-        return address.is_global and not is_special and str(address) not in own
+        return is_public(host, own, allows_loopback=self._allows_loopback)
+
+
+def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> bool:
+    """Tell whether a host, as it is written, is neither private nor one of the ``own``."""
+    if not is_ip(host):
+        name = host.lower().rstrip(".")
+        if name.rpartition(".")[2] == "localhost":
+            return allows_loopback
+        return "." in name and not name.endswith(_LOCAL_ENDINGS)
+    address = ip_address(host.partition("%")[0])
+    if address.is_loopback:
+        return allows_loopback
+    if isinstance(address, IPv6Address):
+        if address.is_site_local:
+            return False
+        translated = IPv4Address(address.packed[-4:]) if address in _NAT64 else None
+        address = address.ipv4_mapped or address.sixtofour or translated or address
+    is_special = address.is_multicast or address.is_reserved or address in _PROTOCOL_USE
+    return address.is_global and not is_special and str(address) not in own
 
 
 def own_addresses() -> set[str]:

@@ -56,12 +56,12 @@ class Dial(LinkOwner):
         self._first: _Candidate | None = None
         """The one whose peer has answered."""
 
-    async def run(self) -> str:
+    async def run(self, transports: Sequence[Transport]) -> str:
         """Return why the dial came to nothing; empty if a link is ready."""
         reasons = []
         try:
             async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
-                parts = find_parts(self.address, self.peer, self._dialling.transports)
+                parts = find_parts(self.address, self.peer, transports)
                 reasons = await self._try_all(parts)
         except (OSError, ValueError) as error:
             reasons = [dial_reason(error)]
@@ -185,14 +185,17 @@ class Dialling:
         self._failed = failed
         self._dials: dict[str, Dial] = {}
 
-    def begin(self, address: str, peer: FeedId) -> None:
-        """Dial an address; a dial of it that is under way is given up, and nobody hears of it."""
+    def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
+        """Dial an address; a dial of it that is under way is given up, and nobody hears of it.
+
+        ``only``: the transports for this dial, in place of the usual ones.
+        """
         self._give_up(address)
         dial = self._dials[address] = Dial(address, peer, self)
-        dial.task = asyncio.get_running_loop().create_task(self._run(dial))
+        dial.task = asyncio.get_running_loop().create_task(self._run(dial, only))
 
-    async def _run(self, dial: Dial) -> None:
-        reason = await dial.run()
+    async def _run(self, dial: Dial, only: Sequence[Transport] | None) -> None:
+        reason = await dial.run(self.transports if only is None else only)
         if self._dials.get(dial.address) is dial:
             del self._dials[dial.address]
             if reason:

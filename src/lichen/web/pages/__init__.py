@@ -11,6 +11,7 @@ from lichen.web.pages.network import (
     allow_lan,
     disconnect_peer,
     forget_address,
+    set_neighbours,
     show_network,
     watch_network,
     watch_sync,
@@ -36,6 +37,7 @@ PAGES: tuple[Page, ...] = (
     Page("/network/disconnect", disconnect_peer, "POST"),
     Page("/network/forget", forget_address, "POST"),
     Page("/network/lan", allow_lan, "POST"),
+    Page("/network/neighbours", set_neighbours, "POST"),
     Page("/guide", show_guide),
     Page("/publishing", show_publishing),
     Page("/publishing", allow_publishing, "POST"),
@@ -55,7 +57,7 @@ PAGES: tuple[Page, ...] = (
     Page("/files", add_files, "POST"),
 )
 WATCHES: tuple[Watch, ...] = (
-    Watch("web.network", watch_network),
+    Watch("web.network", watch_network, is_polled=True),
     Watch("web.invite", invites.watch_link),
     Watch("web.room", rooms.watch_room),
     Watch("web.sync", watch_sync),

@@ -9,12 +9,15 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError, is_feed_id
 from lichen.feed.tunnels import room_of
+from lichen.gossip.choices import Choice, Choices
+from lichen.gossip.events import FROM_PUB
 from lichen.node.api.people import FAILURES, next_step
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.meeting.friend_links import GivenLink
 from lichen.node.meeting.joining import KINDS, Joined, outcome
 from lichen.node.meeting.methods import REASONS, Attendant, attendants_of, room_state
+from lichen.node.neighbours import reasons
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.paths import feed_of
 from lichen.text.lines import clean_line
@@ -25,6 +28,8 @@ STAGED_SHOWN_MAX = 8
 """People in rooms on this page; the page of a room lists all."""
 LINKS_SHOWN_MIN = 5
 """The latest friend links are shown even if they are used or expired."""
+PUBS_SHOWN_MAX = 5
+"""Announced pubs that are not connected; ``lichen peers --why`` lists more."""
 FAULT_CHARACTERS_MAX = 200
 """Characters of a reason: ours are a sentence."""
 
@@ -69,17 +74,30 @@ async def show_network(visit: OwnVisit) -> Answer:
     links, attempts, door = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
     staged, given, joined = _staged(visit), _given(visit), _joined(visit)
-    feeds = {row.peer for rows in (links, addresses, door, staged) for row in rows}
+    choices = _choices(visit)
+    chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
+    brought = {each.peer: each.brought for each in choices.links}
+    pubs = _pubs(visit, choices)
+    feeds = {row.peer for rows in (links, addresses, pubs, door, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
-    version = version_of(visit)
+    version = version_of(visit, choices)
     return Shown(
         "web/network.html",
         {
             "links": links,
             "addresses": addresses,
             "door": door,
+            "pubs": pubs,
+            "brought": brought,
+            # Functions, which no JSON twin shows: reasons tell of private follows and blocks.
+            "why": lambda peer: _why(chosen.get(peer), visit.words),
+            "advice": lambda: reasons.advice(choices, has_nearby=bool(door)),
+            "outgoing": visit.words.tell(reasons.places_words(choices)),
+            "is_metered": choices.is_metered,
+            "may_use_pubs": service.candidates.may_use_pubs,
+            "uses_pubs": service.candidates.uses_pubs,
             "rooms": rooms,
             "attempts": attempts,
             "staged": staged,
@@ -90,7 +108,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             "has_proxy": service.route.proxy is not None,
             "map": draw_map(
                 service.keyring.id,
-                [Neighbour(row.peer, row.way, row.met, row.received) for row in links],
+                [Neighbour(row.peer, row.way, row.met, brought.get(row.peer, 0)) for row in links],
                 [Neighbour(row.peer, "", row.met) for row in addresses],
                 [row.peer for row in door],
             ),
@@ -103,6 +121,36 @@ async def show_network(visit: OwnVisit) -> Answer:
             "sync": await watch_sync(visit),
         },
     )
+
+
+def _choices(visit: OwnVisit) -> Choices:
+    return visit.service.shell.brain.choices(asyncio.get_running_loop().time())
+
+
+def _why(choice: Choice | None, words: Words) -> str:
+    """Return why a peer is connected or not. Its row tells of attempts already."""
+    if choice is None:
+        return ""
+    reason = [] if choice.why in {"dialling", "failed"} else [reasons.REASONS[choice.why]]
+    return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
+
+
+def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
+    """Return the best candidates that only messages have named."""
+    began_s = visit.now - asyncio.get_running_loop().time()
+    return [
+        AddressRow(
+            peer=each.peer,
+            address=each.address,
+            met=_met(each.source, visit.words),
+            failures=each.misses,
+            next_s=None if each.next_at is None else began_s + each.next_at,
+            fault=fault_words(each.last_error, visit.words),
+            is_dialling=each.why == "dialling",
+        )
+        for each in choices.candidates
+        if each.source == FROM_PUB
+    ][:PUBS_SHOWN_MAX]
 
 
 def _staged(visit: OwnVisit) -> list[Attendant]:
@@ -186,7 +234,7 @@ def _source(source: str, address: str) -> str:
 
 
 def _way(source: str) -> str:
-    return {"lan": "wifi", "room": "room", "invite": "invite"}.get(source, "friend")
+    return {"lan": "wifi", "room": "room", "invite": "invite", "pub": "pub"}.get(source, "friend")
 
 
 def _ways(words: Words) -> list[tuple[str, str]]:
@@ -195,17 +243,13 @@ def _ways(words: Words) -> list[tuple[str, str]]:
         ("wifi", words.gettext("on this Wi-Fi")),
         ("room", words.gettext("via a room")),
         ("invite", words.gettext("by invite")),
+        ("pub", words.gettext("announced pub")),
         ("friend", words.gettext("by address, or incoming")),
     ]
 
 
 def _met(source: str, words: Words) -> str:
-    return {
-        "lan": words.gettext("on this Wi-Fi"),
-        "called-us": words.gettext("incoming"),
-        "invite": words.gettext("by invite"),
-        "room": words.gettext("via a room"),
-    }.get(source, words.gettext("by address"))
+    return words.tell(reasons.met_words(source))
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:
@@ -213,10 +257,15 @@ async def watch_network(visit: OwnVisit) -> JsonValue:
     return {"version": version_of(visit)}
 
 
-def version_of(visit: OwnVisit) -> str:
+def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
     """Return a short text that changes when the network page's rows do."""
     status = visit.service.shell.brain.snapshot()
+    now = asyncio.get_running_loop().time()
+    choices = choices or _choices(visit)
     shown: Iterable[object] = (
+        msgspec.structs.replace(choices, candidates=()),
+        [_in_minutes(each, now) for each in choices.candidates],
+        visit.service.candidates.uses_pubs,
         [
             (p.peer, p.source, p.messages_received, p.messages_sent, p.last_error)
             for p in status.peers
@@ -229,6 +278,11 @@ def version_of(visit: OwnVisit) -> str:
         list(visit.service.friend_links.given.values()),
     )
     return digest_of(shown)
+
+
+def _in_minutes(choice: Choice, now: float) -> Choice:
+    """Return a candidate with the minutes that it still waits, so that the page counts down."""
+    return msgspec.structs.replace(choice, next_at=max(0.0, (choice.next_at or now) - now) // 60)
 
 
 async def watch_sync(visit: OwnVisit) -> JsonValue:
@@ -263,6 +317,15 @@ async def allow_lan(visit: OwnVisit) -> Answer:
     """Say whether this peer may be seen on the local network."""
     await OfflineClient(visit.service).call("lichen.lan", visit.form.get("lan", ""))
     return Moved(back_of(visit))
+
+
+async def set_neighbours(visit: OwnVisit) -> Answer:
+    """Say whether the connection is metered, or whether announced pubs are dialled."""
+    candidates = visit.service.candidates
+    for name, change in (("metered", candidates.set_metered), ("pubs", candidates.set_pubs)):
+        if visit.form.get(name) in {"on", "off"}:
+            change(visit.form[name] == "on")
+    return Moved("/network#neighbours")
 
 
 def feed_named(visit: OwnVisit, name: str) -> FeedId:

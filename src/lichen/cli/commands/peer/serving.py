@@ -50,6 +50,16 @@ if TYPE_CHECKING:
     ),
 )
 @click.option(
+    "--metered/--no-metered",
+    default=None,
+    help=_("Keep fewer neighbours to save data, or the usual number; the choice is saved."),
+)
+@click.option(
+    "--pubs/--no-pubs",
+    default=None,
+    help=_("Connect to pubs that people announce (the default), or not; the choice is saved."),
+)
+@click.option(
     "--web-port",
     type=click.IntRange(0, 65535),
     metavar="PORT",
@@ -63,6 +73,8 @@ def start_command(
     *,
     lan: bool | None,
     proxy: str | None,
+    metered: bool | None,
+    pubs: bool | None,
     web_port: int | None,
     no_web: bool,
     is_opened: bool,
@@ -86,7 +98,13 @@ def start_command(
     for missing in apps.left_out:
         session.out.words(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
     chosen = msgspec.structs.replace(
-        session.settings, has_lan=True, lan=_LAN_MODES[lan], proxy=proxy
+        session.settings,
+        has_lan=True,
+        lan=_LAN_MODES[lan],
+        proxy=proxy,
+        is_metered=metered,
+        has_pubs=True,
+        uses_pubs=pubs,
     )
     with redirect_stderr(Unhurried(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)

@@ -113,9 +113,19 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     return rows
 
 
-@command("peers", examples=("lichen peers", "lichen peers --json | jq -r .peer"))
-async def peers_command(session: Session) -> None:
+@command(
+    "peers", examples=("lichen peers", "lichen peers --why", "lichen peers --json | jq -r .peer")
+)
+@click.option(
+    "--why", is_flag=True, help=_("Explain each connection, and why other peers are not connected.")
+)
+async def peers_command(session: Session, *, why: bool = False) -> None:
     """List the connected peers. With --json, one per line."""
+    if why:
+        from lichen.cli.commands.peer.neighbours import explain_peers  # noqa: PLC0415 (slow)
+
+        await explain_peers(session)
+        return
 
     def row(peer: JsonValue, names: Names) -> list[str]:
         return [

@@ -1,0 +1,182 @@
+"""Tells the brain whom it could dial: saved clocks, addresses of pubs, and the settings for it."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.gossip import events
+from lichen.node.logs import log
+from lichen.node.neighbours.public import PublicRoute
+from lichen.node.neighbours.pubs import Pubs
+from lichen.node.net.places import transports_over
+from lichen.node.net.transports.transport import Transport
+from lichen.store.errors import StoreError
+from lichen.store.views.queries import EVERYTHING, Page
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+METERED, PUBS, FORGOTTEN = "metered", "pubs", "pubs-forgotten"
+"""Names of settings."""
+
+CLOCKS_MAX = 128  # saved clocks that are recalled, the latest
+EARLY_CLOCK_BYTES_MAX = 1 << 20  # of these, read before the first dial; the rest delays no start
+FORGOTTEN_MAX = 1000  # peers whose address a person has removed, the latest
+READ_MESSAGES = 200  # pub messages at a time, so that the event loop is not held up
+CALM_S = 5.0  # between two looks at a growing log: a new pub is not urgent
+LOOK_S_MAX = 60.0  # hops, proxy and publishing guard change without a new message
+
+_decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
+
+
+class Candidates:
+    """The sources of candidates of one peer, beside address book, rooms and local network."""
+
+    def __init__(self, service: "Service") -> None:
+        self._service = service
+        self._local = service.store.local
+        self._route = PublicRoute(service.route, service.settings)
+        self._pubs = Pubs()
+        self._read_to = 0
+        self._clock_row, self._clocks_left = EVERYTHING, CLOCKS_MAX
+        self._task: asyncio.Task[None] | None = None
+        self.offered: dict[str, FeedId] = {}
+
+    @property
+    def is_metered(self) -> bool:
+        """Tell whether the person pays for data."""
+        return self._local.setting(METERED) is True
+
+    def set_metered(self, is_metered: bool) -> None:
+        """Dial fewer neighbours, or the usual number, now and in later runs."""
+        self._local.set_setting(METERED, is_metered)
+        self._service.shell.deliver(events.LinksChanged(is_metered=is_metered))
+
+    @property
+    def may_use_pubs(self) -> bool:
+        """Tell whether this run is of a kind that reads ``pub`` messages."""
+        return self._service.settings.has_pubs and not self._route.leads_nowhere
+
+    @property
+    def uses_pubs(self) -> bool:
+        """Tell whether the addresses in ``pub`` messages are dialled."""
+        return self.may_use_pubs and self._local.setting(PUBS) is not False
+
+    def set_pubs(self, uses_pubs: bool) -> None:
+        """Dial the addresses in ``pub`` messages or not, now and in later runs."""
+        self._local.set_setting(PUBS, uses_pubs)
+        self._offer()
+
+    def forget(self, peer: FeedId) -> None:
+        """Let no message bring back a peer whose address a person has removed."""
+        others = [each for each in self._forgotten() if each != peer]
+        self._local.set_setting(FORGOTTEN, [*others[1 - FORGOTTEN_MAX :], peer])
+        self._offer()
+
+    def _forgotten(self) -> list[str]:
+        saved = self._local.setting(FORGOTTEN)
+        return [str(each) for each in saved] if isinstance(saved, list) else []
+
+    def restricted(self, address: str) -> Sequence[Transport] | None:
+        """Return the transports for an address that only a message gave; None for any other."""
+        if address in self.offered and address not in self._known_otherwise():
+            return transports_over(self._route)
+        return None
+
+    def _known_otherwise(self) -> set[str]:
+        known = self._service.shell.brain.snapshot().addresses
+        return {each.address for each in known if each.source != events.FROM_PUB}
+
+    def prepare(self, is_online: bool) -> None:
+        """Tell the brain what its first choice depends on, before it starts."""
+        settings = self._service.settings
+        for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
+            if value is not None:
+                self._local.set_setting(name, value)
+        self._service.shell.deliver(events.LinksChanged(is_metered=self.is_metered))
+        if is_online:
+            self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
+
+    def start(self) -> None:
+        """Do the rest in the background."""
+        self._task = asyncio.create_task(self._run())
+
+    async def close(self) -> None:
+        """End the work in the background."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    async def _run(self) -> None:
+        while self._clocks_left:
+            self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
+            await asyncio.sleep(0)
+        while self.may_use_pubs:
+            growth = self._service.hub.growth()
+            if await self.look():
+                with suppress(TimeoutError):
+                    await asyncio.wait_for(growth.wait(), LOOK_S_MAX)
+            await asyncio.sleep(CALM_S)
+
+    def _recall_clocks(self, bytes_max: int) -> None:
+        """Recall further clocks. One that is void after a crash still tells what a peer carries."""
+        while self._clocks_left and bytes_max > 0:
+            found = None
+            with suppress(StoreError):  # the brain then estimates
+                found = self._local.clock_before(self._clock_row)
+            if found is None:
+                self._clocks_left = 0
+                return
+            self._clock_row, peer, text = found
+            self._clocks_left -= 1
+            bytes_max -= len(text)
+            with suppress(msgspec.MsgspecError):
+                self._service.shell.deliver(events.ClockRecalled(peer, _decode_clock(text)))
+
+    async def look(self) -> bool:
+        """Read new ``pub`` messages and renew the offer; tell whether the whole log is read.
+
+        It asks the index for no haste, and reads nothing whose signature is still to be checked.
+        """
+        store = self._service.store
+        end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
+        try:
+            while self._read_to < end and not store.log.unaudited_count():
+                page = Page(READ_MESSAGES, self._read_to, end + 1, newest_first=False)
+                found = store.views.by_type("pub", page)
+                self._pubs.add(found)
+                self._read_to = found[-1].received_no if found else end
+                await asyncio.sleep(0)
+        except StoreError as error:
+            log.warning("pubs-unreadable", reason=str(error))
+            return True
+        self._offer()
+        return self._read_to >= store.log.last_no
+
+    def _offer(self) -> None:
+        shell, best = self._service.shell, {}
+        # Two pubs that never had the own feed must not be the ones that open the publishing guard.
+        if self.uses_pubs and not shell.is_guarded:
+            unwanted = {self._service.keyring.id, *self._forgotten()}
+            best = self._pubs.best(
+                shell.brain.wanted(),
+                lambda place: place.key not in unwanted and self._route.reaches(place),
+            )
+        if best == self.offered:
+            return
+        kept = self._known_otherwise()
+        for address in self.offered.keys() - best.keys() - kept:
+            shell.deliver(events.AddressForgotten(address))
+            del self.offered[address]
+        new = {address: peer for address, peer in best.items() if address not in self.offered}
+        self.offered |= new
+        if new:
+            offers = (
+                events.Address(address, peer, autoconnect=False, source=events.FROM_PUB)
+                for address, peer in new.items()
+            )
+            shell.deliver(events.AddressesOffered(tuple(offers)))

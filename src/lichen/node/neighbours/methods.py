@@ -1,0 +1,63 @@
+"""The calls about the choice of neighbours: why these, and how many."""
+
+import asyncio
+
+from lichen.feed.canonical import JsonValue
+from lichen.gossip.choices import Choice
+from lichen.node.app import Method, OwnCall, answer, phrase_json, to_json
+from lichen.node.errors import ApiError
+from lichen.node.neighbours.reasons import REASONS, advice, carried_words, met_words, places_words
+from lichen.words import N_
+
+
+async def why(call: OwnCall) -> JsonValue:
+    """Return each link and the best candidates with their reasons, and a sentence of advice."""
+    brain, now = call.service.shell.brain, asyncio.get_running_loop().time()
+    choices = brain.choices(now)
+    advised = advice(choices, has_nearby=bool(brain.snapshot().staged))
+    return {
+        **_members(choices),
+        "links": [_describe(each, now, is_connected=True) for each in choices.links],
+        "candidates": [_describe(each, now, is_connected=False) for each in choices.candidates],
+        "advice": str(advised),
+        "phrases": [phrase_json(places_words(choices)), phrase_json(advised)],
+    }
+
+
+def _members(value: object) -> dict[str, JsonValue]:
+    members = to_json(value)
+    assert isinstance(members, dict), "a struct becomes an object"
+    return members
+
+
+def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
+    members, due = _members(choice), choice.next_at
+    del members["next_at"]  # the brain's clock means nothing outside
+    sentences = [REASONS[choice.why], *carried_words(choice)]
+    return {
+        **members,
+        "is_connected": is_connected,
+        "next_in_s": None if due is None else max(0.0, round(due - now, 1)),
+        "words": " ".join(sentences),
+        "phrases": {
+            "met": phrase_json(met_words(choice.source)),
+            "words": [phrase_json(each) for each in sentences],
+        },
+    }
+
+
+async def metered(call: OwnCall) -> JsonValue:
+    """Return whether the connection counts as metered; with true or false set it."""
+    service, chosen = call.service, call.args[0] if call.args else None
+    if isinstance(chosen, bool):
+        service.candidates.set_metered(chosen)
+    elif chosen is not None:
+        raise ApiError("usage", N_("{method} takes true or false.", method="lichen.metered"))
+    choices = service.shell.brain.choices(asyncio.get_running_loop().time())
+    return {"is_metered": choices.is_metered, "dialled_max": choices.dialled_max}
+
+
+METHODS: dict[str, Method] = {
+    "lichen.why": answer(why, reads="always"),
+    "lichen.metered": answer(metered, reads="without arguments"),
+}

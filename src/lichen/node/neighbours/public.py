@@ -1,0 +1,73 @@
+"""The route for addresses that somebody else has named: it leads to public hosts only.
+
+A name can lead elsewhere tomorrow. So it is judged at every dial, and the IP addresses that were
+judged are the ones dialled.
+"""
+
+from functools import lru_cache
+from ipaddress import ip_address
+
+from lichen.feed.addresses import WEB_PORTS, NetAddress, is_ip, is_onion_host
+from lichen.node.home import Settings
+from lichen.node.meeting.outward import is_public, own_addresses
+from lichen.node.net.transports.route import Route, Socket
+
+NOT_PUBLIC = "not-public"
+"""Why nothing was dialled: the host is this machine or in a private network."""
+PORT_MIN = 1024  # lower ports, except those of the web, belong to other services such as mail
+HOSTS_KEPT_MAX = 4096  # verdicts on hosts in memory: many people name the same few pubs
+
+_RESERVED = (".invalid", ".test", ".example", ".example.com", ".example.net", ".example.org")
+"""Names of tests and examples (RFC 2606). Generated logs use them."""
+
+
+def is_loopback(host: str) -> bool:
+    """Tell whether a host is this machine by the way it is written."""
+    return ip_address(host).is_loopback if is_ip(host) else host.lower() == "localhost"
+
+
+@lru_cache(HOSTS_KEPT_MAX)
+def _may_try(host: str, *, is_confined: bool, allows_loopback: bool, has_proxy: bool) -> bool:
+    if is_loopback(host):
+        return allows_loopback
+    if is_confined or "%" in host or f".{host.lower().rstrip('.')}".endswith(_RESERVED):
+        return False
+    # A proxy looks names up itself and does not tell where they lead.
+    return (is_ip(host) or is_onion_host(host) == has_proxy) and is_public(host, set())
+
+
+class PublicRoute(Route):
+    """A peer's route without private hosts. If the peer listens on loopback only, without any."""
+
+    def __init__(self, route: Route, settings: Settings) -> None:
+        super().__init__()
+        self._route = route
+        self._is_confined = is_loopback(settings.host)
+        self._allows_loopback = settings.allows_loopback
+
+    @property
+    def leads_nowhere(self) -> bool:
+        """Tell whether every host is refused."""
+        return self._is_confined and not self._allows_loopback
+
+    def reaches(self, address: NetAddress) -> bool:
+        """Judge an address as it is written, without looking anything up."""
+        return self._route.reaches(address) and self._admits(address.host, address.port)
+
+    def _admits(self, host: str, port: int) -> bool:
+        return (port >= PORT_MIN or port in WEB_PORTS.values()) and _may_try(
+            host,
+            is_confined=self._is_confined,
+            allows_loopback=self._allows_loopback,
+            has_proxy=self._route.proxy is not None,
+        )
+
+    async def find(self, host: str, port: int) -> list[Socket]:
+        """Return the sockets of a host if all are public. Raises OSError or ValueError."""
+        if not self._admits(host, port):
+            raise ValueError(NOT_PUBLIC)
+        sockets, own = await self._route.find(host, port), own_addresses()
+        for each in sockets:
+            if not is_public(each.target.sockaddr[0], own, allows_loopback=self._allows_loopback):
+                raise ValueError(NOT_PUBLIC)
+        return sockets
