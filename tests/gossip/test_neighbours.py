@@ -178,6 +178,7 @@ def test_a_clock_that_jumps_causes_no_burst(jump_s: float) -> None:
     scene.run(HOUR_S)
     assert len(scene.dials) <= 9
     scene.lose(min(scene.links))
+    scene.run(1)
     assert len(scene.links) == 8
 
 
@@ -194,6 +195,7 @@ def test_a_friend_keeps_a_place_however_little_it_carries() -> None:
     scene.lose(1)
     assert 2 in scene.links
     scene.tell(events.LinksChanged(is_metered=False))
+    scene.run(1)
     assert len(scene.links) == 8
 
 
@@ -269,6 +271,11 @@ def test_who_brought_news_gets_its_place_back() -> None:
     bringer = min(scene.links)
     scene.tell(scene.says(bringer, encode_message(feed(100), 1, {"type": "post"})))
     scene.lose(bringer)
+    assert len(scene.links) == 7
+    carried = scene.up.pop(bringer)
+    scene.run(5)
+    assert len(scene.links) == 8
+    scene.up[bringer] = carried
     scene.run(60)
     assert bringer in scene.links
 

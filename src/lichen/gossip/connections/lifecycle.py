@@ -170,9 +170,7 @@ class Lifecycle:
     def _forget(self, session: Session, reason: str, now: float) -> None:
         parts = self._parts
         del parts.sessions[session.connection]
-        del self._by_peer[session.peer]
-        if reason != "replaced":
-            self._neighbours.lost(session, reason, now)
+        self._lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
         if parts.own_feed.is_guarded:
             parts.own_feed.left(session.peer, now)
@@ -182,6 +180,11 @@ class Lifecycle:
             parts.timers.cancel(kind, session.connection)
         parts.ebt.dirty.pop(session.connection, None)
         parts.out.append(Notify("disconnected", peer=session.peer, detail=reason))
+
+    def _lost(self, session: Session, reason: str, now: float) -> None:
+        del self._by_peer[session.peer]
+        if reason != "replaced":
+            self._neighbours.lost(session, reason, now)
 
     # Dialling
 

@@ -52,6 +52,7 @@ class Neighbours:
         "_rng",
         "_searched_at",
         "_turn_at",
+        "_held",
         "coverage",
         "dials_all",
         "is_metered",
@@ -71,6 +72,8 @@ class Neighbours:
         """How many callers want every saved address and every friend nearby dialled."""
         self._new_at: float | None = None
         self._compared_at = self._searched_at = self._hurried_at = self._turn_at = -inf
+        self._held: dict[FeedId, float] = {}
+        """Until when the place of a good link that broke is kept: a successor would cost notes."""
         self._losses: dict[FeedId, float] = {}
 
     def on_offered(self, event: AddressesOffered, now: float) -> None:
@@ -189,7 +192,11 @@ class Neighbours:
         schedule = self.schedule
         links = [each for each in self.links() if not each.is_silent]
         awaited = [peer for peer in schedule.awaited(now) if peer not in self._parts.rooms]
-        free = self._free(links) - len(awaited)
+        self._held = {peer: at for peer, at in self._held.items() if at > now}
+        held = 0 if schedule.is_searching(now) else len(self._held)
+        free = self._free(links) - len(awaited) - held
+        if held:
+            self._parts.timers.set("compare", min(self._held.values()))
         friends = sum(map(self.is_friend, (*(each.peer for each in links), *awaited)))
         friends_min = self.dialled_max // 2 if schedule.is_searching(now) else 1
         if free > 0 or not friends:
@@ -209,7 +216,7 @@ class Neighbours:
                 cover = cover.plus(self.coverage.of(best.peer))
                 free -= 1
                 friends += self.is_friend(best.peer)
-        if free <= 0 and not awaited:
+        if free <= 0 and not awaited and not held:
             yield from self._improve(candidates, links, now)
 
     def _best(self, pool: list[Entry], cover: Cover) -> Entry:
@@ -324,7 +331,10 @@ class Neighbours:
         lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed)
         self.schedule.disconnected(lost, now)
         for entry in self.schedule.of(peer):
-            entry.is_owed = session.is_client and session.brought > 0 and reason not in _OUR_CHOICE
+            has_broken = self.takes_place(session) and reason not in _OUR_CHOICE
+            entry.is_owed = has_broken and session.brought > 0
+            if has_broken and not entry.misses and not entry.is_dialling:
+                self._held[peer] = entry.next_at
         self._parts.timers.set("dial", now)
         if not was_steady or not self.counts(session):
             return
