@@ -78,7 +78,8 @@ def quiet(seed: int, size: int, rival: Rival) -> list[Figure]:
     """
     chance, friends, dead = Chance(seed, "feeds"), range(1, 17), 100
     first = 1 + len(friends) + dead
-    follows = {0: list(friends), **{friend: [] for friend in friends}}
+    shared = first + size  # through this acquaintance the friends carry each other's feeds
+    follows = {0: list(friends), shared: list(friends), **{friend: [shared] for friend in friends}}
     for feed in range(first, first + size):
         for friend in chance.sample(friends, len(friends) // 2):
             follows[friend].append(feed)
@@ -89,7 +90,7 @@ def quiet(seed: int, size: int, rival: Rival) -> list[Figure]:
         for feed in range(first, first + size)
     }
     for number in (*friends, 0):
-        held = follows[number] if number else posts
+        held = follows[number][1:] if number else posts
         peers[number].log.feeds = {posts[feed].author: [posts[feed].data] for feed in held}
         peers[number].start()
     world.run(DAY_S - HOUR_S)
@@ -158,7 +159,9 @@ def friend(seed: int, size: int, rival: Rival) -> list[Figure]:
         max(friends, key=lambda peer: (peer in linked, peer.is_up)).crash()
     replaced_s = watch.longest_s
     world.run(world.now + chance.within(HOUR_S, 2 * HOUR_S))
-    chance.pick(friends).start()
+    returning, meter = chance.pick(friends), Meter(laptop)
+    time_until(world, lambda: returning.address in meter.dials, 1_800.0)
+    returning.start()  # just after a dial, which is the worst moment
     watch.longest_s = 0.0
     world.run(world.now + 1_800.0)
     return [
