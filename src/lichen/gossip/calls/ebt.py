@@ -16,7 +16,7 @@ from lichen.gossip.calls.part import CallPart, Method, first_option
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, share_out
+from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, Sharing
 from lichen.gossip.exchange.choosing.spares import GATHER_S
 from lichen.gossip.exchange.ebt import Verdict
 from lichen.gossip.exchange.notes import looks_like_notes, parse_notes
@@ -43,11 +43,12 @@ _RECONNECTED = "reconnected to peer"
 class EbtCalls(CallPart):
     """Deals with EBT, one session on each connection."""
 
-    __slots__ = ("_history", "_listener")
+    __slots__ = ("_history", "_listener", "_sharing")
 
     def __init__(self, parts: Parts, history: HistoryCalls) -> None:
         super().__init__(parts)
         self._history = history
+        self._sharing = Sharing(parts.ebt.sources, parts.ebt.sessions)
         self._listener = Listener(items=self._receive, end=self._ended)
         replicate = Method(CallKind.DUPLEX, self._serve)
         self.methods = {
@@ -60,7 +61,7 @@ class EbtCalls(CallPart):
             "clocks": self._save_clocks,
             "first-word": self._check_news,
             "share": self._share,
-            "spares": lambda _connection, _now: parts.ebt.spares.ask(),
+            "spares": lambda _connection, now: parts.ebt.spares.ask(now),
         }
 
     # Sessions
@@ -153,7 +154,7 @@ class EbtCalls(CallPart):
     def _share(self, _connection: ConnectionId, now: float) -> None:
         parts = self._parts
         if sum(session.pending for session in parts.sessions.values()) <= STORE_BUSY_MESSAGES:
-            share_out(parts.ebt.sources, parts.ebt.sessions.values(), now)
+            self._sharing.share_out(now)
 
     def _await_store(self, ebt: EbtSession, batch: list[RawMessage], now: float) -> None:
         """Take note of what has come, so that nobody else is asked for it."""
@@ -161,7 +162,7 @@ class EbtCalls(CallPart):
         arrived = {raw.author: raw.sequence for raw in batch}
         sources.unstored.update(arrived)
         sources.behind.update(dict.fromkeys(arrived))
-        if len(sources.behind) > 1 and len(parts.ebt.sessions) > 1:
+        if ebt.backlog_at == now and len(parts.ebt.sessions) > 1:
             ebt.recent_count += len(batch)
             parts.timers.set_if_unset("share", now + SHARE_S)
 

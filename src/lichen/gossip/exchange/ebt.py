@@ -207,7 +207,8 @@ class Ebt:
         slot = session.slots.get(author)
         if slot is None or slot.is_refused or author in self.sources.frozen:
             return Verdict.NOT_ASKED
-        if sequence > session.claims.get(author, 0):
+        is_news = sequence > session.claims.get(author, 0)
+        if is_news:
             session.claims[author] = sequence
             slot.heard_at = now
         slot.sent = max(slot.sent, sequence)
@@ -218,6 +219,8 @@ class Ebt:
             return Verdict.DUPLICATE
         session.heard_count += 1
         session.heard_at = slot.heard_at = now
+        if not is_news:
+            session.backlog_at = now
         session.misses = slot.broken = 0
         return Verdict.TAKE
 

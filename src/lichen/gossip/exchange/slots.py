@@ -39,6 +39,7 @@ class EbtSession:
     __slots__ = (
         "_dirty",
         "_was_fresh",
+        "backlog_at",
         "call",
         "claims",
         "connection",
@@ -78,8 +79,10 @@ class EbtSession:
         self.heard_at = 0.0
         self.heard_count = 0
         """Notes and messages heard, so that an unchanged clock is not saved again."""
+        self.backlog_at = 0.0
+        """When the peer last sent a message that it had claimed before."""
         self.recent_count = 0
-        """New messages since a backlog was last shared out."""
+        """Such messages since a backlog was last shared out."""
         self.misses = 0
         """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
         self.claims: dict[FeedId, int] = {}

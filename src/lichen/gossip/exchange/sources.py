@@ -5,7 +5,7 @@ and telling the others not to send (odd notes). This module holds that choice. U
 JavaScript original it is kept in one table, so that no feed has two sources or is forgotten when
 its source goes. A source that promised messages and sends none is replaced after ``STALL_S``; one
 that did so three times in a row is a last resort only. ``choosing`` looks for better sources,
-and asks spare ones for a single message after many links were lost.
+and asks spare ones for a single message after links were lost.
 
 The source is told what was received, everybody else what was audited: so nobody sends again what
 is here, and nobody is promised what may yet turn out to be wrong. Hence a peer that has less than
@@ -255,6 +255,8 @@ class Sources:
         """
         if not any(connection in busy for connection in self._sessions):
             self.unstored.clear()
+        loaded = {source for _, source, _ in self.promised()}
+        idle = [session for session in self._sessions.values() if session not in loaded]
         for feed in list(self.behind):
             own = self._log.received(feed)
             if not self.is_behind(feed):
@@ -264,7 +266,7 @@ class Sources:
             if source is None or source.claims.get(feed, 0) <= own:
                 self.hand_over(feed, ConnectionId(0) if source is None else source.connection, now)
             elif source.connection not in busy:
-                self._check_source(source, feed, now)
+                self._check_source(source, feed, idle, now)
 
     def grew(self, feed: FeedId, last: int) -> None:
         """Look over a feed no longer if it has grown to what everybody claims."""
@@ -300,10 +302,20 @@ class Sources:
         slot = session.slots.get(feed)
         return slot is None or not slot.is_refused
 
-    def _check_source(self, source: EbtSession, feed: FeedId, now: float) -> None:
+    def _check_source(
+        self, source: EbtSession, feed: FeedId, idle: list[EbtSession], now: float
+    ) -> None:
         slot = source.slots[feed]
         silent_s = now - max(slot.asked_at, slot.heard_at)
         if now - max(source.heard_at, slot.asked_at) < STALL_S and silent_s < FEED_STALL_S:
+            return
+        if now - source.backlog_at < STALL_S:
+            # The feed waits for its turn, and would wait again at a peer that has a backlog too.
+            due = self.arrived(feed) + 1
+            taker = next((each for each in idle if each.can_send(feed, due)), None)
+            if taker is not None:
+                self.count_broken(source, feed)
+                self.ask(taker, feed, now)
             return
         is_liar = slot.broken >= BROKEN_PROMISES_MAX
         wait_s = LIAR_RETRY_S if is_liar else STALL_S * 2**slot.broken

@@ -29,6 +29,8 @@ BRAINS: Mapping[str, MakeBrain] = {"ours": None, "flood": Flood, "Plumtree": Plu
 LINKS = 8
 AUTHORS = 8
 MEDIAN_DELAY_S = 0.08
+WRITE_S = (0.001, 0.002)
+"""Storing one message in the mesh. The default of a world, up to 50 ms, is a busy disk."""
 PAUSE_S = 2.0
 """Between two messages."""
 SETTLE_S = 10.0
@@ -90,6 +92,7 @@ class Mesh:
 
     def __init__(self, seed: int, size: int, make_brain: MakeBrain) -> None:
         world = self.world = World(seed, latency=_SameDelays(seed))
+        world.ingest_s = WRITE_S
         self._watch = world.watcher = _Stopwatch()
         self.chance = Chance(seed, "mesh")
         for _ in range(size):

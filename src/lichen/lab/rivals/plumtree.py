@@ -1,4 +1,4 @@
-"""Plumtree (Leitão, Pereira and Rodrigues, 2007): one tree for all feeds, repaired by announcements.
+"""Plumtree (Leitão, Pereira and Rodrigues, 2007): one tree for all feeds, repaired on demand.
 
 A link carries messages until a second copy comes over it (prune); then it carries announcements.
 A message that was announced and does not come is asked for, and that link carries messages again

@@ -12,12 +12,16 @@ from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.exchange.sources import Sources
+from lichen.gossip.limits import STALL_S
 from lichen.gossip.ports import Log
 from lichen.gossip.timers import Timers
 
 PATIENCE_S = 0.1
 """An announced message is awaited from the source for so long: asking another takes a round trip,
 which is about as long."""
+
+MESSAGE_S = 0.02
+"""And so much longer for each further one, up to ``STALL_S``: a slow uplink needs that time."""
 
 ANSWER_S_MAX = 1.0
 """A peer that told first, was asked, and sends nothing at all for so long gives way to the next."""
@@ -26,13 +30,15 @@ ANSWER_S_MAX = 1.0
 class FirstWord:
     """The messages that were announced and have not come from their source yet."""
 
-    __slots__ = ("_deadlines", "_log", "_overtaken", "_sources")
+    __slots__ = ("_deadlines", "_log", "_overtaken", "_since", "_sources")
 
     def __init__(self, log: Log, sources: Sources) -> None:
         self._log = log
         self._sources = sources
         self._deadlines = Timers()
         """When to look whether a message has come, by feed."""
+        self._since: dict[FeedId, float] = {}
+        """Since when each of them is awaited."""
         self._overtaken: dict[FeedId, ConnectionId] = {}
         """The source of each feed of which another peer told first."""
 
@@ -45,11 +51,17 @@ class FirstWord:
             self._overtaken[feed] = source.connection
         elif not source.slots[feed].heard_at:
             return  # the first notes of two peers name the same backlog
-        self._deadlines.set_if_unset(feed, now + PATIENCE_S)
+        if feed not in self._since:
+            self._await(feed, now, PATIENCE_S)
+
+    def _await(self, feed: FeedId, since: float, wait_s: float) -> None:
+        self._since[feed] = since
+        self._deadlines.set(feed, since + wait_s)
 
     def grew(self, feed: FeedId, now: float) -> None:
         """Change to who told first if a feed is complete; else wait for the rest."""
         self._deadlines.cancel(feed)
+        self._since.pop(feed, None)
         sources = self._sources
         source = sources.source(feed)
         if source is None:
@@ -58,7 +70,7 @@ class FirstWord:
         if source.claims.get(feed, 0) > own:
             return
         if feed in sources.behind:
-            self._deadlines.set(feed, now + PATIENCE_S)
+            self._await(feed, now, PATIENCE_S)
         if self._overtaken.get(feed) != source.connection:
             return
         first = sources.successor(feed, own)
@@ -85,22 +97,26 @@ class FirstWord:
             self._check(FeedId(feed), now, busy)
 
     def _check(self, feed: FeedId, now: float, busy: Container[ConnectionId]) -> None:
-        sources, own = self._sources, self._log.received(feed)
+        sources, own, since = self._sources, self._log.received(feed), self._since.pop(feed)
         source, teller = sources.source(feed), sources.successor(feed, own + 1)
         if source is None or teller is None or sources.arrived(feed) > own:
             return
         slot = source.slots[feed]
         is_untried = 0 < slot.heard_at <= slot.asked_at
-        if source.claims.get(feed, 0) > own:
-            if not is_untried or source.connection in busy:
-                return  # it works through a backlog, which ``check_stalls`` watches
-            due_at = max(slot.asked_at, source.heard_at) + ANSWER_S_MAX
-            if now < due_at:
-                self._deadlines.set(feed, due_at)
-                return
+        has_promised = source.claims.get(feed, 0) > own
+        if has_promised and (not is_untried or source.connection in busy):
+            return  # it works through a backlog, which ``check_stalls`` watches
+        wait_s = PATIENCE_S
+        if has_promised:
+            since, wait_s = max(slot.asked_at, source.heard_at), ANSWER_S_MAX
+        wait_s = min(wait_s + MESSAGE_S * (teller.claims[feed] - own - 1), STALL_S)
+        if now < since + wait_s:
+            self._await(feed, since, wait_s)
+            return
+        if has_promised:
             sources.count_broken(source, feed)
         elif is_untried:
             source.misses += 1
         self._overtaken.pop(feed, None)
         sources.ask(teller, feed, now)
-        self._deadlines.set(feed, now + ANSWER_S_MAX)
+        self._await(feed, now, ANSWER_S_MAX)

@@ -1,4 +1,4 @@
-"""Spare sources: after several links were lost at once, a feed's next message may come thrice.
+"""Spare sources: after links were lost, three peers are asked for a feed's next message.
 
 A successor replaces a source that is gone. But when many peers fail together, a source that is
 still there may have lost its own, and successors may wait for each other. No note tells of that.
@@ -7,7 +7,7 @@ So two more peers are asked, for one message, and the first to bring it becomes 
 
 from collections import deque
 from collections.abc import Mapping
-from heapq import nlargest, nsmallest
+from heapq import nsmallest
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import ConnectionId
@@ -18,8 +18,11 @@ from lichen.gossip.ports import Log
 TOGETHER_S = 5.0
 """Links lost within this time count as one failure."""
 
-LOST_SHARE_MIN = 0.2
-"""Of the links, and at least two: fewer are the usual coming and going."""
+LOST_SHARE_MIN = 0.1
+"""Of the links: fewer are the usual coming and going at a server."""
+
+ACTIVE_S = 60.0
+"""One lost link is weak evidence: then only feeds that grew within this time get spares."""
 
 GATHER_S = 0.02
 """Spares are asked so long after a loss, once for all links that broke in the same moment."""
@@ -34,7 +37,7 @@ SPARE_FEEDS_MAX = 200
 class Spares:
     """The peers that are asked for the next message of a feed beside its source."""
 
-    __slots__ = ("_asked", "_log", "_lost_at", "_sessions", "_sources")
+    __slots__ = ("_asked", "_grown_at", "_log", "_lost_at", "_sessions", "_sources")
 
     def __init__(
         self, log: Log, sources: Sources, sessions: Mapping[ConnectionId, EbtSession]
@@ -43,6 +46,8 @@ class Spares:
         self._sources = sources
         self._sessions = sessions
         self._lost_at: deque[float] = deque()
+        self._grown_at: dict[FeedId, float] = {}
+        """The feeds that peers brought last, oldest first."""
         self._asked: dict[FeedId, list[ConnectionId]] = {}
 
     def count_loss(self, session: EbtSession, now: float) -> bool:
@@ -53,17 +58,14 @@ class Spares:
         while abs(now - self._lost_at[0]) > TOGETHER_S:
             self._lost_at.popleft()
         lost, left = len(self._lost_at), len(self._sessions)
-        return lost > 1 and left > 1 and lost >= LOST_SHARE_MIN * (lost + left)
+        return left > 1 and lost >= LOST_SHARE_MIN * (lost + left)
 
-    def ask(self) -> None:
+    def ask(self, now: float) -> None:
         """Ask spares for the complete feeds that had news last."""
         log, sources = self._log, self._sources
-        news_at: dict[FeedId, float] = {}
-        for session in self._sessions.values():
-            for feed, slot in session.slots.items():
-                if slot.heard_at > news_at.get(feed, 0.0):
-                    news_at[feed] = slot.heard_at
-        for feed in nlargest(SPARE_FEEDS_MAX, news_at, key=news_at.__getitem__):
+        for feed, grown_at in self._grown_at.items():
+            if len(self._lost_at) == 1 and now - grown_at > ACTIVE_S:
+                continue
             is_complete = feed not in sources.behind and log.audited(feed) == log.received(feed)
             if is_complete and feed not in sources.frozen:
                 self._ask(feed)
@@ -94,6 +96,11 @@ class Spares:
 
     def grew(self, feed: FeedId, sender: ConnectionId | None, now: float) -> None:
         """Make the spare that brought a message the source, and dismiss the others."""
+        if sender is not None:
+            self._grown_at.pop(feed, None)
+            self._grown_at[feed] = now
+            if len(self._grown_at) > SPARE_FEEDS_MAX:
+                del self._grown_at[next(iter(self._grown_at))]
         if sender in self._sessions and sender in self._asked.get(feed, ()):
             session = self._sessions[sender]
             is_new = self._sources.source(feed) is not session
