@@ -119,7 +119,8 @@ class Candidates:
             growth = self._service.hub.growth()
             if await self.look():
                 with suppress(TimeoutError):
-                    await asyncio.wait_for(growth.wait(), LOOK_S_MAX)
+                    async with asyncio.timeout(LOOK_S_MAX):  # wait_for can lose a cancellation
+                        await growth.wait()
             await asyncio.sleep(CALM_S)
 
     def _recall_clocks(self, bytes_max: int) -> None:
