@@ -45,6 +45,7 @@ class Neighbours:
 
     __slots__ = (
         "_compared_at",
+        "_held",
         "_hurried_at",
         "_losses",
         "_new_at",
@@ -52,7 +53,6 @@ class Neighbours:
         "_rng",
         "_searched_at",
         "_turn_at",
-        "_held",
         "coverage",
         "dials_all",
         "is_metered",
