@@ -352,7 +352,13 @@ def a_failed_write_is_forgotten(patch: Patch) -> None:
 
 
 def a_dropped_connection_is_kept_in_mind(patch: Patch) -> None:
-    patch.setattr(Lifecycle, "_lost", _nothing)
+    forget = Lifecycle._forget
+
+    def keep(self: Lifecycle, session: Session, reason: str, now: float) -> None:
+        forget(self, session, reason, now)
+        self._by_peer[session.peer] = session
+
+    patch.setattr(Lifecycle, "_forget", keep)
 
 
 # Blobs
