@@ -74,32 +74,34 @@ def _wake(
 def quiet(seed: int, size: int, rival: Rival) -> list[Figure]:
     """Count the bytes of the second day without news. Each of 16 friends carries half the feeds.
 
-    100 more addresses are dead. The laptop sleeps for an hour, so every link is made again.
+    On that day four pubs with all feeds become known, and the laptop sleeps for an hour, so every
+    link is made again. 100 more addresses are dead.
     """
-    chance, friends, dead = Chance(seed, "feeds"), range(1, 17), 100
-    first = 1 + len(friends) + dead
-    shared = first + size  # through this acquaintance the friends carry each other's feeds
-    follows = {0: list(friends), shared: list(friends), **{friend: [shared] for friend in friends}}
-    for feed in range(first, first + size):
+    friends, pubs, dead = range(1, 17), range(17, 21), range(21, 121)
+    chance, feeds = Chance(seed, "feeds"), range(dead.stop, dead.stop + size)
+    follows = {number: list(friends) for number in (0, *pubs)}
+    follows |= {friend: list(pubs) for friend in friends}
+    for feed in feeds:
         for friend in chance.sample(friends, len(friends) // 2):
             follows[friend].append(feed)
-    peers = _cast(seed, follows, len(friends) + dead, rival)
+    peers = _cast(seed, follows, dead[-1], rival)
     laptop, world = peers[0], peers[0].world
-    posts = {
-        feed: world.feed_format.create(b'{"type":"post"}', lab_identity(feed), None, START_MS)
-        for feed in range(first, first + size)
-    }
-    for number in (*friends, 0):
-        held = follows[number][1:] if number else posts
-        peers[number].log.feeds = {posts[feed].author: [posts[feed].data] for feed in held}
-        peers[number].start()
-    world.run(DAY_S - HOUR_S)
-    meter = Meter(laptop)
+    for number in pubs:
+        del laptop.offered[peers[number].address]
+    create = world.feed_format.create
+    posts = [create(b'{"type":"post"}', lab_identity(feed), None, START_MS) for feed in feeds]
+    for peer in (*peers[1 : pubs.stop], laptop):
+        peer.start()
+        peer.log.feeds = {post.author: [post.data] for post in posts if peer.wants(post.author)}
+    world.run(DAY_S)
+    meter, met = Meter(laptop), len(laptop.saved_clocks)
+    laptop.offer(*(peers[number] for number in pubs))
     world.after(DAY_S / 2, laptop.sleep, HOUR_S)
-    world.run(world.now + DAY_S)
+    world.run(2 * DAY_S)
     return [
         Figure("a quiet day, both directions", "MB", meter.byte_count / 1e6, at_most=2.0),
         Figure("dials on that day", "", meter.dials.total()),
+        Figure("new neighbours on that day", "", len(laptop.saved_clocks) - met),
         Figure("links at its end", "", len(laptop.ends), at_least=1),
     ]
 

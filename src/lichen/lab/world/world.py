@@ -274,8 +274,8 @@ class World:
             self.after(SILENCE_S, self._dial_failed, client, dial, address)
         elif server is None or not server.answers(client):
             self.after(delay_s, self._dial_failed, client, dial, address)
-        else:
-            self.after(delay_s, self._join, client, server, dial, address)
+        else:  # TCP and the secret handshake take two and a half round trips to the server
+            self.after(2.5 * delay_s, self._join, client, server, dial, address)
 
     def _dial_failed(self, client: LabPeer, dial: int, address: str) -> None:
         if client.dials.get(address) == dial:
