@@ -34,13 +34,20 @@ def test_every_reason_has_words() -> None:
         (Choices(candidates=(link("failed"),)), "No known peer answers"),
         (Choices((link(is_friend=False),) * 3), "Nobody you follow"),
         (Choices((link(),) * 2), "very few"),
-        (Choices((link(),) * 3, feeds_uncovered=2, feeds_single=1), "carries 2 feeds"),
+        (
+            Choices((link(),) * 3, feeds_uncovered=2, feeds_single=1),
+            "2 feeds that you want have no",
+        ),
         (Choices((link(),) * 3, feeds_single=1), "1 feed reaches you through one peer"),
         (Choices((link(),) * 3), "still reach you"),
     ],
 )
 def test_advice(choices: Choices, words: str) -> None:
     assert words in advice(choices, has_nearby=False)
+
+
+def test_advice_for_somebody_whom_nobody_follows() -> None:
+    assert "follow you" in advice(Choices((link(),)), has_nearby=False, is_heard=False)
 
 
 def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> None:

@@ -158,6 +158,9 @@ def test_an_announced_pub_brings_messages(
             await own.publish([encode_follow(key), announce("127.0.0.1", key, pub.doors.port)])
             await until(lambda: [each.brought for each in own.shell.brain.choices(0).links] == [1])
             assert own.shell.brain.choices(0).links[0].source == "pub"
+            own.candidates.set_pubs(uses_pubs=False)
+            await until(lambda: not own.shell.brain.choices(0).links)
+            assert own.shell.brain.choices(0).addresses == 0
             assert own.store.local.addresses() == []
 
     asyncio.run(scene())

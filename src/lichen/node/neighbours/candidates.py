@@ -69,6 +69,10 @@ class Candidates:
     def set_pubs(self, uses_pubs: bool) -> None:
         """Dial the addresses in ``pub`` messages or not, now and in later runs."""
         self._local.set_setting(PUBS, uses_pubs)
+        shell = self._service.shell
+        for link in [shell.link_of(each.connection) for each in shell.brain.exchanges()]:
+            if not uses_pubs and self.restricted(link.address) is not None:
+                link.close("dismissed")
         self._offer()
 
     def forget(self, peer: FeedId) -> None:

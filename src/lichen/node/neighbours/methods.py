@@ -6,7 +6,13 @@ from lichen.feed.canonical import JsonValue
 from lichen.gossip.choices import Choice
 from lichen.node.app import Method, OwnCall, answer, phrase_json, to_json
 from lichen.node.errors import ApiError
-from lichen.node.neighbours.reasons import REASONS, advice, carried_words, met_words, places_words
+from lichen.node.neighbours.reasons import (
+    REASONS,
+    advice_for,
+    carried_words,
+    met_words,
+    places_words,
+)
 from lichen.words import N_
 
 
@@ -14,7 +20,7 @@ async def why(call: OwnCall) -> JsonValue:
     """Return each link and the best candidates with their reasons, and a sentence of advice."""
     brain, now = call.service.shell.brain, asyncio.get_running_loop().time()
     choices = brain.choices(now)
-    advised = advice(choices, has_nearby=bool(brain.snapshot().staged))
+    advised = advice_for(brain, choices)
     return {
         **_members(choices),
         "links": [_describe(each, now, is_connected=True) for each in choices.links],

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 
 from lichen.gossip.choices import Choice, Choices, Why
+from lichen.gossip.node import Node
 from lichen.words import N_, N_many
 
 RELIABLE_LINKS_MIN = 3  # with fewer, one loss leaves a single link or none
@@ -70,19 +71,27 @@ def places_words(choices: Choices) -> str:
     )
 
 
-def advice(choices: Choices, *, has_nearby: bool) -> str:
+def advice_for(brain: Node, choices: Choices) -> str:
+    """Return the advice for a peer as it is now."""
+    is_heard = any(each.wants_own or not each.has_begun for each in brain.exchanges())
+    return advice(choices, has_nearby=bool(brain.snapshot().staged), is_heard=is_heard)
+
+
+def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
     """Return the one thing that would help this peer most, or that all is well."""
     links = [each for each in choices.links if each.why != "room"]
     if not links:
         return _advice_alone(choices, has_nearby=has_nearby)
     if not any(each.is_friend for each in links):
         return N_("Nobody you follow is connected. Follow a peer you know, or invite a friend.")
+    if not is_heard:
+        return N_("No connected peer keeps your messages. Ask one of them to follow you.")
     if len(links) < RELIABLE_LINKS_MIN:
         return N_("You depend on very few connections. One or two more would make it reliable.")
     if choices.feeds_uncovered:
         return N_many(
-            "No connected peer carries {n} feed that you want. A room or a pub may help.",
-            "No connected peer carries {n} feeds that you want. A room or a pub may help.",
+            "{n} feed that you want has no source right now. A room or a pub may help.",
+            "{n} feeds that you want have no source right now. A room or a pub may help.",
             choices.feeds_uncovered,
         )
     if choices.feeds_single:

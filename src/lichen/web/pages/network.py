@@ -78,6 +78,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
     brought = {each.peer: each.brought for each in choices.links}
     pubs = _pubs(visit, choices)
+    advice = reasons.advice_for(service.shell.brain, choices)
     feeds = {row.peer for rows in (links, addresses, pubs, door, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
@@ -93,7 +94,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             "brought": brought,
             # Functions, which no JSON twin shows: reasons tell of private follows and blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
-            "advice": lambda: reasons.advice(choices, has_nearby=bool(door)),
+            "advice": lambda: advice,
             "outgoing": visit.words.tell(reasons.places_words(choices)),
             "is_metered": choices.is_metered,
             "may_use_pubs": service.candidates.may_use_pubs,
@@ -131,7 +132,8 @@ def _why(choice: Choice | None, words: Words) -> str:
     """Return why a peer is connected or not. Its row tells of attempts already."""
     if choice is None:
         return ""
-    reason = [] if choice.why in {"dialling", "failed"} else [reasons.REASONS[choice.why]]
+    is_told = choice.why in {"dialling", "failed", choice.last_error}
+    reason = [] if is_told else [reasons.REASONS[choice.why]]
     return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
 
 
@@ -149,7 +151,7 @@ def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
             is_dialling=each.why == "dialling",
         )
         for each in choices.candidates
-        if each.source == FROM_PUB
+        if each.source == FROM_PUB and each.why != "blocked"
     ][:PUBS_SHOWN_MAX]
 
 
