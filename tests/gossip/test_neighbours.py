@@ -256,6 +256,14 @@ def test_who_cannot_be_replaced_and_has_no_place_gets_turns(are_friends: bool) -
     assert len(dials) < 10
 
 
+def test_turns_are_rare_when_empty_feeds_make_them_costly() -> None:
+    peers = range(1, 13)
+    scene = Scene(dict.fromkeys(peers, ()), friends=peers, follows={ABSENT: range(1000, 2100)})
+    scene.offer(peers)
+    scene.run(HOUR_S)
+    assert 8 <= len(scene.run(DAY_S)) <= 20
+
+
 def test_a_friend_who_returns_is_heard_although_others_carry_its_feed() -> None:
     scene = among_strangers(1, 2)
     scene.up[1] = ()

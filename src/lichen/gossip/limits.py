@@ -217,6 +217,9 @@ TRIAL_S = 3600.0
 TURN_S = 600.0
 """Between two turns of friends and saved addresses that have no place and brought nothing new."""
 
+TURN_S_PER_EMPTY_FEED = 10.0
+"""Feeds of which we hold nothing are noted on every connection: this keeps turns at 1 MB a day."""
+
 GAIN_SHARE_MIN = 0.005
 """Share of the wanted feeds by which a peer must be better to replace a link: that costs notes."""
 

@@ -311,10 +311,15 @@ class Neighbours:
             if trial == "turn":
                 session.trial = trial
                 if now >= self._turn_at:
-                    self._turn_at = now + limits.TURN_S
+                    self._turn_at = now + self._turn_pause_s()
             elif trial == "new" and self._new_at is not None and now >= self._new_at:
                 session.trial, session.trial_ends_at = trial, now + limits.TRIAL_S
                 self._new_at = now + limits.NEW_NEIGHBOUR_S
+
+    def _turn_pause_s(self) -> float:
+        parts = self._parts
+        empty = sum(not parts.log.received(feed) for feed in parts.replication.wanted)
+        return min(max(limits.TURN_S, empty * limits.TURN_S_PER_EMPTY_FEED), limits.BACKOFF_S_MAX)
 
     def lost(self, session: Session, reason: str, now: float) -> None:
         """Note the end of a connection: when its peer is dialled next, and whether to search."""
