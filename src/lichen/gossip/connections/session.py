@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.gossip.addresses import Trial
 from lichen.gossip.connections.pipe import Pipe
 from lichen.gossip.effects import Effect, SendMessages
 from lichen.gossip.events import CALLED_US, Connected, MessagesSent
@@ -79,6 +80,8 @@ class Session(Pipe):
         "address",
         "caller",
         "calls",
+        "carried",
+        "claim_counts",
         "duplicate_count",
         "ebt",
         "ebt_retries",
@@ -87,6 +90,8 @@ class Session(Pipe):
         "ignored_count",
         "is_asked_for_receipt",
         "is_client",
+        "is_pinned",
+        "is_silent",
         "last_error",
         "malformed_count",
         "peer",
@@ -101,6 +106,8 @@ class Session(Pipe):
         "source",
         "test_call",
         "tested_at",
+        "trial",
+        "trial_ends_at",
     )
 
     def __init__(self, event: Connected, now: float) -> None:
@@ -131,6 +138,21 @@ class Session(Pipe):
         """The call whose answer shows that the connection is alive; 0 for none."""
         self.tested_at = now
         """When that call was made, or the pipe last took something since."""
+        self.is_silent = False
+        """That answer is overdue: the connection is still open, and no longer relied on."""
+        self.is_pinned = False
+        """A person asked for it: it is not given up for a better one."""
+        self.trial: Trial = None
+        self.trial_ends_at = now
+        """When it has had time to show what it carries."""
+        self.carried: int | None = None
+        self.claim_counts = (0, 0)
+        """Noted and declined feeds when ``Coverage`` last worked out ``carried``."""
+
+    @property
+    def brought(self) -> int:
+        """New messages from the peer; none count if it has sent invalid ones."""
+        return 0 if self.faults else self.received_count
 
     def open_call(
         self,
