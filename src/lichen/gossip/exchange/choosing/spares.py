@@ -101,8 +101,8 @@ class Spares:
             self._grown_at[feed] = now
             if len(self._grown_at) > SPARE_FEEDS_MAX:
                 del self._grown_at[next(iter(self._grown_at))]
-        if sender in self._sessions and sender in self._asked.get(feed, ()):
-            session = self._sessions[sender]
+        session = None if sender is None else self._sessions.get(sender)
+        if session is not None and sender in self._asked.get(feed, ()):
             is_new = self._sources.source(feed) is not session
             if is_new and session.can_send(feed, self._log.received(feed)):
                 self._sources.ask(session, feed, now)
