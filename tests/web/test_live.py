@@ -324,3 +324,15 @@ def test_every_watch_takes_any_arguments(arguments: str, visit: Play) -> None:
             await line.hang_up()
 
     visit(scene)
+
+
+def test_a_polled_watch_is_asked_without_news(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(limits, "LIVE_FLOOD_S_MIN", 0.01)
+
+    async def scene(house: Any) -> None:
+        app = App("test", "lichen.web", watches=(Watch("count", Counter(), is_polled=True),))
+        line = Line(Live(house.service, [app]), house, "count")
+        assert [await line.hear(), await line.hear()] == [("count", 1), ("count", 2)]
+        await line.hang_up()
+
+    visit(scene)

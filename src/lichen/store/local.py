@@ -223,7 +223,7 @@ class Local:
         """Return row, peer and JSON of the clock saved last before a row, even if it is void."""
         sql = "SELECT rowid, peer, clock FROM peer_clocks WHERE rowid<? ORDER BY rowid DESC LIMIT 1"
         with self._readers.lend() as db:
-            return next(iter(db.execute(sql, (row,)).fetchall()), None)  # type: ignore[arg-type]
+            return db.execute(sql, (row,)).get  # type: ignore[no-any-return]
 
     def has_clocks(self) -> bool:
         """Tell whether the clock of any peer was ever saved."""

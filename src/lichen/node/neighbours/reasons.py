@@ -6,6 +6,17 @@ from lichen.gossip.choices import Choice, Choices, Why
 from lichen.gossip.node import Node
 from lichen.words import N_, N_many
 
+__all__ = [
+    "REASONS",
+    "Choice",
+    "Choices",
+    "advice",
+    "advice_for",
+    "carried_words",
+    "met_words",
+    "places_words",
+]
+
 RELIABLE_LINKS_MIN = 3  # with fewer, one loss leaves a single link or none
 
 REASONS: Mapping[Why, str] = {

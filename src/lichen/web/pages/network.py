@@ -9,8 +9,6 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError, is_feed_id
 from lichen.feed.tunnels import room_of
-from lichen.gossip.choices import Choice, Choices
-from lichen.gossip.events import FROM_PUB
 from lichen.node.api.people import FAILURES, next_step
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -18,6 +16,7 @@ from lichen.node.meeting.friend_links import GivenLink
 from lichen.node.meeting.joining import KINDS, Joined, outcome
 from lichen.node.meeting.methods import REASONS, Attendant, attendants_of, room_state
 from lichen.node.neighbours import reasons
+from lichen.node.neighbours.reasons import Choice, Choices
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.paths import feed_of
 from lichen.text.lines import clean_line
@@ -151,7 +150,7 @@ def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
             is_dialling=each.why == "dialling",
         )
         for each in choices.candidates
-        if each.source == FROM_PUB and each.why != "blocked"
+        if each.source == "pub" and each.why != "blocked"
     ][:PUBS_SHOWN_MAX]
 
 
