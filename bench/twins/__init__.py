@@ -1,0 +1,1 @@
+"""One scenario, played by real processes and by the lab."""
