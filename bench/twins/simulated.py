@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from lichen.gossip.effects import Effect
-from lichen.gossip.events import Event
+from lichen.gossip.events import Connected, Event, ReceiptRecalled, ReceiptsWanted
 from lichen.lab.world.chance import Chance
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
@@ -25,19 +25,21 @@ class Delays:
 
 
 class Recorder:
-    """A ``Watcher`` that keeps a record of each peer."""
+    """A ``Watcher`` that records each peer, and has it ask for receipts as a shell does."""
 
     def __init__(self) -> None:
         self.records = [Record() for _ in range(PEERS)]
 
     def handled(self, peer: LabPeer, event: Event, _answer: Sequence[Effect]) -> None:
         self.records[peer.number].add(event, peer.world.now)
+        if isinstance(event, Connected):
+            peer.world.after(0.0, peer.world.tell, peer, ReceiptRecalled(event.connection, 0))
 
     def delivered(self, end: End, command: Command) -> None:
         """Record nothing: the brain is told."""
 
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Record nothing: the brain is told."""
+    def published(self, peer: LabPeer, _sequence: int, _data: bytes, _branch: int) -> None:
+        peer.world.after(0.0, peer.world.tell, peer, ReceiptsWanted())
 
 
 class Simulated:
