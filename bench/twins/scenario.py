@@ -36,8 +36,8 @@ ROUNDS = 5
 """Posts of each writer in a phase."""
 POST_EVERY_S = 0.2
 LOOK_EVERY_S = 0.5
-QUIET_S = 3.0
-"""The end of each phase: surplus copies that are under way arrive and count."""
+QUIET_S = 1.5
+"""A phase ends after so long without a byte, so that its surplus copies count for it."""
 WAIT_S_MAX = 120.0
 
 
@@ -136,7 +136,12 @@ class Scenario:
                 if network.now() > self._start + WAIT_S_MAX:
                     raise TimeoutError(f"{name}: peer {peer} has {held} of {self._written}")
                 await network.sleep(LOOK_EVERY_S)
-        await network.sleep(QUIET_S)
+        before = None
+        while network.byte_count() != before:
+            if network.now() > self._start + WAIT_S_MAX:
+                raise TimeoutError(f"{name}: the peers do not stop sending")
+            before = network.byte_count()
+            await network.sleep(QUIET_S)
         byte_count = network.byte_count() - sum(phase.byte_count for phase in self._phases)
         self._phases.append(Phase(name, self._start, network.now(), byte_count))
         self._start = network.now()
