@@ -13,6 +13,7 @@ CONNECTIONS_MAX = 256  # open connections of any kind at once
 WRITE_BYTES_HIGH = 128 * 1024  # a pipe with more waiting is full: never above the brain's own mark,
 # or the brain would wait for a Drained that does not come
 WRITE_BYTES_LOW = 64 * 1024  # and has room again from here down
+UNSENT_BYTES_MAX = 64 * 1024  # in the kernel: news wait behind them, and no note takes them back
 QUEUED_BYTES_MAX = 16 << 20  # a peer that asks for more without reading is cut off
 RUN_BYTES_MAX = 512 * 1024  # one reading of messages for one peer
 SHORT_RUN = 8  # so many messages are read for a peer without a thread, to be quick

@@ -184,12 +184,15 @@ class Dialling:
         self.transports = transports
         self._failed = failed
         self._dials: dict[str, Dial] = {}
+        self._is_stopped = False
 
     def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
         """Dial an address; a dial of it that is under way is given up, and nobody hears of it.
 
         ``only``: the transports for this dial, in place of the usual ones.
         """
+        if self._is_stopped:  # the brain looks for successors of the links that are being closed
+            return
         self._give_up(address)
         dial = self._dials[address] = Dial(address, peer, self)
         dial.task = asyncio.get_running_loop().create_task(self._run(dial, only))
@@ -212,7 +215,8 @@ class Dialling:
                 self._give_up(dial.address)
 
     def stop(self) -> None:
-        """Give up all dials."""
+        """Give up all dials, and begin no more."""
+        self._is_stopped = True
         for address in list(self._dials):
             self._give_up(address)
 

@@ -5,6 +5,8 @@ closes with the first reason it was given.
 """
 
 import asyncio
+import socket
+from contextlib import suppress
 from typing import Protocol, cast
 
 from lichen.feed.message import FeedId
@@ -105,6 +107,10 @@ class Link(asyncio.Protocol):
             self._transport.abort()
             return
         self._transport.set_write_buffer_limits(limits.WRITE_BYTES_HIGH, limits.WRITE_BYTES_LOW)
+        with suppress(AttributeError, OSError):  # a tunnel, a Unix socket, a system without it
+            transport.get_extra_info("socket").setsockopt(
+                socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, limits.UNSENT_BYTES_MAX
+            )
         if not self.address:
             name = transport.get_extra_info("peername")
             self.address = f"{name[0]}:{name[1]}" if isinstance(name, tuple) else ""
