@@ -283,6 +283,7 @@ def news_are_not_offered(patch: Patch) -> None:
 
 def nothing_is_handed_over(patch: Patch) -> None:
     patch.setattr(Sources, "hand_over", lambda *_: False)
+    patch.setattr(EbtSession, "can_send", lambda *_: False)
 
 
 def a_replaced_source_is_not_told_to_stop(patch: Patch) -> None:

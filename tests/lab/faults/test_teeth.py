@@ -42,7 +42,7 @@ LIKELY_SEEDS = {
     "nobody_is_blamed_for_a_failed_audit": 5,
     "distrust_is_forgotten_with_the_run": 5,
     "an_audit_finds_nothing": 5,
-    "nothing_is_handed_over": 5,
+    "nothing_is_handed_over": 44,
     "stalls_are_not_looked_at": 9,
     "a_replaced_source_is_told_what_was_received": 11,
     "blocks_are_ignored_when_feeds_are_shared": 20,
