@@ -105,7 +105,7 @@ class World:
         self.event_count = self.step_count = 0
         self.steps_max = 0
         """Steps after which ``run`` gives up with ``TooLong``; 0 for never."""
-        self._heap: list[tuple[float, int, Callable[..., None], tuple[object, ...]]] = []
+        self._heap: list[tuple[float, int, Callable[..., object], tuple[object, ...]]] = []
         self._order = 0
         self._connection_last = self._dial_last = 0
         self._perform = Performer(self).handlers
@@ -118,12 +118,12 @@ class World:
 
     # Time
 
-    def at(self, at: float, action: Callable[..., None], *args: object) -> None:
+    def at(self, at: float, action: Callable[..., object], *args: object) -> None:
         """Do something at a time; what is due at the same time goes by order."""
         self._order += 1
         heappush(self._heap, (at, self._order, action, args))
 
-    def after(self, delay_s: float, action: Callable[..., None], *args: object) -> None:
+    def after(self, delay_s: float, action: Callable[..., object], *args: object) -> None:
         """Do something later."""
         self._order += 1
         heappush(self._heap, (self.now + delay_s, self._order, action, args))
