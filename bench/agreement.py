@@ -6,6 +6,7 @@ real time, so the machine should be idle.
 
 import argparse
 import asyncio
+import os
 import sys
 import tempfile
 from pathlib import Path
@@ -50,7 +51,8 @@ def main() -> int:
     lab = summarise([asyncio.run(simulated.play(seed)) for seed in SEEDS])
     runs = []
     for number in range(1, options.runs + 1):
-        print(f"real processes, run {number} of {options.runs}", file=sys.stderr)
+        load = os.getloadavg()[0]
+        print(f"real processes, run {number} of {options.runs}; load {load:.1f}", file=sys.stderr)
         with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
             runs.append(asyncio.run(processes.play(Path(folder))))
     rows = compare(summarise(runs), lab)
