@@ -17,7 +17,8 @@ from twins.records import Record
 from twins.scenario import Phase, measure
 
 TOLERANCE = 0.15
-SEEDS = range(1, 6)
+SEEDS = range(1, 16)
+"""The p99 after a cut depends on the path of a few posts, and differs much between seeds."""
 
 Figures = dict[str, dict[str, float]]
 """By phase and name."""
