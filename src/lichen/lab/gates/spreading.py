@@ -90,7 +90,9 @@ def _add_reader(world: World, authors: int, make_brain: MakeBrain) -> LabPeer:
 class Mesh:
     """Peers with ``LINKS`` random links each, who all carry the feeds of the first few."""
 
-    def __init__(self, seed: int, size: int, make_brain: MakeBrain) -> None:
+    def __init__(
+        self, seed: int, size: int, make_brain: MakeBrain, *, receipts: bool = True
+    ) -> None:
         world = self.world = World(seed, latency=_SameDelays(seed))
         world.ingest_s = WRITE_S
         self._watch = world.watcher = _Stopwatch()
@@ -104,6 +106,12 @@ class Mesh:
         for client, server in sorted(pairs):
             world.dial(world.peers[client], world.peers[server].address)
         world.run(SETTLE_S)
+        self._asks_receipts = receipts and make_brain is None
+        """As a running peer does: each neighbour sends an author its newest message back."""
+        if self._asks_receipts:
+            for author in world.peers[:AUTHORS]:
+                for connection in author.ends:
+                    world.tell(author, events.ReceiptRecalled(connection, 0))
         self.spread(WARM_ROUNDS)
 
     def spread(self, rounds: int) -> Outcome:
@@ -113,6 +121,8 @@ class Mesh:
         before = world.message_count
         for author in world.peers[:AUTHORS] * rounds:
             author.publish()
+            if self._asks_receipts:
+                world.tell(author, events.ReceiptsWanted())
             world.run(world.now + PAUSE_S)
         world.run(world.now + SETTLE_S)
         due = AUTHORS * rounds * (sum(peer.is_up for peer in world.peers) - 1)
