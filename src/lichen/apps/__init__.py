@@ -16,6 +16,7 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.bookmarks",
     "lichen.apps.moderation",
     "lichen.apps.git",
+    "lichen.apps.market",
     # One line for each app that comes with Lichen.
 )
 

@@ -1,0 +1,1 @@
+"""The neighbours' market: offers and needs, deals, and accounts."""

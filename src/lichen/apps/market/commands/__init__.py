@@ -1,0 +1,8 @@
+"""The market in a terminal."""
+
+from lichen.cli.app import Commands
+from lichen.cli.words import _
+
+COMMANDS = Commands(
+    {_("Write"): {"market": ("market", _("Market: offers, needs, deals and accounts."))}},
+)

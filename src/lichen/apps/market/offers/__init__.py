@@ -1,0 +1,1 @@
+"""Offers and needs: the public part of the market."""

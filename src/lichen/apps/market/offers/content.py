@@ -1,0 +1,136 @@
+"""The messages of an offer or need; see docs/market.md.
+
+The terms never change, so a deal that names an offer means the same to everybody. Strangers write
+these messages: an optional member of the wrong kind counts as absent. An unreadable price voids the
+offer, which would otherwise look like a gift.
+"""
+
+from collections.abc import Mapping
+
+import msgspec
+
+from lichen.apps.market.amounts import Amount, encode_amount, read_amount
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import is_blob_id
+from lichen.people.abouts import link_of
+from lichen.text.lines import clean_line
+
+OFFER, STATE, PROMISED = "market/offer", "market/offer-state", "market/promised"
+SIDES = ("have", "need")
+WAYS = ("give", "lend", "sell", "help")
+KINDS = ("food", "tools", "household", "clothes", "transport", "garden", "care", "learning")
+STATES = ("open", "closed")
+LINE_CHARACTERS_MAX = 120
+"""Characters of a title or an area: one line."""
+TEXT_CHARACTERS_MAX = 2_000
+"""Characters of a description: it fits into a message even if each must be escaped."""
+EPOCH_MS_MAX = 32_503_680_000_000
+"""The year 3000 begins: every earlier time can be written in every time zone."""
+DAY_MS = 86_400_000
+
+Content = dict[str, JsonValue]
+
+
+class Terms(msgspec.Struct, frozen=True, rename="camel"):
+    """What somebody has or needs. ``price`` is for all of it; ``from_ms``: not before then."""
+
+    side: str
+    title: str
+    way: str = "give"
+    kind: str = ""
+    text: str = ""
+    area: str = ""
+    image: BlobId | None = None
+    quantity: Amount | None = None
+    price: Amount | None = None
+    from_ms: int | None = None
+
+
+class Offer(Terms, frozen=True, kw_only=True):
+    """An offer or need, with what its author said of it last."""
+
+    id: MsgId
+    author: FeedId
+    created_ms: int
+    expires_ms: int
+    state: str = "open"
+    promises: tuple[str, ...] = ()
+    """The marks of the promises that stand. More than one is a double promise."""
+
+    def status(self, now_ms: float) -> str:
+        """Return ``closed``, ``promised``, ``expired`` or ``open``. A promise never expires."""
+        if self.state == "closed":
+            return "closed"
+        if self.promises:
+            return "promised"
+        return "expired" if self.expires_ms <= now_ms else "open"
+
+
+def title_of(content: Mapping[str, JsonValue]) -> str:
+    """Return the title in a content."""
+    return _line(content.get("title"))
+
+
+def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
+    """Return the terms of an offer; None if the content is no valid one."""
+    side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
+    title, image = title_of(content), link_of(content.get("image"))
+    price = read_amount(content.get("price"))
+    if side not in SIDES or way not in WAYS or not title or not parse_time(content.get("expires")):
+        return None
+    if price is None and content.get("price") is not None:
+        return None
+    return Terms(
+        side=str(side),
+        title=title,
+        way=str(way),
+        kind=str(kind) if kind in KINDS else "",
+        text=text[:TEXT_CHARACTERS_MAX].strip() if isinstance(text, str) else "",
+        area=_line(content.get("area")),
+        image=image if is_blob_id(image) else None,
+        quantity=read_amount(content.get("quantity")),
+        price=price,
+        from_ms=parse_time(content.get("from")),
+    )
+
+
+def parse_time(value: JsonValue) -> int | None:
+    """Return a time in milliseconds; None if the value is none."""
+    if isinstance(value, bool) or not isinstance(value, int | float):
+        return None
+    return int(value) if 1 <= value < EPOCH_MS_MAX else None
+
+
+def encode_offer(terms: Terms, expires_ms: int) -> Content:
+    """Return the content of an offer, without its empty members."""
+    content: Content = {
+        "type": OFFER,
+        "side": terms.side,
+        "title": terms.title,
+        "way": terms.way,
+        "kind": terms.kind,
+        "text": terms.text,
+        "area": terms.area,
+        "image": terms.image,
+        "quantity": encode_amount(terms.quantity) if terms.quantity else None,
+        "price": encode_amount(terms.price) if terms.price else None,
+        "from": terms.from_ms,
+        "expires": expires_ms,
+    }
+    return {name: value for name, value in content.items() if value}
+
+
+def encode_state(offer: MsgId, state: str, expires_ms: int) -> Content:
+    """Return the content that renews or closes an offer."""
+    return {"type": STATE, "offer": offer, "state": state, "expires": expires_ms}
+
+
+def encode_promise(offer: MsgId, promise: str, is_released: bool = False) -> Content:
+    """Return the public mark of a promise, or its release. ``promise`` must not show to whom."""
+    content: Content = {"type": PROMISED, "offer": offer, "promise": promise}
+    return {**content, "released": True} if is_released else content
+
+
+def _line(value: JsonValue) -> str:
+    return clean_line(value, LINE_CHARACTERS_MAX) if isinstance(value, str) else ""

@@ -1,0 +1,116 @@
+"""Offers and needs as the owner sees them. For any thread.
+
+Hiding, distance and the clock decide only what is listed. ``read_offers`` depends on none of them.
+"""
+
+import asyncio
+import sys
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import islice
+from typing import cast
+
+import msgspec
+
+from lichen.apps.market.offers.content import DAY_MS, Offer
+from lichen.apps.market.offers.view import OffersView
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.hiding.rules import Cause
+from lichen.words import N_
+
+REMINDER_MS = 3 * DAY_MS
+"""So long before its expiry the author is reminded of an offer: more than a weekend."""
+AUTHOR_OFFERS_MAX = 200
+"""Current offers of one person that are listed, the newest: nobody fills the list alone."""
+CHUNK_ROWS = 100
+"""Offers that are read in one go: a page, and some that turn out not to belong on it."""
+
+_OFFERS = """
+SELECT offer, state, expires_ms, (SELECT json_group_array(promise) FROM market_promises p
+    WHERE p.key = o.key AND p.author = o.author AND NOT is_released)
+FROM market_offers o WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
+"""
+_CURRENT = """
+SELECT key, author FROM (
+    SELECT key, author, received_no,
+        row_number() OVER (PARTITION BY author ORDER BY received_no DESC) AS place
+    FROM market_offers INDEXED BY market_offers_current
+    WHERE state = 'open' AND expires_ms > ? AND received_no IS NOT NULL)
+WHERE place <= ? AND received_no < ? ORDER BY received_no DESC
+"""
+_OWN = """
+SELECT key FROM market_offers WHERE author = ? AND received_no < ? ORDER BY received_no DESC
+"""
+_DUE = """
+SELECT key FROM market_offers o
+WHERE author = ? AND state = 'open' AND expires_ms <= ? AND received_no IS NOT NULL
+    AND NOT EXISTS (SELECT 1 FROM market_promises p
+        WHERE p.key = o.key AND p.author = o.author AND NOT is_released)
+ORDER BY expires_ms LIMIT ?
+"""
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the view holds what the log got last."""
+    await peer.folded(OffersView.name)
+
+
+async def open_offer(peer: Peer, key: object) -> Offer:
+    """Return the offer with an id. Raises ApiError."""
+    await folded(peer)
+    found = await asyncio.to_thread(read_offers, peer, [key] if is_msg_id(key) else [])
+    if not found:
+        raise ApiError(
+            "not-found",
+            N_("There is no such offer or need here."),
+            N_("It appears when the messages of its author have arrived and are indexed."),
+        )
+    return found.popitem()[1]
+
+
+def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
+    """Return those of some messages that are offers or needs."""
+    rows = cast("list[tuple[bytes, str, int, str]]", peer.views.read(_OFFERS, (as_list(keys),)))
+    offers = (
+        msgspec.structs.replace(
+            msgspec.json.decode(offer, type=Offer),
+            state=state,
+            expires_ms=expires_ms,
+            promises=tuple(sorted(msgspec.json.decode(promises))),
+        )
+        for offer, state, expires_ms, promises in rows
+    )
+    return {offer.id: offer for offer in offers}
+
+
+def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
+    """Yield all offers of the owner before a ``received_no``, the newest first."""
+    return _in_order(peer, peer.views.read(_OWN, (peer.id, before)))
+
+
+def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
+    """Yield what is neither over nor hidden, of the feeds that are kept, the newest first."""
+    circle = circle_of(peer, peer.id)
+    rows = peer.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, before))
+    near = (row for row in rows if peer.is_kept(FeedId(str(row[1]))))
+    return (offer for offer in _in_order(peer, near) if cause_of(circle, offer) is None)
+
+
+def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
+    """Return the owner's open offers that expire soon or have expired, the earliest first."""
+    return list(_in_order(peer, peer.views.read(_DUE, (peer.id, now_ms + REMINDER_MS, CHUNK_ROWS))))
+
+
+def cause_of(circle: Circle, offer: Offer) -> Cause | None:
+    """Return why an offer is hidden; None if it is not."""
+    return circle.cause_of(offer.author, {"text": f"{offer.title}\n{offer.text}"}, offer.id)
+
+
+def _in_order(peer: Peer, rows: Iterable[Sequence[object]]) -> Iterator[Offer]:
+    keys = (MsgId(str(row[0])) for row in rows)
+    while chunk := list(islice(keys, CHUNK_ROWS)):
+        found = read_offers(peer, chunk)
+        yield from (found[key] for key in chunk if key in found)
