@@ -1,0 +1,1 @@
+"""Accounts between neighbours: mutual credit in which an entry needs two signatures."""

@@ -1,0 +1,67 @@
+"""The messages of accounts; docs/market-accounts.md describes them.
+
+A content with a wrong number, unit or id is ignored whole, so all peers ignore the same ones.
+"""
+
+from decimal import Decimal
+
+from lichen.apps.market.amounts import encode_value, read_amount
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+
+ACCOUNT = "market/account"
+LIMIT = "market/account-limit"
+ENTRY = "market/entry"
+ANSWER = "market/entry-answer"
+TYPES = frozenset({ACCOUNT, LIMIT, ENTRY, ANSWER})
+LINE_CHARACTERS_MAX = 200
+"""Of a name or a note: it is one line of a statement."""
+
+Content = dict[str, JsonValue]
+
+
+def parse_thousandths(content: Content, name: str) -> int | None:
+    """Return a number of a content, zero or more, as tables keep it; None if it is none."""
+    plain = {"value": content.get(name), "unit": content.get("unit")}
+    amount = read_amount(plain, is_signed=True)
+    return None if amount is None or amount.value < 0 else amount.thousandths
+
+
+def parse_line(content: Content, name: str) -> str:
+    """Return a name or a note of a content; empty if it has none."""
+    text = content.get(name)
+    return text[:LINE_CHARACTERS_MAX] if isinstance(text, str) else ""
+
+
+def encode_account(unit: str, limit: Decimal, name: str = "") -> Content:
+    """Return the content that proposes an account to its readers."""
+    return _without_empty(type=ACCOUNT, unit=unit, limit=encode_value(limit), name=name)
+
+
+def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
+    """Return the content by which its author takes part up to a limit, or (None) does not."""
+    value = None if limit is None else encode_value(limit)
+    return {"type": LIMIT, "account": account, "unit": unit, "limit": value}
+
+
+def encode_entry(
+    account: MsgId, unit: str, payer: FeedId, payee: FeedId, amount: Decimal, **more: str | None
+) -> Content:
+    """Return the content that claims a payment. ``more``: ``note``, ``corrects``, ``deal``."""
+    value = encode_value(amount)
+    return _without_empty(
+        type=ENTRY, account=account, unit=unit, payer=payer, payee=payee, amount=value, **more
+    )
+
+
+def encode_answer(
+    account: MsgId, unit: str, entry: MsgId, confirms: bool, note: str = ""
+) -> Content:
+    """Return the content that confirms or disputes an entry, or by its author withdraws it."""
+    return _without_empty(
+        type=ANSWER, account=account, unit=unit, entry=entry, confirms=confirms, note=note
+    )
+
+
+def _without_empty(**members: JsonValue) -> Content:
+    return {name: value for name, value in members.items() if value not in ("", None)}

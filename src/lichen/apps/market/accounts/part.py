@@ -1,0 +1,11 @@
+"""What accounts add to the market."""
+
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.node.app import App
+from lichen.node.later import later
+
+PART = App(
+    name="market",
+    package="lichen.apps.market",
+    private_views=(AccountsView(),),
+)

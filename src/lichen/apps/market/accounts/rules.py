@@ -1,0 +1,91 @@
+"""Accounts and entries as values, and what may be signed. Everything here is pure.
+
+The books hold all that two people have signed. A limit decides only what a peer signs: feeds share
+no clock, so nobody could tell afterwards which entry was the one too many.
+"""
+
+from collections.abc import Collection
+from decimal import Decimal
+
+from msgspec import Struct
+
+from lichen.apps.market.amounts import Amount
+from lichen.feed.message import FeedId, MsgId
+
+STATES = ("claimed", "disputed", "withdrawn", "confirmed")
+"""Of all that was said about an entry, the last in this order counts. Tables keep the index."""
+ZERO = Decimal(0)
+
+
+class Account(Struct, frozen=True, rename="camel"):
+    """An account of two neighbours, a circle or a group."""
+
+    id: MsgId
+    book: str
+    """What stands for it in the tables."""
+    author: FeedId
+    name: str
+    unit: str
+    group: str | None
+    people: tuple[FeedId, ...]
+    """Who may take part."""
+    limits: dict[FeedId, Decimal | None]
+    """What each who has answered agrees to; None for who has declined or left."""
+    limit: Decimal | None
+    """How far a balance may go below zero; None until two take part."""
+    balances: dict[FeedId, Decimal]
+    """From confirmed entries. Their sum is zero."""
+
+    def has(self, feed: FeedId) -> bool:
+        """Tell whether somebody takes part."""
+        return self.limits.get(feed) is not None
+
+    def amount(self, value: Decimal) -> Amount:
+        """Return a number with the unit of the account."""
+        return Amount(value, self.unit)
+
+
+class Entry(Struct, frozen=True, rename="camel"):
+    """A payment that its payer or its payee has claimed."""
+
+    id: MsgId
+    account: MsgId
+    unit: str
+    author: FeedId
+    payer: FeedId
+    payee: FeedId
+    amount: Decimal
+    note: str
+    at_ms: int
+    """As its author says. It orders the statement and decides nothing."""
+    state: str
+    corrects: MsgId | None
+    deal: MsgId | None
+    reason: str
+    """Why it is disputed."""
+
+    def change_for(self, feed: FeedId) -> Decimal:
+        """Return what it adds to somebody's balance once it is confirmed."""
+        return {self.payee: self.amount, self.payer: -self.amount}.get(feed, ZERO)
+
+    @property
+    def is_open(self) -> bool:
+        """Tell whether it can still be confirmed or withdrawn."""
+        return self.state in {"claimed", "disputed"}
+
+
+def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
+    """Return the highest limit that all who take part agree to; None for fewer than two."""
+    stated = [limit for limit in limits if limit is not None]
+    return min(stated) if len(stated) > 1 else None
+
+
+def is_within_limit(balance: Decimal, reserved: Decimal, amount: Decimal, limit: Decimal) -> bool:
+    """Tell whether a payer can pay an amount besides what the signer's open claims reserve."""
+    return balance - reserved - amount >= -limit
+
+
+def corrected_amount(first: Entry, corrections: Collection[Entry]) -> Decimal:
+    """Return what an entry comes to with its confirmed corrections."""
+    changes = (each.change_for(first.payee) for each in corrections if each.state == "confirmed")
+    return sum(changes, first.amount)

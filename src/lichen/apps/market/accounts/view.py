@@ -1,0 +1,193 @@
+"""The books, folded from opened messages in any order.
+
+A message lands in the *book* that follows from the account it names, its unit and its readers. One
+with the wrong unit or from an outsider lands in a book that no account has, so no fold has to wait
+for the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
+when it becomes confirmed, which can happen once.
+"""
+
+from collections.abc import Sequence
+from functools import lru_cache
+from hashlib import blake2b
+
+import apsw
+
+from lichen.apps.market.accounts.content import (
+    ACCOUNT,
+    ANSWER,
+    ENTRY,
+    LIMIT,
+    TYPES,
+    Content,
+    parse_line,
+    parse_thousandths,
+)
+from lichen.feed.boxes.private_box import RECIPIENTS_MAX
+from lichen.feed.boxes.tangles import parse_tangle
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.store.views import FoldRow
+from lichen.words import N_
+
+PERIOD_BITS = 30
+"""Totals are kept for periods of twelve days, so an old balance needs few entries added up."""
+TIME_MS_MAX = 1 << 42
+"""The year 2109. It bounds the number of periods, whatever times people claim."""
+
+_ADD_TO_TOTALS = f"""
+    INSERT INTO market_totals VALUES
+        (new.book, new.payer, new.at_ms >> {PERIOD_BITS}, -new.amount),
+        (new.book, new.payee, new.at_ms >> {PERIOD_BITS}, new.amount)
+    ON CONFLICT DO UPDATE SET total = total + excluded.total;
+"""  # noqa: S608 (fixed texts)
+_SCHEMA = f"""
+CREATE TABLE market_accounts(
+    book TEXT PRIMARY KEY, key TEXT NOT NULL UNIQUE, author TEXT NOT NULL, name TEXT NOT NULL,
+    unit TEXT NOT NULL, readers TEXT NOT NULL) STRICT, WITHOUT ROWID;
+CREATE INDEX market_accounts_by_author ON market_accounts(author);
+CREATE TABLE market_limits(
+    book TEXT NOT NULL, member TEXT NOT NULL, sequence INTEGER NOT NULL, most INTEGER,
+    PRIMARY KEY (book, member)) STRICT, WITHOUT ROWID;
+CREATE INDEX market_limits_by_member ON market_limits(member);
+CREATE TABLE market_entries(
+    key TEXT NOT NULL UNIQUE, book TEXT NOT NULL, author TEXT NOT NULL, payer TEXT NOT NULL,
+    payee TEXT NOT NULL, amount INTEGER NOT NULL, note TEXT NOT NULL, at_ms INTEGER NOT NULL,
+    corrects TEXT, deal TEXT, state INTEGER NOT NULL,
+    asked TEXT AS (iif(author = payer, payee, payer))) STRICT;
+CREATE INDEX market_entries_by_time ON market_entries(book, at_ms, key);
+CREATE INDEX market_entries_asked ON market_entries(book, asked) WHERE state = 0;
+CREATE INDEX market_entries_open ON market_entries(book, author) WHERE state < 2;
+CREATE INDEX market_entries_corrects ON market_entries(corrects, book) WHERE corrects NOT NULL;
+CREATE INDEX market_entries_deal ON market_entries(deal) WHERE deal NOT NULL;
+CREATE TABLE market_answers(
+    entry TEXT NOT NULL, book TEXT NOT NULL, author TEXT NOT NULL, confirms INTEGER NOT NULL,
+    note TEXT NOT NULL, PRIMARY KEY (entry, book, author, confirms)) STRICT, WITHOUT ROWID;
+CREATE TABLE market_totals(
+    book TEXT NOT NULL, member TEXT NOT NULL, period INTEGER NOT NULL, total INTEGER NOT NULL,
+    PRIMARY KEY (book, member, period)) STRICT, WITHOUT ROWID;
+CREATE TABLE market_group_names(
+    group_id TEXT PRIMARY KEY, at_ms INTEGER NOT NULL, name TEXT NOT NULL) STRICT, WITHOUT ROWID;
+
+CREATE TRIGGER market_entered AFTER INSERT ON market_entries WHEN new.state = 3
+BEGIN {_ADD_TO_TOTALS} END;
+CREATE TRIGGER market_confirmed AFTER UPDATE OF state ON market_entries
+WHEN new.state = 3 AND old.state < 3
+BEGIN {_ADD_TO_TOTALS} END;
+CREATE TRIGGER market_answered AFTER INSERT ON market_answers BEGIN
+    UPDATE market_entries
+    SET state = max(state,
+        iif(new.author = author, iif(new.confirms, 0, 2), iif(new.confirms, 3, 1)))
+    WHERE key = new.entry AND book = new.book AND new.author IN (payer, payee);
+END;
+"""  # noqa: S608 (fixed texts)
+_ADD_ACCOUNT = "INSERT INTO market_accounts VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
+_SET_LIMIT = """
+INSERT INTO market_limits VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE
+SET sequence = excluded.sequence, most = excluded.most WHERE excluded.sequence > sequence
+"""
+_ADD_ANSWER = """
+INSERT INTO market_answers VALUES (?, ?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET note = max(note, excluded.note)
+"""
+_ADD_ENTRY = """
+INSERT INTO market_entries VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, (
+    SELECT ifnull(max(iif(author = ?3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
+    FROM market_answers WHERE entry = ?1 AND book = ?2 AND +author IN (?4, ?5)))
+ON CONFLICT DO NOTHING
+"""
+_SET_GROUP_NAME = """
+INSERT INTO market_group_names VALUES (?, ?, ?) ON CONFLICT DO UPDATE
+SET at_ms = excluded.at_ms, name = excluded.name
+WHERE (excluded.at_ms, excluded.name) > (at_ms, name)
+"""
+
+_Values = tuple[str | int | None, ...]
+
+
+class AccountsView:
+    """Accounts, the limits of their members, entries, answers and totals."""
+
+    name = "market_accounts"
+    title = N_("Accounts")
+    version = 1
+    types = TYPES | {"about"}
+    schema = _SCHEMA
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add messages to their books."""
+        entries: list[_Values | None] = []
+        answers: list[_Values | None] = []
+        for row in rows:
+            content = row.content
+            if not isinstance(content, dict):
+                continue
+            if row.type == "about":
+                _name_group(db, row, content)
+                continue
+            readers = row.group or _people(read_recps(content.get("recps")), row.feed)
+            account = row.key if row.type == ACCOUNT else content.get("account")
+            unit = content.get("unit")
+            if not (readers and isinstance(account, str) and isinstance(unit, str)):
+                continue
+            book = _book(account, unit, readers)
+            if row.type == ENTRY:
+                entries.append(_entry(row, content, book, readers))
+            elif row.type == ANSWER:
+                answers.append(_answer(row, content, book))
+            else:
+                most = parse_thousandths(content, "limit")
+                if most is not None or (row.type == LIMIT and content.get("limit", 0) is None):
+                    db.execute(_SET_LIMIT, (book, row.feed, row.sequence, most))
+                if most is not None and row.type == ACCOUNT:
+                    name = parse_line(content, "name")
+                    db.execute(_ADD_ACCOUNT, (book, row.key, row.feed, name, unit, readers))
+        # In this order most entries are written once, with their last state.
+        db.executemany(_ADD_ANSWER, filter(None, answers))
+        db.executemany(_ADD_ENTRY, filter(None, entries))
+
+
+@lru_cache(64)
+def _people(recps: tuple[str, ...], author: str) -> str:
+    """Return the readers of a message to people. Naming a group without its key gives none."""
+    people = sorted({*recps, author})
+    is_valid = 1 < len(people) <= RECIPIENTS_MAX and all(map(is_feed_id, people))
+    return " ".join(people) if is_valid else ""
+
+
+@lru_cache(64)
+def _book(account: str, unit: str, readers: str) -> str:
+    return blake2b(f"{account}\n{unit}\n{readers}".encode(), digest_size=16).hexdigest()
+
+
+def _time_of(row: FoldRow) -> int:
+    return int(min(max(row.timestamp, 0), TIME_MS_MAX))
+
+
+def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values | None:
+    payer, payee = content.get("payer"), content.get("payee")
+    corrects, deal = content.get("corrects"), content.get("deal")
+    amount = parse_thousandths(content, "amount")
+    if not (amount and is_feed_id(payer) and is_feed_id(payee)):
+        return None
+    if (row.feed == payer) == (row.feed == payee):
+        return None
+    if row.group is None and not (payer in readers and payee in readers):
+        return None
+    if not ((corrects is None or is_msg_id(corrects)) and (deal is None or is_msg_id(deal))):
+        return None
+    note = parse_line(content, "note")
+    return row.key, book, row.feed, payer, payee, amount, note, _time_of(row), corrects, deal
+
+
+def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
+    entry, confirms = content.get("entry"), content.get("confirms")
+    if not (is_msg_id(entry) and isinstance(confirms, bool)):
+        return None
+    return entry, book, row.feed, confirms, parse_line(content, "note")
+
+
+def _name_group(db: apsw.Connection, row: FoldRow, content: Content) -> None:
+    """Keep what a group is called, by which people choose it for an account."""
+    tangle, name = parse_tangle(content, "group"), parse_line(content, "name")
+    if row.group and tangle and name and content.get("about") in (row.group, tangle.root):
+        db.execute(_SET_GROUP_NAME, (row.group, _time_of(row), name))
