@@ -8,4 +8,8 @@ PART = App(
     name="market",
     package="lichen.apps.market",
     private_views=(AccountsView(),),
+    private_path=later("lichen.apps.market.accounts.pages:path_of_message"),
+    methods=later("lichen.apps.market.accounts.service:METHODS"),
+    pages=later("lichen.apps.market.accounts.pages:PAGES"),
+    watches=later("lichen.apps.market.accounts.pages:WATCHES"),
 )

@@ -5,9 +5,7 @@ from collections.abc import Collection, Iterator
 from decimal import Decimal
 from typing import Any
 
-from msgspec import Struct
-
-from lichen.apps.market.accounts.rules import STATES, ZERO, Account, Entry, agreed_limit
+from lichen.apps.market.accounts.rules import STATES, ZERO, Account, Entry, Statement, agreed_limit
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
 from lichen.feed.message import FeedId, MsgId
@@ -43,19 +41,6 @@ _PROPOSED = """
 SELECT key FROM market_accounts a WHERE author = ?1 AND (readers GLOB '%*' OR instr(readers, ?2))
 AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2) LIMIT ?3
 """
-
-
-class Statement(Struct, frozen=True):
-    """A page of an account, newest first."""
-
-    account: Account
-    entries: list[Entry]
-    balances: dict[MsgId, Decimal]
-    """The owner's balance after each entry that changed it."""
-    waiting: list[Entry]
-    """Entries of any page that wait for the owner's answer, and the owner's open claims."""
-    older: MsgId | None
-    """The entry after which the next page begins."""
 
 
 async def folded(peer: Peer) -> None:

@@ -74,6 +74,19 @@ class Entry(Struct, frozen=True, rename="camel"):
         return self.state in {"claimed", "disputed"}
 
 
+class Statement(Struct, frozen=True):
+    """A page of an account, newest first."""
+
+    account: Account
+    entries: list[Entry]
+    balances: dict[MsgId, Decimal]
+    """The owner's balance after each entry that changed it."""
+    waiting: list[Entry]
+    """Entries of any page that wait for the owner's answer, and the owner's open claims."""
+    older: MsgId | None
+    """The entry after which the next page begins."""
+
+
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
     """Return the highest limit that all who take part agree to; None for fewer than two."""
     stated = [limit for limit in limits if limit is not None]

@@ -17,12 +17,13 @@ from lichen.node.peer import Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
+INDEXING_S_MAX = 10
+"""How long a step waits for complete books: a person is waiting, too."""
 
-def read_typed(
-    text: str, language: str, unit: str | None, *, may_be_zero: bool = True
-) -> amounts.Amount:
+
+def read_typed(text: str, language: str, unit: str | None) -> amounts.Amount:
     """Return the one amount that a text means; two readings are shown back."""
-    found = amounts.parse_amount(text, language, unit, may_be_zero=may_be_zero)
+    found = amounts.parse_amount(text, language, unit, may_be_zero=True)
     if isinstance(found, amounts.Ambiguous):
         raise ApiError("usage", amounts.question_of(found, language))
     if isinstance(found, amounts.Unreadable):
@@ -114,14 +115,17 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
 async def _whole_books(peer: Peer) -> AsyncIterator[None]:
     """Take one step at a time, and none on books that lack a part of the log."""
     async with peer.alone(AccountsView.name):
-        newest = peer.log.last_received_no()
+        newest, views = peer.log.last_no, peer.private.views
         await reading.folded(peer)
-        parts = peer.private.views.folded(AccountsView.name)
-        if newest and not any(first <= 1 and newest <= last for first, last in parts):
-            raise ApiError(
-                "locked", N_("Accounts are still being indexed."), N_("Try again when it is done.")
-            )
-        yield
+        for _ in range(10 * INDEXING_S_MAX):
+            parts = views.folded(AccountsView.name)
+            if not newest or any(first <= 1 and newest <= last for first, last in parts):
+                yield
+                return
+            await asyncio.sleep(0.1)
+    raise ApiError(
+        "refused", N_("Accounts are still being indexed."), N_("Try again when it is done.")
+    )
 
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:

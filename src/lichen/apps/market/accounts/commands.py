@@ -1,0 +1,239 @@
+"""``market account``: accounts in a terminal."""
+
+from decimal import Decimal
+
+import click
+import msgspec
+
+from lichen.apps.market.accounts.rules import Account, Entry, Statement
+from lichen.apps.market.amounts import format_amount
+from lichen.cli.command import OPENS_DATA, command, limit_option, section
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.private_groups import find_group
+from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.terminal import short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+
+FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
+_STATES = {
+    "claimed": _("claimed"),
+    "confirmed": _("confirmed"),
+    "disputed": _("disputed"),
+    "withdrawn": _("withdrawn"),
+}
+_account = click.argument("key", metavar="ACCOUNT")
+_entry = click.argument("key", metavar="ENTRY")
+_note = click.argument("note", required=False)
+_person = click.option(
+    "--with", "person", metavar="PERSON", help=_("In a common account, name the other person.")
+)
+
+
+@command("list", examples=("lichen market account list",))
+async def list_command(session: Session) -> None:
+    """List your accounts and those proposed to you."""
+    async with session.client() as client:
+        found = list_member(await client.call("market.accounts.list"))
+        own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
+        accounts = msgspec.convert(found, list[Account])
+        await names.learn(feed for each in accounts for feed in each.people)
+        await tell_missing(session.out, client)
+    if not found:
+        session.out.words(_("No accounts yet. Propose one: lichen market account new"))
+    elif session.out.is_json:
+        for plain in found:
+            session.out.line_of_json(plain)
+    else:
+        rows = [
+            (
+                short_id(each.id),
+                _told(each, each.balances.get(own)),
+                _told(each, each.limit) if each.has(own) else _limit_of(each, own),
+                each.name or ", ".join(names.name(feed) for feed in each.people if feed != own),
+            )
+            for each in accounts
+        ]
+        session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
+
+
+@command("show", examples=("lichen market account show %Kwa6Ey",), exits=FINDS)
+@_account
+@click.option("--after", metavar="ENTRY", help=_("Continue the list after this entry."))
+@limit_option(30)
+async def show_command(session: Session, key: str, after: str | None, limit: int) -> None:
+    """Show the balances and the statement of an account."""
+    async with session.client() as client:
+        asked: JsonValue = {
+            "id": await resolve(client, key, MESSAGE),
+            "after": after and await resolve(client, after, MESSAGE),
+            "limit": limit,
+        }
+        plain = await client.call("market.accounts.statement", asked)
+        statement, names, out = msgspec.convert(plain, Statement), Names(client), session.out
+        account = statement.account
+        await names.learn(account.balances)
+        await tell_missing(out, client)
+    if out.is_json:
+        out.line_of_json(plain)
+        return
+    members = [
+        (names.name(feed), _told(account, balance), _limit_of(account, feed))
+        for feed, balance in account.balances.items()
+    ]
+    out.table((_("Name"), _("Balance"), _("Limit")), members)
+    if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
+        out.raw(b"\n")
+        header = ("ID", _("When"), _("Payer"), _("Payee"), _("Amount"), _("State"))
+        rows = [_row(statement, entry, names) for entry in entries]
+        out.table((*header, _("Your balance"), _("What for")), rows)
+    if statement.older:
+        out.words(f"{_('Older entries')}: --after {statement.older}")
+
+
+@command(
+    "new",
+    examples=(
+        'lichen market account new "10 h" @Xq3bTz',
+        'lichen market account new "100 credit" --group Allotments',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("limit")
+@click.argument("people", metavar="[PERSON]...", nargs=-1)
+@click.option("--group", metavar="GROUP", help=_("Or a private group"))
+@click.option("--name", metavar="TEXT", help=_("Name of the account (optional)"))
+async def new_command(
+    session: Session, limit: str, people: tuple[str, ...], group: str | None, name: str | None
+) -> None:
+    """Propose a private account and print its id.
+
+    LIMIT is the most that anybody may owe. Its unit becomes the unit of the account.
+    """
+    async with session.client() as client:
+        asked: JsonValue = {
+            "people": [await resolve(client, each, FEED) for each in people],
+            "group": group and text_member(await find_group(client, group), "id"),
+            "limit": limit,
+            "name": name,
+            "language": WORDS.language,
+        }
+        written = await client.call("market.accounts.propose", asked)
+    session.out.value(written, text_member(written, "id"))
+
+
+@command("agree", examples=('lichen market account agree %Kwa6Ey "10 h"',), exits=PUBLISHES)
+@_account
+@click.argument("limit")
+async def agree_command(session: Session, **given: str | None) -> None:
+    """Take part in an account, or change your limit. The lowest limit applies."""
+    await _write(session, "agree", given)
+
+
+@command("leave", examples=("lichen market account leave %Kwa6Ey",), exits=PUBLISHES)
+@_account
+async def leave_command(session: Session, **given: str | None) -> None:
+    """Decline an account, or leave it when your balance is zero."""
+    await _write(session, "leave", given)
+
+
+@command("pay", examples=('lichen market account pay %Kwa6Ey 1.5h "Hedge"',), exits=PUBLISHES)
+@_account
+@click.argument("amount")
+@_note
+@_person
+async def pay_command(session: Session, **given: str | None) -> None:
+    """Pay for something that you got. Your balance goes down."""
+    await _write(session, "pay", given)
+
+
+@command("charge", examples=('lichen market account charge %Kwa6Ey 2h "Roof"',), exits=PUBLISHES)
+@_account
+@click.argument("amount")
+@_note
+@_person
+async def charge_command(session: Session, **given: str | None) -> None:
+    """Charge for something that you gave. Your balance goes up."""
+    await _write(session, "charge", given)
+
+
+@command("confirm", examples=("lichen market account confirm %p0Lm2c",), exits=PUBLISHES)
+@_entry
+async def confirm_command(session: Session, **given: str | None) -> None:
+    """Confirm an entry. After that only a correction can change it."""
+    await _write(session, "confirm", given)
+
+
+@command("dispute", examples=('lichen market account dispute %p0Lm2c "Twice"',), exits=PUBLISHES)
+@_entry
+@_note
+async def dispute_command(session: Session, **given: str | None) -> None:
+    """Dispute an entry, or withdraw your own."""
+    await _write(session, "dispute", given)
+
+
+@command("correct", examples=("lichen market account correct %p0Lm2c 1h",), exits=PUBLISHES)
+@_entry
+@click.argument("amount")
+@_note
+async def correct_command(session: Session, **given: str | None) -> None:
+    """Give the right amount of a confirmed entry. The difference becomes a new entry."""
+    await _write(session, "correct", given)
+
+
+async def _write(session: Session, act: str, given: dict[str, str | None]) -> None:
+    async with session.client() as client:
+        key = await resolve(client, given.pop("key") or "", MESSAGE)
+        asked: dict[str, JsonValue] = {**given, "id": key, "language": WORDS.language}
+        if person := given.get("person"):
+            asked["person"] = await resolve(client, person, FEED)
+        written = await client.call(f"market.accounts.{act}", asked)
+    session.out.value(written, text_member(written, "id"))
+    if "amount" in given:
+        session.out.words(_("An entry counts once the other person confirms it."))
+
+
+def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
+    notes = (entry.corrects and _("Correction"), entry.note, entry.reason)
+    return (
+        short_id(entry.id),
+        WORDS.moment(entry.at_ms / 1000),
+        names.name(entry.payer),
+        names.name(entry.payee),
+        _told(statement.account, entry.amount),
+        _STATES[entry.state],
+        _told(statement.account, statement.balances.get(entry.id)),
+        ": ".join(filter(None, notes)),
+    )
+
+
+def _limit_of(account: Account, feed: FeedId) -> str:
+    if account.has(feed):
+        return _told(account, account.limits[feed])
+    return _("not taking part") if feed in account.limits else _("not agreed yet")
+
+
+def _told(account: Account, value: Decimal | None) -> str:
+    return "-" if value is None else format_amount(account.amount(value), WORDS)
+
+
+COMMANDS = (
+    section(
+        "account",
+        _("Keep count of hours, credit or money with neighbours."),
+        list_command,
+        show_command,
+        new_command,
+        agree_command,
+        leave_command,
+        pay_command,
+        charge_command,
+        confirm_command,
+        dispute_command,
+        correct_command,
+    ),
+)

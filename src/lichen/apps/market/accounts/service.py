@@ -1,0 +1,125 @@
+"""The methods ``market.accounts.*``. Each takes one object; see docs/market-accounts.md."""
+
+import asyncio
+from decimal import Decimal
+
+from lichen.apps.market import amounts
+from lichen.apps.market.accounts import reading, writing
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.node.app import Call, answer, to_json
+from lichen.node.errors import ApiError
+from lichen.words import LANGUAGES, N_
+
+PAGE_MAX = 200
+"""Entries of one call: they fit into a packet of the local socket."""
+
+
+async def list_accounts(call: Call) -> JsonValue:
+    """Return the owner's accounts."""
+    await reading.folded(call.peer)
+    return to_json(await asyncio.to_thread(reading.accounts_of, call.peer))
+
+
+async def statement(call: Call) -> JsonValue:
+    """Return a page of an account: ``{id, after, limit}``."""
+    peer, limit = call.peer, call.options().get("limit")
+    account = await reading.open_account(peer, _text(call, "id"))
+    after = await reading.open_entry(peer, key) if (key := _text(call, "after")) else None
+    count = max(1, min(limit, PAGE_MAX)) if isinstance(limit, int) else reading.PAGE_ENTRIES
+    return to_json(await asyncio.to_thread(reading.statement_of, peer, account, after, count))
+
+
+async def propose(call: Call) -> JsonValue:
+    """Propose an account: ``{people | group, limit, name}``."""
+    given = call.options().get("people") or []
+    people = [each for each in given if is_feed_id(each)] if isinstance(given, list) else []
+    if people != given:
+        raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
+    group, name, limit = _text(call, "group"), _text(call, "name"), _amount(call, "limit", None)
+    return {"id": await writing.propose(call.peer, people, group, limit, name)}
+
+
+async def agree(call: Call) -> JsonValue:
+    """Take part in an account, or change the limit that the owner agrees to: ``{id, limit}``."""
+    account = await reading.open_account(call.peer, _text(call, "id"))
+    limit = _amount(call, "limit", account.unit).value
+    return {"id": await writing.set_limit(call.peer, account.id, limit)}
+
+
+async def leave(call: Call) -> JsonValue:
+    """Decline or leave an account: ``{id}``."""
+    return {"id": await writing.set_limit(call.peer, MsgId(_text(call, "id")), None)}
+
+
+async def pay(call: Call) -> JsonValue:
+    """Claim that the owner pays somebody: ``{id, person, amount, note}``."""
+    key, other, amount = await _payment(call)
+    peer, note = call.peer, _text(call, "note")
+    return {"id": await writing.record(peer, key, peer.id, other, amount, note)}
+
+
+async def charge(call: Call) -> JsonValue:
+    """Claim that somebody pays the owner: ``{id, person, amount, note}``."""
+    key, other, amount = await _payment(call)
+    peer, note = call.peer, _text(call, "note")
+    return {"id": await writing.record(peer, key, other, peer.id, amount, note)}
+
+
+async def confirm(call: Call) -> JsonValue:
+    """Confirm an entry: ``{id}``."""
+    return {"id": await writing.answer(call.peer, MsgId(_text(call, "id")), confirms=True)}
+
+
+async def dispute(call: Call) -> JsonValue:
+    """Dispute an entry, or withdraw an own one: ``{id, note}``."""
+    key, note = MsgId(_text(call, "id")), _text(call, "note")
+    return {"id": await writing.answer(call.peer, key, confirms=False, note=note)}
+
+
+async def correct(call: Call) -> JsonValue:
+    """Claim the right amount of a confirmed entry: ``{id, amount, note}``."""
+    entry = await reading.open_entry(call.peer, _text(call, "id"))
+    amount = _amount(call, "amount", entry.unit).value
+    return {"id": await writing.correct(call.peer, entry.id, amount, _text(call, "note"))}
+
+
+async def _payment(call: Call) -> tuple[MsgId, FeedId, Decimal]:
+    account = await reading.open_account(call.peer, _text(call, "id"))
+    named = FeedId(_text(call, "person"))
+    others = [named] if named else [feed for feed in account.people if feed != call.peer.id]
+    if len(others) != 1:
+        raise ApiError("usage", N_("In a common account, name the other person."))
+    return account.id, others[0], _amount(call, "amount", account.unit).value
+
+
+def _amount(call: Call, name: str, unit: str | None) -> amounts.Amount:
+    """Read ``{value, unit}`` of a program, or what a person typed in a ``language``."""
+    language = given if (given := _text(call, "language")) in LANGUAGES else "en"
+    exact = amounts.read_amount(call.options().get(name), is_signed=True)
+    text = amounts.typed(exact, language) if exact else _text(call, name)
+    return writing.read_typed(
+        f"{text} x" if exact and exact.unit == "one" else text, language, unit
+    )
+
+
+def _text(call: Call, name: str) -> str:
+    given = call.options().get(name)
+    if given is not None and not isinstance(given, str):
+        raise ApiError("usage", N_("{name} must be a text.", name=name))
+    return given or ""
+
+
+METHODS = {
+    "market.accounts.list": answer(list_accounts),
+    "market.accounts.statement": answer(statement),
+    "market.accounts.propose": answer(propose),
+    "market.accounts.agree": answer(agree),
+    "market.accounts.leave": answer(leave),
+    "market.accounts.pay": answer(pay),
+    "market.accounts.charge": answer(charge),
+    "market.accounts.confirm": answer(confirm),
+    "market.accounts.dispute": answer(dispute),
+    "market.accounts.correct": answer(correct),
+}
