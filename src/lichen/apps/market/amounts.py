@@ -57,6 +57,8 @@ _NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
 }
 _NAMES |= {"€": "EUR", "euro": "EUR", "يورو": "EUR", "£": "GBP", "r$": "BRL", "us$": "USD"}
+_DOLLARS = frozenset({"ARS", "AUD", "CAD", "CLP", "COP", "HKD", "MXN", "NZD", "SGD", "USD", "UYU"})
+"""Currencies that are written ``$``. The sign alone does not say which one is meant."""
 _CURRENCY = re.compile("[A-Z]{3}")
 _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
 _TYPED = re.compile(r"([^\d.,]*)([.,]?\d(?:[\d.,:/' ]*\d)?)(?:[.,]-)?(.*)")
@@ -123,14 +125,7 @@ def encode_amount(amount: Amount) -> dict[str, JsonValue]:
 
 def convert(amount: Amount, unit: str) -> Amount | Unreadable:
     """Return an amount in another unit of its dimension, if that is exact."""
-    if amount.unit == unit:
-        return amount
-    old, new = UNITS.get(amount.unit), UNITS.get(unit)
-    if old is None or new is None or old.dimension != new.dimension:
-        return Unreadable(
-            N_("This is counted in {unit}, not {other}.", unit=unit, other=amount.unit)
-        )
-    return _exact(Fraction(amount.value) * old.size / new.size, unit)
+    return _exact(Fraction(amount.value), amount.unit, unit, "en")
 
 
 def parse_unit(text: str) -> str | None:
@@ -158,11 +153,12 @@ def parse_amount(
         return Unreadable(N_("An amount must be more than zero."))
     name = f"{found[1].removeprefix('+')} {found[3]}".strip()
     named = parse_unit(name) if name else unit or "one"
+    if name == "$" and unit in _DOLLARS:
+        named = unit
     if named is None:
         units = ", ".join([*list(UNITS)[1:], "EUR", "USD", "…"])
         return Unreadable(N_("“{name}” is no unit. Use: {units}", name=name, units=units))
-    results = [_exact(value, named) for value in values]
-    results = [convert(r, unit or named) if isinstance(r, Amount) else r for r in results]
+    results = [_exact(value, named, unit or named, language) for value in values]
     amounts = tuple(dict.fromkeys(each for each in results if isinstance(each, Amount)))
     return Ambiguous(amounts) if len(amounts) > 1 else results[0]
 
@@ -226,11 +222,18 @@ def _readings(number: str, mark: str) -> list[Fraction]:
     return list(dict.fromkeys(values))
 
 
-def _exact(value: Fraction, unit: str) -> Amount | Unreadable:
+def _exact(value: Fraction, named: str, unit: str, language: str) -> Amount | Unreadable:
+    """Return so much of a named unit in another one."""
+    if named != unit:
+        old, new = UNITS.get(named), UNITS.get(unit)
+        if old is None or new is None or old.dimension != new.dimension:
+            return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=named))
+        value = value * old.size / new.size
     if abs(value) > VALUE_MAX:
         return Unreadable(N_("An amount can be at most {most}.", most=VALUE_MAX))
     if (value * SCALE).denominator != 1:
-        return Unreadable(N_("This needs more than three decimal places. Round it."))
+        near = typed(amount_of(round(value * SCALE) or 1, unit), language)
+        return Unreadable(N_("Use at most three decimal places, such as {near}.", near=near))
     return amount_of(int(value * SCALE), unit)
 
 

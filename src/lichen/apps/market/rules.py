@@ -119,7 +119,7 @@ class Resource(Struct, frozen=True):
 
 
 class Refused(Struct, frozen=True):
-    """Why an event has no effect. ``docs/valueflows.md`` lists the reasons."""
+    """Why an event has no effect. ``docs/market-rules.md`` lists the reasons."""
 
     reason: str
     about: tuple[str, ...] = ()
@@ -227,12 +227,13 @@ def _check_resources(
         if found and event.quantity and found.unit != event.quantity.unit and not is_package:
             return Refused("unit", (found.unit, event.quantity.unit))
     source, target = resources.get(event.resource), resources.get(event.to_resource)
+    if action.implies == "all" and action.creates:  # what is produced goes to the receiver's stock
+        source, target = None, source
     value = event.quantity.value if event.quantity else 0
-    is_taken_back = value < 0 and target is not None
-    if (source or target) and (event.author or event.provider) != (
-        event.receiver if is_taken_back else event.provider
-    ):
-        return Refused("not-theirs", (event.to_resource if is_taken_back else event.resource,))
+    # Whoever loses something must sign. A negative correction takes from the receiver.
+    loser = event.receiver if value < 0 and target else event.provider
+    if (source or target) and (event.author or event.provider) != loser:
+        return Refused("not-theirs")
     if source and not _may_change(event.provider, source, action):
         return Refused("not-theirs", (source.id,))
     if target and target is not source:

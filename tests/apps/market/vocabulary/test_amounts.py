@@ -1,0 +1,121 @@
+"""Amounts as people type them, and as messages hold them."""
+
+from decimal import Decimal
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from lichen.apps.market import amounts
+from lichen.apps.market.amounts import Ambiguous, Amount, Unreadable, parse_amount
+from lichen.words import LANGUAGES, words_for
+
+
+def amount(text: str) -> Amount:
+    value, unit = text.split()
+    return Amount(Decimal(value), unit)
+
+
+@pytest.mark.parametrize(
+    ("language", "text", "meant"),
+    [
+        ("de", "1,5 h", "1.5 h"),
+        ("de", "0.5 Std.", "0.5 h"),
+        ("de", "1.234,50 €", "1234.5 EUR"),
+        ("de", "20,- Euro", "20 EUR"),
+        ("de", "1'200 chf", "1200 CHF"),
+        ("en", "1.5h", "1.5 h"),
+        ("en", "½ kg", "0.5 kg"),
+        ("en", "1½ Hours", "1.5 h"),
+        ("en", "1 3/4 l", "1.75 l"),
+        ("en", "1:30", "1.5 h"),
+        ("en", "1 h 15 min", "1.25 h"),
+        ("en", "£.50", "0.5 GBP"),
+        ("en", '\ufeff"3"\r\n', "3 one"),
+        ("en", "12 m²", "12 m2"),
+        ("en", "1,000,000 credits", "1000000 credit"),
+        ("fr", "1\u202f200,5 kWh", "1200.5 kWh"),
+        ("fr", "2h30", "2.5 h"),
+        ("pt", "R$ 12,90", "12.9 BRL"),
+        ("ar", "\u200f\u0661\u066b\u0665 ساعة", "1.5 h"),
+    ],
+)
+def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
+    assert parse_amount(text, language) == amount(meant)
+
+
+@pytest.mark.parametrize(
+    ("language", "text", "question"),
+    [
+        ("de", "1.5h", "1,5 h or 15 h"),
+        ("en", "1,5 h", "1.5 h or 15 h"),
+        ("de", "1.500 €", "1500 EUR or 1,5 EUR"),
+        ("en", "1.125 kg", "1.1250 kg or 1125 kg"),
+    ],
+)
+def test_two_readings_are_shown_back(language: str, text: str, question: str) -> None:
+    found = parse_amount(text, language)
+    assert isinstance(found, Ambiguous)
+    assert question in amounts.question_of(found, language)
+
+
+@pytest.mark.parametrize(
+    ("texts", "cause"),
+    [
+        (["", "NaN", "1/0", "1.2.3", "1 5", "10²", "9" * 5000], "Write an amount"),
+        (["-1", "\u22122 h", "0", "€-5"], "more than zero"),
+        (["1000000000"], "at most"),
+        (["⅓ kg", "0.0001", "1,2345"], "decimal places"),
+        (["1e9", "2 cup", "2 ms", "$5", "2-3 h"], "no unit"),
+    ],
+)
+def test_a_refusal_names_its_cause(texts: list[str], cause: str) -> None:
+    for text in texts:
+        found = parse_amount(text, "en")
+        assert isinstance(found, Unreadable), text
+        assert cause in found.reason, text
+
+
+def test_an_expected_unit_is_assumed_converted_or_named() -> None:
+    assert parse_amount("2", "en", "h") == amount("2 h")
+    assert parse_amount("90 min", "en", "h") == amount("1.5 h")
+    assert parse_amount("1:20", "en", "min") == amount("80 min")
+    assert parse_amount("$5", "en", "CAD") == amount("5 CAD")
+    assert parse_amount("0", "en", "h", may_be_zero=True) == amount("0 h")
+    assert parse_amount("2 kg", "en", "h") == Unreadable("This is counted in h, not kg.")
+    assert isinstance(parse_amount("2 USD", "en", "EUR"), Unreadable)
+    assert "0,333 h" in parse_amount("20 min", "de", "h").reason
+
+
+def test_a_message_holds_a_plain_positive_decimal_and_a_unit() -> None:
+    for value in (1.5, None, "1e3", "NaN", "-1", "0", "1,5", "1\n", "\u0661", "1" * 10, "0.0001"):
+        assert amounts.read_amount({"value": value, "unit": "h"}) is None
+    for unit in ("hours", "eur", [], None):
+        assert amounts.read_amount({"value": "1", "unit": unit}) is None
+    assert amounts.read_amount({"value": "-1", "unit": "h"}, is_signed=True) == amount("-1 h")
+
+
+def test_amounts_are_shown_with_the_marks_of_the_language() -> None:
+    assert amounts.format_amount(amount("-1234.5 EUR"), words_for("de")) == "-1.234,50 EUR"
+    assert amounts.format_amount(amount("1000.000 one"), words_for("en")) == "1,000"
+
+
+@given(
+    st.integers(1, 99_999) | st.integers(1, amounts.VALUE_MAX * amounts.SCALE),
+    st.sampled_from([*amounts.UNITS, "EUR", "CUP"]),
+    st.sampled_from(list(LANGUAGES)),
+)
+def test_fields_messages_and_tables_keep_an_amount(count: int, unit: str, language: str) -> None:
+    one = amounts.amount_of(count, unit)
+    assert one.thousandths == count
+    assert amounts.read_amount(amounts.encode_amount(one)) == one
+    assert parse_amount(amounts.typed(one, language), language) == one
+
+
+@given(st.text("0159.,:/' -½h€", max_size=9) | st.text(max_size=9))
+def test_whatever_is_accepted_fits_into_a_message(text: str) -> None:
+    found = parse_amount(text, "de")
+    if isinstance(found, Ambiguous):
+        assert len(found.readings) == 2
+    elif isinstance(found, Amount):
+        assert amounts.read_amount(amounts.encode_amount(found)) == found
