@@ -1,0 +1,1 @@
+"""Deals: from a request to the handover, the return and the thanks."""

@@ -1,0 +1,118 @@
+"""The messages of a deal; see docs/market-deals.md.
+
+The accept holds all terms, and its id is the id of the deal. Every other message is a step that
+names it. An accept with a term that cannot be read is no deal: nobody agrees to a part of one.
+"""
+
+from collections.abc import Mapping
+from datetime import date
+
+from msgspec import Struct
+
+from lichen.apps.market.amounts import Amount, encode_amount, read_amount
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.text.lines import clean_line
+
+ACTS = ("accept", "agree", "handover", "receipt", "return", "returned", "cancel", "seen", "thanks")
+"""In the order in which the steps of a deal are listed."""
+TYPES = {f"market/{act}": act for act in ACTS}
+MODES = ("give", "lend", "help")
+WITNESSES_MAX = 5
+"""A private message has at most seven readers, and two of them make the deal."""
+TEXT_CHARACTERS_MAX = 500
+"""A note of this length fits into an encrypted accept with all witnesses, in any script."""
+DUE_YEARS = range(2000, 3000)
+"""Years that every calendar program reads."""
+
+
+class Terms(Struct, frozen=True):
+    """What two people agree on. The taker pays the price, which is for the whole quantity."""
+
+    offer: MsgId
+    giver: FeedId
+    taker: FeedId
+    title: str
+    mode: str
+    salt: str
+    """Random, so that only readers of the deal know which public mark belongs to it."""
+    quantity: Amount | None = None
+    price: Amount | None = None
+    due: date | None = None
+    """When a loan is due back, or anything else is handed over."""
+    witnesses: tuple[FeedId, ...] = ()
+
+    @property
+    def people(self) -> tuple[FeedId, ...]:
+        """Return whose steps count."""
+        return (self.giver, self.taker, *self.witnesses)
+
+
+def encode_accept(terms: Terms, text: str = "") -> dict[str, JsonValue]:
+    """Return the content that asks for a deal."""
+    content: dict[str, JsonValue] = {
+        "type": "market/accept",
+        "offer": terms.offer,
+        "giver": terms.giver,
+        "taker": terms.taker,
+        "title": terms.title,
+        "mode": terms.mode,
+        "salt": terms.salt,
+        "quantity": encode_amount(terms.quantity) if terms.quantity else None,
+        "price": encode_amount(terms.price) if terms.price else None,
+        "due": terms.due.isoformat() if terms.due else None,
+        "witnesses": [*terms.witnesses],
+        "text": text,
+    }
+    return {name: value for name, value in content.items() if value}
+
+
+def encode_step(act: str, deal: MsgId, text: str = "") -> dict[str, JsonValue]:
+    """Return the content of any later step."""
+    return {"type": f"market/{act}", "deal": deal, **({"text": text} if text else {})}
+
+
+def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | None:
+    """Read an accept; None if anything in it is wrong."""
+    offer, giver, taker = content.get("offer"), content.get("giver"), content.get("taker")
+    witnesses = content.get("witnesses", [])
+    if not (is_msg_id(offer) and is_feed_id(giver) and is_feed_id(taker)):
+        return None
+    if not isinstance(witnesses, list) or len(witnesses) > WITNESSES_MAX:
+        return None
+    terms = Terms(
+        offer,
+        giver,
+        taker,
+        line_in(content, "title"),
+        line_in(content, "mode"),
+        line_in(content, "salt"),
+        read_amount(content.get("quantity")),
+        read_amount(content.get("price")),
+        parse_due(content.get("due")),
+        tuple(each for each in witnesses if is_feed_id(each)),
+    )
+    is_valid = (
+        author in {giver, taker}
+        and len(set(terms.people)) == 2 + len(witnesses)
+        and terms.mode in MODES
+        and terms.title
+        and all(getattr(terms, name) for name in ("quantity", "price", "due") if name in content)
+    )
+    return terms if is_valid else None
+
+
+def parse_due(text: object) -> date | None:
+    """Read a day such as ``2031-05-17``."""
+    try:
+        day = date.fromisoformat(text) if isinstance(text, str) else None
+    except ValueError:
+        return None
+    return day if day and day.year in DUE_YEARS else None
+
+
+def line_in(content: Mapping[str, JsonValue], name: str) -> str:
+    """Return a member as one line of plain text; empty if it is no text."""
+    text = content.get(name)
+    return clean_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""

@@ -1,0 +1,130 @@
+"""The state of a deal, and who can do what next.
+
+The state depends only on which steps exist, not on their order or on a clock. A thing changes hands
+when both have said so. Witnesses and due dates change no state.
+"""
+
+import hashlib
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+from lichen.apps.market.deals.content import ACTS, Terms
+from lichen.feed.message import FeedId, MsgId
+
+_NEXT = {
+    "asked": ("agree", "cancel"),
+    "agreed": ("handover", "receipt", "seen", "cancel"),
+    "claimed": ("handover", "receipt", "seen", "cancel"),
+    "disputed": ("handover", "receipt", "seen", "cancel"),
+    "lent": ("return", "returned", "seen", "thanks"),
+    "returning": ("returned", "seen", "thanks"),
+    "done": ("seen", "thanks"),
+    "cancelled": (),
+}
+_AWAITED = {
+    "asked": {"agree"},
+    "claimed": {"handover", "receipt"},
+    "disputed": {"cancel"},
+    "returning": {"returned"},
+}
+
+
+class Step(Struct, frozen=True, rename="camel"):
+    """One message of a deal. Its time is what the author claims, and is only shown."""
+
+    key: MsgId
+    act: str
+    author: FeedId
+    sequence: int = 0
+    at_ms: float = 0
+    text: str = ""
+
+
+class Deal(Struct, frozen=True, rename="camel"):
+    """A deal with the steps that count. ``owner`` wrote the offer or the need."""
+
+    id: MsgId
+    terms: Terms
+    owner: FeedId
+    state: str
+    steps: tuple[Step, ...]
+    is_public: bool = False
+
+    def step(self, act: str) -> Step | None:
+        """Return a step of this kind, if there is one."""
+        return next((each for each in self.steps if each.act == act), None)
+
+    def is_party(self, feed: FeedId) -> bool:
+        """Tell whether somebody gives or takes."""
+        return feed in {self.terms.giver, self.terms.taker}
+
+    def other(self, feed: FeedId) -> FeedId:
+        """Return with whom a party has the deal."""
+        return self.terms.taker if feed == self.terms.giver else self.terms.giver
+
+    @property
+    def is_over(self) -> bool:
+        """Tell whether nothing remains to be handed over."""
+        return self.state in {"done", "cancelled"}
+
+    @property
+    def promise(self) -> str:
+        """Return the text of its public mark."""
+        return promise_of(self.id, self.terms)
+
+
+def promise_of(key: MsgId, terms: Terms) -> str:
+    """Return what stands for a deal in public. Its id would show who asked."""
+    return hashlib.sha256(f"{key} {terms.salt}".encode()).hexdigest()[:32]
+
+
+def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool = False) -> Deal:
+    """Return a deal. Of each kind of step, the first of each person who may take it counts."""
+    owner = terms.taker if accept.author == terms.giver else terms.giver
+    first: dict[tuple[int, FeedId], Step] = {}
+    for step in sorted(steps, key=lambda each: each.sequence):
+        if step.author in _who_may(step.act, terms, owner):
+            first.setdefault((ACTS.index(step.act), step.author), step)
+    counted = (accept, *(first[place] for place in sorted(first)))
+    return Deal(accept.key, terms, owner, _state(terms, counted), counted, is_public)
+
+
+def acts_of(deal: Deal, feed: FeedId) -> list[str]:
+    """Return the steps that somebody can take now."""
+    taken = {step.act for step in deal.steps if step.author == feed}
+    possible = (act for act in _NEXT[deal.state] if act not in taken)
+    return [act for act in possible if feed in _who_may(act, deal.terms, deal.owner)]
+
+
+def is_turn(deal: Deal, feed: FeedId) -> bool:
+    """Tell whether the other party waits for an answer of this one."""
+    return not _AWAITED.get(deal.state, set()).isdisjoint(acts_of(deal, feed))
+
+
+def _who_may(act: str, terms: Terms, owner: FeedId) -> tuple[FeedId, ...]:
+    is_loan = terms.mode == "lend"
+    return {
+        "agree": (owner,),
+        "handover": (terms.giver,),
+        "receipt": (terms.taker,),
+        "return": (terms.taker,) if is_loan else (),
+        "returned": (terms.giver,) if is_loan else (),
+        "cancel": (terms.giver, terms.taker),
+        "thanks": (terms.giver, terms.taker),
+        "seen": terms.witnesses,
+    }.get(act, ())
+
+
+def _state(terms: Terms, steps: tuple[Step, ...]) -> str:
+    acts = {step.act for step in steps}
+    if "agree" not in acts:
+        return "cancelled" if "cancel" in acts else "asked"
+    if {"handover", "receipt"} <= acts:
+        if terms.mode != "lend" or "returned" in acts:
+            return "done"
+        return "returning" if "return" in acts else "lent"
+    claiming = {step.author for step in steps if step.act in {"handover", "receipt"}}
+    if cancelling := {step.author for step in steps if step.act == "cancel"}:
+        return "disputed" if claiming - cancelling else "cancelled"
+    return "claimed" if claiming else "agreed"

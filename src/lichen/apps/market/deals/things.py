@@ -1,0 +1,102 @@
+"""What deals do to the thing of an offer: how much is promised, who owns it and who has it.
+
+Pure functions. The history is computed by the rules of the vocabulary, from steps that are
+confirmed, in the order of the feed of the offer's author.
+"""
+
+from collections.abc import Sequence
+from decimal import Decimal
+
+from msgspec.structs import replace
+
+from lichen.apps.market.amounts import Amount
+from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.offers.reading import Offer
+from lichen.apps.market.rules import Books, Event, reduce
+
+ONE = Amount(Decimal(1), "one")
+_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+
+
+def mode_of(offer: Offer) -> str:
+    """Return the kind of deal that an offer leads to. A sale is a gift with a price."""
+    return "give" if offer.way == "sell" else offer.way
+
+
+def fits(deal: Deal, offer: Offer) -> bool:
+    """Tell whether a deal asks the offer's author for what is offered, in its unit."""
+    terms = deal.terms
+    return (
+        deal.owner == offer.author == (terms.giver if offer.side == "have" else terms.taker)
+        and terms.mode == mode_of(offer)
+        and (not offer.quantity or (terms.quantity or ONE).unit == offer.quantity.unit)
+    )
+
+
+def share_of(deal: Deal, offer: Offer) -> Decimal:
+    """Return how much of an offer a deal takes. Help without a quantity is never used up."""
+    if offer.quantity:
+        return (deal.terms.quantity or ONE).value
+    return Decimal((offer.side, offer.way) != ("have", "help"))
+
+
+def left_of(offer: Offer, deals: Sequence[Deal]) -> Decimal:
+    """Return how much of an offer these deals leave."""
+    taken = sum(share_of(deal, offer) for deal in deals if _holds(deal, offer))
+    return (offer.quantity or ONE).value - taken
+
+
+def stale_marks(offer: Offer, deals: Sequence[Deal]) -> list[str]:
+    """Return the public marks of these deals that are no longer true."""
+    is_free = left_of(offer, deals) > 0
+    marks = (deal.promise for deal in deals if is_free or not _holds(deal, offer))
+    return [mark for mark in marks if mark in offer.promises]
+
+
+def warning_of(deal: Deal, offer: Offer) -> str:
+    """Return what the public marks say against a deal: ``twice``, ``taken``, ``unmarked``."""
+    has_others = any(mark != deal.promise for mark in offer.promises)
+    if deal.state == "asked":
+        return "taken" if has_others else ""
+    is_marked = deal.promise in offer.promises
+    if not _holds(deal, offer) or not (is_marked or left_of(offer, [deal]) <= 0):
+        return ""
+    if deal.is_over:
+        return "twice" if has_others and is_marked else ""
+    return "twice" if has_others else "" if is_marked else "unmarked"
+
+
+def events_of(deal: Deal) -> list[Event]:
+    """Return the confirmed handover and return of a deal, without resources."""
+    terms, handover = deal.terms, deal.step("handover")
+    if handover is None or deal.state not in {"lent", "returning", "done"}:
+        return []
+    action, quantity = _ACTIONS[terms.mode], terms.quantity or ONE
+    events = [Event(handover.key, action, terms.giver, terms.taker, quantity)]
+    if back := deal.step("returned"):
+        after = (handover.key,)
+        events.append(Event(back.key, action, terms.taker, terms.giver, quantity, after=after))
+    return events
+
+
+def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
+    """Return the history of what is offered. Help and needs have events, but no stock."""
+    deals = [deal for deal in deals if fits(deal, offer)]
+    if offer.side == "need" or offer.way == "help":
+        return reduce(event for deal in deals for event in events_of(deal))
+    whole = offer.quantity or ONE
+    sequences = {step.key: step.sequence for deal in deals for step in deal.steps}
+    moves = [(event, deal) for deal in deals for event in events_of(deal)]
+    events = [Event(offer.id, "raise", offer.author, offer.author, whole, offer.id)]
+    for event, deal in sorted(moves, key=lambda move: sequences[move[0].id]):
+        share = Amount(share_of(deal, offer), whole.unit)
+        part = offer.id if share == whole else deal.id
+        source, target = (offer.id, part) if event.provider == offer.author else (part, offer.id)
+        placed = replace(event, quantity=share, resource=source, to_resource=target)
+        events.append(replace(placed, after=(events[-1].id,)))
+    return reduce(events)
+
+
+def _holds(deal: Deal, offer: Offer) -> bool:
+    is_back = deal.state == "done" and (offer.side, offer.way) == ("have", "lend")
+    return deal.state not in {"asked", "cancelled"} and not is_back

@@ -1,0 +1,68 @@
+"""The messages of deals. Public and private ones have the same tables, and never mix."""
+
+from collections.abc import Sequence
+
+import apsw
+import msgspec
+
+from lichen.apps.market.deals.content import TYPES, line_in, parse_terms
+from lichen.feed.refs import is_msg_id
+from lichen.store.views import FoldRow
+from lichen.words import N_
+
+_ADD_DEAL = "INSERT OR IGNORE INTO market_deals VALUES (?, ?, ?)"
+_ADD_PERSON = "INSERT OR IGNORE INTO market_deal_people VALUES (?, ?, ?, ?)"
+_ADD_STEP = """
+INSERT INTO market_deal_steps VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+    key = excluded.key, sequence = excluded.sequence, at_ms = excluded.at_ms, text = excluded.text
+WHERE excluded.sequence < sequence
+"""
+
+
+def sql_for(sql: str, is_public: bool) -> str:
+    """Return a statement for the public tables or the private ones."""
+    return sql if is_public else sql.replace("market_deal", "private_market_deal")
+
+
+class DealsView:
+    """Terms by deal, deals by whom they ask, and each author's first step of each kind."""
+
+    version = 1
+    types = frozenset(TYPES)
+    _schema = """
+    CREATE TABLE market_deals(
+        deal TEXT PRIMARY KEY, offer TEXT NOT NULL, terms BLOB NOT NULL) STRICT;
+    CREATE TABLE market_deal_people(
+        feed TEXT NOT NULL, received_no INTEGER NOT NULL, deal TEXT NOT NULL, asker TEXT NOT NULL,
+        PRIMARY KEY (feed, received_no)) STRICT, WITHOUT ROWID;
+    CREATE TABLE market_deal_steps(
+        author TEXT NOT NULL, deal TEXT NOT NULL, act TEXT NOT NULL, key TEXT NOT NULL,
+        sequence INTEGER NOT NULL, at_ms REAL NOT NULL, text TEXT NOT NULL,
+        PRIMARY KEY (author, deal, act)) STRICT, WITHOUT ROWID;
+    """
+
+    def __init__(self, *, is_public: bool) -> None:
+        self.name = sql_for("market_deals", is_public)
+        self.title = N_("Public deals") if is_public else N_("Private deals")
+        self.schema = sql_for(self._schema, is_public)
+        self._is_public = is_public
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add accepts and steps; a step may come before its accept."""
+        for row in rows:
+            act, content = TYPES.get(row.type or ""), row.content
+            if act is None or not isinstance(content, dict) or row.group is not None:
+                continue
+            deal = row.key if act == "accept" else content.get("deal")
+            if act == "accept":
+                if (terms := parse_terms(content, row.feed)) is None:
+                    continue
+                self._add(db, _ADD_DEAL, row.key, terms.offer, msgspec.json.encode(terms))
+                for feed in {*terms.people} - {row.feed}:
+                    self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.feed)
+            if is_msg_id(deal):
+                said = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
+                self._add(db, _ADD_STEP, row.feed, deal, act, *said)
+
+    def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes) -> None:
+        db.execute(sql_for(sql, self._is_public), values)
