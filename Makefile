@@ -150,6 +150,10 @@ bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py
 
+.PHONY: bench-market
+bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
+	$(BIN)/python bench/market.py
+
 .PHONY: campaign-full
 campaign-full: ## all of `make test`, with the large tests at their full size
 	LICHEN_FULL_SIZE=1 $(MAKE) test

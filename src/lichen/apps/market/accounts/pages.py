@@ -11,7 +11,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
-from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
+from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
@@ -32,13 +32,9 @@ def path_of_message(_peer: Peer, opened: Opened) -> str | None:
 
 async def show_list(visit: Visit) -> Answer:
     """Show the owner's accounts."""
-    peer, version = visit.peer, await _version(visit)
-    accounts = await asyncio.to_thread(reading.accounts_of, peer)
-    waiting = await asyncio.to_thread(
-        lambda: {each.id: reading.waiting_in(peer, each) for each in accounts}
-    )
+    accounts, waiting = listed = await _listed(visit.peer)
     people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {"accounts": accounts, "waiting": waiting, "version": version}
+    data = {"accounts": accounts, "waiting": waiting, "version": _version(visit, listed)}
     return await _shown(visit, "list", people, None, **data)
 
 
@@ -77,15 +73,14 @@ async def propose(visit: Visit) -> Answer:
 
 async def show_statement(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show balances, what waits, and a page of entries."""
-    peer, older, version = visit.peer, visit.query.get("after"), await _version(visit)
-    account = await reading.open_account(peer, _key(visit.path["account"]))
-    after = await reading.open_entry(peer, _key(older)) if older else None
-    statement = await asyncio.to_thread(reading.statement_of, peer, account, after)
-    limit = account.limits.get(peer.id)
+    statement = await _statement(visit, visit.path["account"])
+    account, version = statement.account, _version(visit, statement)
+    limit = account.limits.get(visit.peer.id)
     if limit is None:
         limit = min((each for each in account.limits.values() if each is not None), default=None)
     typed = "" if limit is None else amounts.typed(account.amount(limit), visit.words.language)
-    data = {"statement": statement, "limit": typed, "version": version}
+    after = visit.query.get("after", "")
+    data = {"statement": statement, "after": after, "limit": typed, "version": version}
     return await _shown(visit, "statement", [account.author, *account.balances], fault, **data)
 
 
@@ -142,13 +137,33 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 
 async def watch_books(visit: Visit) -> JsonValue:
-    """Tell a version that changes when the books may have."""
-    return {"version": await _version(visit)}
+    """Tell the version of the list, or of the statement ``of`` an account."""
+    of = visit.query.get("of")
+    shown = await _statement(visit, of) if of else await _listed(visit.peer)
+    return {"version": _version(visit, shown)}
 
 
-async def _version(visit: Visit) -> str:
-    await reading.folded(visit.peer)
-    return str(visit.peer.private.views.changes(AccountsView.name))
+async def _listed(peer: Peer) -> tuple[list[rules.Account], dict[MsgId, int]]:
+    await reading.folded(peer)
+    accounts = await asyncio.to_thread(reading.accounts_of, peer)
+    return accounts, await asyncio.to_thread(
+        lambda: {each.id: reading.waiting_in(peer, each) for each in accounts}
+    )
+
+
+async def _statement(visit: Visit, segment: str) -> rules.Statement:
+    peer, older = visit.peer, visit.query.get("after")
+    account = await reading.open_account(peer, _key(segment))
+    after = await reading.open_entry(peer, _key(older)) if older else None
+    return await asyncio.to_thread(reading.statement_of, peer, account, after)
+
+
+def _is_indexing(visit: Visit) -> bool:
+    return visit.peer.private.views.behind(AccountsView.name) is not None
+
+
+def _version(visit: Visit, shown: object) -> str:
+    return digest_of((shown, _is_indexing(visit)))
 
 
 async def _shown(
@@ -160,7 +175,7 @@ async def _shown(
         "typed": dict(visit.form),
         "line_max": content.LINE_CHARACTERS_MAX,
         "named_max": NAMED_MAX,
-        "is_indexing": visit.peer.private.views.behind(AccountsView.name) is not None,
+        "is_indexing": _is_indexing(visit),
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
     }

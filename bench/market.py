@@ -1,0 +1,172 @@
+"""The market: folding 100,000 events, their statement, and an offer's way to a neighbour.
+
+An event is an entry with its confirmation, so two messages. All are in one account, 48 a day.
+"""
+
+import argparse
+import json
+import os
+import sys
+import tempfile
+import time
+from contextlib import ExitStack, closing
+from decimal import Decimal
+from pathlib import Path
+from random import Random
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
+
+import apsw
+from figures import Row, Usage, machine, percentile, print_table
+from lichen_peer import LichenPeer
+from visitor import Visitor
+
+from lichen.apps.market.accounts import content
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.feed.boxes.private_box import box1
+from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
+from lichen.lab.corpus.feed import SignedFeed
+from lichen.node.paths import segment_of
+from lichen.store.views import FoldRow
+from lichen.store.views.engine import COMMIT_ROWS
+from lichen.store.views.order import SLICE_ROWS
+
+SERVING = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
+BEGAN_MS, APART_MS = 1.6e12, 1_800_000
+PAGES, OFFERS = 300, 20
+WAIT_S_MAX = 600
+
+
+def entry(account: MsgId, people: list[FeedId], number: int) -> content.Content:
+    """Return an entry; the two pay in turns."""
+    payer, payee = people[number % 2], people[1 - number % 2]
+    said = content.encode_entry(account, "h", payer, payee, Decimal("1.5"), note=f"Work {number}")
+    return {**said, "recps": [*people]}
+
+
+def confirmation(account: MsgId, people: list[FeedId], key: MsgId) -> content.Content:
+    """Return the confirmation of an entry."""
+    return {**content.encode_answer(account, "h", key, confirms=True), "recps": [*people]}
+
+
+def fold_alone(file: Path, events: int) -> Row:
+    """Fold messages that are opened already into a file, newest first as the engine does."""
+    rng, view = Random(1), AccountsView()
+    people = [feed_id_from_bytes(rng.randbytes(32)) for _ in range(2)]
+    account, *keys = (msg_id_from_bytes(rng.randbytes(32)) for _ in range(2 * events + 1))
+    rows = []
+    for place, key in enumerate(keys):
+        number, side = divmod(place, 2)
+        said = (
+            confirmation(account, people, keys[place - 1])
+            if side
+            else entry(account, people, number)
+        )
+        at_ms = BEGAN_MS + number * APART_MS
+        rows.append(FoldRow(place, key, people[side], number, at_ms, 0, said, str(said["type"])))
+    with closing(apsw.Connection(str(file))) as db:
+        db.pragma("journal_mode", "wal")
+        db.pragma("synchronous", "normal")
+        db.execute(view.schema)
+        began, began_cpu = time.monotonic(), time.process_time()
+        for first in reversed(range(0, len(rows), COMMIT_ROWS)):
+            with db:
+                for start in reversed(range(first, first + COMMIT_ROWS, SLICE_ROWS)):
+                    view.fold(db, rows[start : start + SLICE_ROWS])
+        seconds, cpu_s = time.monotonic() - began, time.process_time() - began_cpu
+        assert db.execute("SELECT count(*) FROM market_entries WHERE state = 3").get == events
+    figures = {"events_per_s": events / seconds, "events_per_cpu_s": events / cpu_s}
+    return Row("folding", "the view alone", figures, "goal: 20,000")
+
+
+def fill(peer: LichenPeer, file: Path, events: int) -> tuple[MsgId, list[MsgId]]:
+    """Give a peer the entries of a neighbour, and confirm them; return account and entries."""
+    neighbour = SignedFeed(generate_identity(bytes(32)))
+    people = [FeedId(peer.feed), neighbour.id]
+
+    def write(said: content.Content) -> MsgId:
+        keys = {"one_time_secret": os.urandom(32), "body_key": os.urandom(32)}
+        box = box1(json.dumps(said).encode(), people, nonce=os.urandom(24), **keys)
+        text = json.loads(encode_boxed(Boxed(BoxKind.BOX1, box)))
+        return neighbour.add(text, BEGAN_MS + len(neighbour.messages) * APART_MS).key
+
+    account = write({**content.encode_account("h", Decimal(10)), "recps": [*people]})
+    entries = [write(entry(account, people, number)) for number in range(events)]
+    file.write_bytes(b"".join(each.data + b"\n" for each in neighbour.messages))
+    peer.load(file)
+    peer.publish({**content.encode_limit(account, "h", Decimal(10)), "recps": people})
+    peer.publish_many([confirmation(account, people, key) for key in entries])
+    peer.wait_until_ready(WAIT_S_MAX)
+    return account, entries
+
+
+def fold_in_peer(peer: LichenPeer, events: int) -> Row:
+    """Start without private.db: every message is decrypted, for all private views."""
+    peer.stop()
+    for file in peer.home.glob("private.db*"):
+        file.unlink()
+    began = time.monotonic()
+    with Usage(peer.start().pid) as usage, Visitor(peer.open_web()) as visitor:
+        while b"still being indexed" in visitor.get("/market/accounts").body:
+            assert time.monotonic() - began < WAIT_S_MAX, "the books are not folded"
+            time.sleep(0.25)
+    seconds = time.monotonic() - began
+    figures = {"events_per_s": events / seconds, "events_per_cpu_s": events / usage.cpu_s}
+    return Row("folding", "a peer, with decryption", figures)
+
+
+def statement(peer: LichenPeer, account: MsgId, entries: list[MsgId]) -> Row:
+    """Ask for the first page and for pages at random depths, over HTTP."""
+    path = f"/market/accounts/{segment_of(account)}"
+    older = [f"{path}?after={segment_of(key)}" for key in Random(1).choices(entries[30:], k=PAGES)]
+    with Visitor(peer.open_web()) as visitor:
+        pages = [visitor.get(each) for each in [path] * 20 + older]
+    assert all(page.body.count(b">confirmed<") == 30 for page in pages)
+    return _times("a statement page", [page.ms for page in pages], "goal: p99 50")
+
+
+def offers(giver: LichenPeer, taker: LichenPeer) -> Row:
+    """Time an offer from the call that adds it to the page of a connected neighbour."""
+    giver.follow(taker.feed)
+    taker.follow(giver.feed)
+    taker.connect(giver.address)
+    taker.wait_for({giver.feed: 1})
+    times_ms = []
+    with Visitor(taker.open_web()) as visitor:
+        for number in range(OFFERS):
+            title, began = f"Ladder with {number} rungs", time.monotonic()
+            giver.call("market.add", {"side": "have", "title": title})
+            while title.encode() not in visitor.get("/market").body:
+                assert time.monotonic() - began < WAIT_S_MAX, "the offer does not arrive"
+            times_ms.append(1000 * (time.monotonic() - began))
+    return _times("an offer at a neighbour", times_ms, "goal: 2,000")
+
+
+def _times(subject: str, times_ms: list[float], goal: str) -> Row:
+    figures = {"p50_ms": percentile(times_ms, 0.5), "p99_ms": percentile(times_ms, 0.99)}
+    return Row("pages", subject, figures, goal)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--events", type=int, default=100_000)
+    events = parser.parse_args().events
+    print_table([machine()])
+    with tempfile.TemporaryDirectory() as name, ExitStack() as stack:
+        folder = Path(name)
+        giver, taker, keeper = peers = [
+            LichenPeer(folder / each, serving=SERVING) for each in "abc"
+        ]
+        for peer in peers:
+            stack.callback(peer.start().kill)
+        print_table([offers(giver, taker)])
+        account, entries = fill(keeper, folder / "entries.jsonl", events)
+        print_table([fold_alone(folder / "alone.db", events), fold_in_peer(keeper, events)])
+        print_table([statement(keeper, account, entries)])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,205 @@
+"""Accounts between peers that meet only now and then: by methods, pages and commands."""
+
+import asyncio
+import json
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+from commanding import run_command
+
+from lichen.apps import all_apps
+from lichen.feed.message import RawMessage
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.home import Home, Settings
+from lichen.node.paths import segment_of
+from lichen.node.service import Service
+
+Play = Callable[..., None]
+
+
+class Neighbour:
+    """A peer without a network."""
+
+    def __init__(self, service: Any) -> None:
+        self.service, self.id = service, service.keyring.id
+
+    async def ask(self, act: str, key: Any = None, **options: Any) -> Any:
+        client = OfflineClient(self.service)
+        return await client.call(f"market.accounts.{act}", {"id": key, **options})
+
+    async def do(self, act: str, key: Any = None, **options: Any) -> Any:
+        return (await self.ask(act, key, **options))["id"]
+
+    async def cannot(self, why: str, act: str, key: Any = None, **options: Any) -> None:
+        before = self.service.store.log.last_no
+        with pytest.raises(ApiError, match=why):
+            await self.ask(act, key, **options)
+        assert self.service.store.log.last_no == before
+
+    async def balance(self, account: str) -> Any:
+        return (await self.ask("statement", account))["account"]["balances"][self.id]
+
+
+async def meet(*people: Neighbour) -> None:
+    for taker in people:
+        store = taker.service.store
+        for giver in people:
+            log, feed = giver.service.store.log, giver.id
+            new = range(store.log.received(feed) + 1, log.received(feed) + 1)
+            if raw := [RawMessage(feed, number, log.at(feed, number).data) for number in new]:
+                result = await asyncio.wrap_future(store.ingest(raw, verifies_all=True))
+                taker.service.shell.ingested(result, None)
+        await asyncio.wrap_future(store.wait_folded("market_accounts", "groups"))
+
+
+async def agreed(ada: Neighbour, bo: Neighbour) -> Any:
+    account = await ada.do("propose", people=[bo.id], limit="10 hours")
+    await ada.cannot("must agree", "pay", account, amount="1")
+    await meet(ada, bo)
+    await bo.do("agree", account, limit="5")
+    await meet(ada, bo)
+    return account
+
+
+@pytest.fixture
+def play(visit: Any, tmp_path: Path) -> Play:
+    """Return what plays a scene with a house, its owner and some neighbours."""
+
+    async def among(house: Any, scene: Any, count: int) -> None:
+        async with AsyncExitStack() as stack:
+            people = [Neighbour(house.service)]
+            for number in range(count):
+                settings = Settings(port=0, host="127.0.0.1")
+                service = Service(Home(tmp_path / str(number)), settings, all_apps())
+                await service.open()
+                stack.push_async_callback(service.close)
+                people.append(Neighbour(service))
+            await scene(house, *people)
+
+    return lambda scene, count=1: visit(lambda house: among(house, scene, count))
+
+
+def test_credit_cannot_be_used_twice_while_apart(play: Play) -> None:
+    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        account = await agreed(ada, bo)
+        for amount, why in {"6": "limit", "-1": "zero", "0": "zero", "½ kg": "counted in"}.items():
+            await ada.cannot(why, "pay", account, amount=amount)
+        await ada.cannot("1,5 h or 15 h", "pay", account, amount="1.5", language="de")
+        paid = await ada.do("pay", account, amount={"value": "240", "unit": "min"})
+        await ada.cannot("limit", "pay", account, amount="2")
+        await ada.cannot("other person", "confirm", paid)
+        charged = await bo.do("charge", account, amount="4")
+        await meet(ada, bo)
+        await ada.cannot("limit", "confirm", charged)
+        await bo.cannot("limit", "confirm", paid)
+        await bo.do("dispute", charged)
+        await bo.do("confirm", paid)
+        await bo.cannot("already", "dispute", paid)
+        await meet(ada, bo)
+        assert (await ada.balance(account), await bo.balance(account)) == ("-4", "4")
+        await ada.cannot("balance is zero", "leave", account)
+
+    play(scene)
+
+
+def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Play) -> None:
+    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        account = await agreed(ada, bo)
+        paid = await ada.do("pay", account, amount="3")
+        await ada.cannot("cannot be corrected", "correct", paid, amount="2")
+        await meet(ada, bo)
+        await bo.do("confirm", paid)
+        await meet(ada, bo)
+        hers, his = [await each.do("correct", paid, amount="2") for each in (ada, bo)]
+        await meet(ada, bo)
+        await bo.cannot("your own correction", "confirm", hers)
+        await bo.do("dispute", his)
+        await bo.do("confirm", hers)
+        again = await bo.do("correct", hers, amount="2.5")
+        await meet(ada, bo)
+        assert await ada.balance(account) == "-2"
+        await ada.do("confirm", again)
+        assert await ada.balance(account) == "-2.5"
+
+    play(scene)
+
+
+def test_who_joins_a_group_late_gets_the_same_books(play: Play) -> None:
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        await house.post("/groups/new", {"act": "begin", "name": "Allotments"})
+        (group,) = ada.service.groups.all()
+        await ada.service.groups.invite(group.id, [bo.id, cy.id])
+        assert ">Allotments</option>" in (await house.get("/market/accounts/new")).text
+        account = await ada.do("propose", group=group.id, limit="100 credit")
+        await meet(ada, bo)
+        await bo.service.groups.accept(group.id)
+        await bo.do("agree", account, limit="100")
+        await bo.cannot("name the other", "pay", account, amount="30")
+        paid = await bo.do("pay", account, amount="30", person=ada.id)
+        await meet(ada, bo)
+        await ada.do("confirm", paid)
+        await meet(ada, bo, cy)
+        assert await cy.ask("list") == []
+        await cy.service.groups.accept(group.id)
+        await cy.cannot("between you and", "dispute", paid)
+        (books,) = {json.dumps(await each.ask("list")) for each in (ada, bo, cy)}
+        assert json.loads(books)[0]["balances"] == {ada.id: "30", bo.id: "-30", cy.id: "0"}
+        assert "You are owed" in (await house.get(f"/market/accounts/{segment_of(account)}")).text
+
+    play(scene, 2)
+
+
+def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play) -> None:
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        assert "No accounts yet" in (await house.get("/market/accounts")).text
+        form = {"act": "propose", f"to-{segment_of(bo.id)}": "yes", "limit": "10"}
+        refused = await house.post("/market/accounts/new", form)
+        assert (refused.status_code, 'value="yes" checked' in refused.text) == (400, True)
+        sent = await house.post("/market/accounts/new", form | {"limit": "10 €"})
+        path = sent.headers["location"]
+        await meet(ada, bo)
+        (account,) = [each["id"] for each in await bo.ask("list")]
+        await bo.do("agree", account, limit="20")
+        charged = await bo.do("charge", account, amount="3", note="<b>Quinces")
+        entry = f"/market/entries/{segment_of(charged)}"
+        await meet(ada, bo)
+        assert "Your turn" in (await house.get("/market/accounts")).text
+        await house.post(entry, {"act": "dispute", "note": "Too few"})
+        page = (await house.get(path)).text
+        assert all(text in page for text in ("&lt;b&gt;Quinces", "Too few", ">disputed<"))
+        await house.post(entry, {"act": "confirm"})
+        assert "You owe" in (await house.get(path)).text
+        await house.post(entry, {"act": "correct", "amount": "0"})
+        assert "+3 EUR" in (await house.get(entry)).text
+        unclear = await house.post(path, {"act": "pay", "person": bo.id, "amount": "1,5"})
+        assert all(text in unclear.text for text in ("Do you mean", 'value="1,5"'))
+        for missing in ("/market/accounts/x", "/market/entries/x", f"{path}?after=x"):
+            assert (await house.get(missing)).status_code == 404
+        assert all(isinstance(each, str) for each in house.own_messages())
+
+    play(scene)
+
+
+def test_commands_keep_an_account_by_carried_files(tmp_path: Path) -> None:
+    def lichen(who: str, *arguments: str) -> str:
+        ended = run_command(tmp_path / who, *arguments)
+        assert ended.returncode == 0, ended.stderr
+        return ended.stdout.strip()
+
+    def give(giver: str, taker: str) -> None:
+        lichen(giver, "export", file := str(tmp_path / f"{giver}.jsonl"))
+        lichen(taker, "import", file)
+
+    account = lichen("ada", "market", "account", "new", "10h", lichen("bo", "whoami"))
+    give("ada", "bo")
+    assert "not agreed yet" in lichen("bo", "market", "account", "list")
+    lichen("bo", "market", "account", "agree", account[:8], "10")
+    entry = lichen("bo", "market", "account", "charge", account, "90 min", "Hedge")
+    give("bo", "ada")
+    lichen("ada", "market", "account", "confirm", entry)
+    shown = lichen("ada", "market", "account", "show", account)
+    assert shown.split()[-6:] == ["1.5", "h", "confirmed", "-1.5", "h", "Hedge"]
