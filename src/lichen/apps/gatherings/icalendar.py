@@ -4,8 +4,6 @@ Times are in UTC, which needs no definition of a zone; calendars show them in th
 that the owner attends has an alarm at the time of its reminder.
 """
 
-import datetime as dt
-import re
 from collections.abc import Iterable, Iterator
 
 from lichen.apps.gatherings.reading import Gathering, list_gatherings
@@ -13,16 +11,13 @@ from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
+from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.words import N_, SSB_BEGAN_S, Words
 
-LINE_BYTES_MAX = 75
-"""Longer lines are folded (section 3.1)."""
 PAST_MS_MAX = 30 * 86_400_000
 """So long a gathering stays in a feed after its end; calendars drop what a feed leaves out."""
 EVENTS_MAX = 1000
 """Gatherings in a feed: at most some megabytes."""
-_ESCAPES = str.maketrans({"\\": "\\\\", ";": "\\;", ",": "\\,"})
-_CONTROLS = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 
 
 def encode_file(peer: Peer, gathering: Gathering, words: Words) -> str:
@@ -38,7 +33,7 @@ def encode_feed(peer: Peer, which: str, now_ms: float, words: Words) -> str:
         peer,
         list_gatherings(peer, which, now_ms - PAST_MS_MAX, EVENTS_MAX),
         words,
-        f"X-WR-CALNAME:{_text(words.gettext('Gatherings'))}",
+        f"X-WR-CALNAME:{encode_text(words.gettext('Gatherings'))}",
         "REFRESH-INTERVAL;VALUE=DURATION:PT1H",
     )
 
@@ -48,47 +43,28 @@ def _calendar(peer: Peer, gatherings: Iterable[Gathering], words: Words, *head: 
     lead_minutes = LEAD_MINUTES[lead_of(peer)]
     for each in gatherings:
         lines += _event(each, lead_minutes, words)
-    return "".join(map(_folded, [*lines, "END:VCALENDAR"]))
+    return "".join(map(encode_line, [*lines, "END:VCALENDAR"]))
 
 
 def _event(gathering: Gathering, lead_minutes: int, words: Words) -> Iterator[str]:
     assert gathering.start_ms is not None, "only gatherings with a date come here"
-    title = _text(gathering.title or words.gettext("Untitled gathering"))
+    title = encode_text(gathering.title or words.gettext("Untitled gathering"))
     yield "BEGIN:VEVENT"
     yield f"UID:{segment_of(gathering.id)}@ssb"
-    yield f"DTSTAMP:{_time(gathering.changed_ms)}"
+    yield f"DTSTAMP:{encode_time(gathering.changed_ms)}"
     # Calendars replace an event by one with a higher number, which must fit into 31 bits.
     yield f"SEQUENCE:{max(0, int(gathering.changed_ms / 1000 - SSB_BEGAN_S))}"
-    yield f"DTSTART:{_time(gathering.start_ms)}"
+    yield f"DTSTART:{encode_time(gathering.start_ms)}"
     if gathering.end_ms is not None:
-        yield f"DTEND:{_time(gathering.end_ms)}"
+        yield f"DTEND:{encode_time(gathering.end_ms)}"
     yield f"SUMMARY:{title}"
     if gathering.location:
-        yield f"LOCATION:{_text(gathering.location)}"
+        yield f"LOCATION:{encode_text(gathering.location)}"
     if gathering.description:
-        yield f"DESCRIPTION:{_text(gathering.description)}"
+        yield f"DESCRIPTION:{encode_text(gathering.description)}"
     if not gathering.is_attending:
         yield "TRANSP:TRANSPARENT"
     elif lead_minutes:
         yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{title}")
         yield from (f"TRIGGER:-PT{lead_minutes}M", "END:VALARM")
     yield "END:VEVENT"
-
-
-def _time(epoch_ms: float) -> str:
-    return f"{dt.datetime.fromtimestamp(epoch_ms // 1000, dt.UTC):%Y%m%dT%H%M%SZ}"
-
-
-def _text(text: str) -> str:
-    """Return a text as the value of one property, whatever line breaks it has."""
-    return _CONTROLS.sub("", "\\n".join(text.translate(_ESCAPES).splitlines()))
-
-
-def _folded(line: str) -> str:
-    """Return a line with its end, in pieces that are split between characters."""
-    pieces, start = [], 0
-    room = LINE_BYTES_MAX - 1  # a space begins each further piece
-    while start < len(line):
-        pieces.append(line[start : start + room].encode()[:room].decode(errors="ignore"))
-        start += len(pieces[-1])
-    return "\r\n ".join(pieces) + "\r\n"

@@ -1,0 +1,29 @@
+"""Values and lines of iCalendar (RFC 5545)."""
+
+import datetime as dt
+import re
+
+LINE_BYTES_MAX = 75
+"""Longer lines are folded (section 3.1)."""
+_ESCAPES = str.maketrans({"\\": "\\\\", ";": "\\;", ",": "\\,"})
+_CONTROLS = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
+
+
+def encode_time(epoch_ms: float) -> str:
+    """Return a time in UTC."""
+    return f"{dt.datetime.fromtimestamp(epoch_ms // 1000, dt.UTC):%Y%m%dT%H%M%SZ}"
+
+
+def encode_text(text: str) -> str:
+    """Return a text as the value of one property, whatever line breaks it has."""
+    return _CONTROLS.sub("", "\\n".join(text.translate(_ESCAPES).splitlines()))
+
+
+def encode_line(line: str) -> str:
+    """Return a line with its end, in pieces that are split between characters."""
+    pieces, start = [], 0
+    room = LINE_BYTES_MAX - 1  # a space begins each further piece
+    while start < len(line):
+        pieces.append(line[start : start + room].encode()[:room].decode(errors="ignore"))
+        start += len(pieces[-1])
+    return "\r\n ".join(pieces) + "\r\n"
