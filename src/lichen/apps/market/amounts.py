@@ -141,7 +141,7 @@ def parse_amount(
     text: str, language: str, unit: str | None = None, *, may_be_zero: bool = False
 ) -> Amount | Ambiguous | Unreadable:
     """Read what a person typed. With a ``unit`` the result has that unit, which may be left out."""
-    mark = _marks(language)[0]
+    mark = decimal_mark(language)
     text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
     if clock := _CLOCK.fullmatch(text):
         text = f"{clock[1]} {clock[2]}/60 h"
@@ -181,7 +181,7 @@ def format_unit(unit: str, words: Words) -> str:
 
 def typed(amount: Amount, language: str) -> str:
     """Return a text for a field, which ``parse_amount`` reads as this amount and no other."""
-    mark = _marks(language)[0]
+    mark = decimal_mark(language)
     number = encode_value(amount.value).replace(".", mark)
     if len(_readings(number, mark)) > 1:
         number += "0"
@@ -192,6 +192,11 @@ def question_of(found: Ambiguous, language: str) -> str:
     """Return the phrase that shows both readings, each as it can be typed."""
     one, other = (typed(each, language) for each in found.readings)
     return N_("Do you mean {one} or {other}? Write it that way.", one=one, other=other)
+
+
+def decimal_mark(language: str) -> str:
+    """Return what stands before the decimal places in a language."""
+    return _marks(language)[0]
 
 
 def _plain(text: str) -> str:

@@ -1,0 +1,36 @@
+"""Due dates as iCalendar: a whole day for each deal that is agreed and not over."""
+
+from collections.abc import Iterator
+
+from lichen.apps.market.export.records import Records
+from lichen.node.paths import segment_of
+from lichen.text.calendars import encode_line, encode_text, encode_time
+
+ALARM = "-PT15H"
+"""Nine in the morning of the day before."""
+_TIME_MS_MAX = 1 << 42
+"""The year 2109: later claims would not fit into every calendar."""
+
+
+def encode_due_dates(records: Records) -> Iterator[str]:
+    """Yield the lines of the calendar."""
+    return map(encode_line, _lines(records))
+
+
+def _lines(records: Records) -> Iterator[str]:
+    yield from ("BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Market//EN")
+    for deal in records.deals:
+        terms, agree = deal.terms, deal.step("agree")
+        if terms.due is None or agree is None or deal.is_over:
+            continue
+        people = (terms.taker, terms.giver) if terms.mode == "lend" else (terms.giver, terms.taker)
+        giver, taker = map(records.name, people)
+        template = records.words.gettext("Due: {title}, from {giver} to {taker}")
+        summary = encode_text(template.format(title=terms.title, giver=giver, taker=taker))
+        yield from ("BEGIN:VEVENT", f"UID:{segment_of(deal.id)}@ssb")
+        yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), _TIME_MS_MAX))}"
+        yield f"DTSTART;VALUE=DATE:{terms.due:%Y%m%d}"
+        yield from (f"SUMMARY:{summary}", "CLASS:PRIVATE", "TRANSP:TRANSPARENT")
+        yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{summary}")
+        yield from (f"TRIGGER:{ALARM}", "END:VALARM", "END:VEVENT")
+    yield "END:VCALENDAR"

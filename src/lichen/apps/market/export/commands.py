@@ -1,0 +1,60 @@
+"""``market export``."""
+
+import os
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.commands.files import refuse_existing, whole_file
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+
+
+@command(
+    "export",
+    examples=(
+        "lichen market export entries entries.csv",
+        "lichen market export due due.ics",
+        "lichen market export all",
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("what", type=click.Choice(["entries", "deals", "due", "all"], case_sensitive=False))
+@click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
+@click.option("--account", metavar="ID", help=_("Only the entries of this account."))
+@click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
+async def export_command(
+    session: Session, what: str, file: Path | None, account: str | None, force: bool
+) -> None:
+    """Export your deals and accounts, also the private ones.
+
+    "entries" and "deals" are CSV, "due" is iCalendar, "all" is JSON-LD. Without FILE, the text is
+    written to standard output.
+    """
+    file = None if file == Path("-") else file
+    if file and not force:
+        refuse_existing(file, _("Choose another name, or replace it with --force."))
+    async with session.client() as client:
+        key = None if account is None else await resolve(client, account, MESSAGE)
+        asked: JsonValue = {"what": what, "account": key, "language": WORDS.language}
+        pieces = client.source("market.export", asked)
+        if file:
+            with whole_file(file) as opened:
+                os.fchmod(opened.fileno(), 0o600)
+                async for piece in pieces:
+                    opened.write(str(piece).encode())
+            session.out.value({"file": str(file)}, _("Saved."))
+        elif session.out.is_json:
+            session.out.line_of_json({"text": "".join([str(piece) async for piece in pieces])})
+        else:
+            async for piece in pieces:
+                session.out.raw(str(piece).encode())
+        await tell_missing(session.out, client)
+
+
+COMMANDS = (export_command,)

@@ -1,0 +1,202 @@
+"""Offers, deals and accounts as JSON-LD in the terms of Value Flows 1.0.
+
+Only what both sides have signed becomes an agreement or an economic event. The file contains its
+context and every node that it refers to, so it can be read without a network.
+"""
+
+from collections.abc import Iterator
+from decimal import Decimal
+
+import orjson
+
+from lichen.apps.market.accounts.reading import all_entries, history_of
+from lichen.apps.market.accounts.rules import Account, Entry
+from lichen.apps.market.amounts import UNITS, Amount, encode_value
+from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.deals.things import ONE, events_of, mode_of
+from lichen.apps.market.export.records import Records
+from lichen.apps.market.offers.content import Offer
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.uris import to_uri
+
+Node = dict[str, JsonValue]
+VF = "https://w3id.org/valueflows/ont/vf#"
+_OM2 = "http://www.ontology-of-units-of-measure.org/resource/om-2/"
+_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+_TYPED = {
+    "@vocab": "action purpose",
+    "@id": """provider receiver primaryAccountable hasUnit conformsTo resourceConformsTo
+        resourceInventoriedAs toResourceInventoriedAs satisfies fulfills corrects
+        reciprocalRealizationOf""",
+    "xsd:decimal": "hasNumericalValue",
+    "xsd:dateTimeStamp": "created due hasBeginning hasEnd hasPointInTime",
+    "xsd:anyURI": "image omUnitIdentifier",
+}
+_CONTEXT = {
+    "@vocab": VF,
+    "xsd": "http://www.w3.org/2001/XMLSchema#",
+    **{term: {"@type": kind} for kind, terms in _TYPED.items() for term in terms.split()},
+}
+
+
+def encode_graph(records: Records) -> Iterator[str]:
+    """Yield the document, one node to a line."""
+    yield f'{{"@context":{orjson.dumps(_CONTEXT).decode()},\n"@graph":['
+    for count, node in enumerate(_Graph(records).nodes()):
+        yield (",\n" if count else "\n") + orjson.dumps(node).decode()
+    yield "\n]}\n"
+
+
+def _node(kind: str, uri: str = "", **members: JsonValue) -> Node:
+    node: Node = {"@id": uri, "@type": kind, **members}
+    return {name: value for name, value in node.items() if value not in ("", None)}
+
+
+def _balance_uri(account: Account, feed: FeedId) -> str:
+    return f"{to_uri(account.id)}#{to_uri(feed)}"
+
+
+class _Graph:
+    """Makes nodes, and notes the people and units that they name."""
+
+    def __init__(self, records: Records) -> None:
+        self._records = records
+        self._agreed = {deal.id: deal for deal in records.deals if deal.step("agree")}
+        self._people: set[FeedId] = set()
+        self._units: set[str] = set()
+
+    def nodes(self) -> Iterator[Node]:
+        yield from map(self._proposal, self._records.offers.values())
+        yield from map(self._agreement, self._agreed.values())
+        for account in self._records.accounts:
+            yield from self._account(account)
+        for feed in sorted(self._people):
+            yield _node("Person", to_uri(feed), name=self._records.names.get(feed))
+        for code in sorted(self._units):
+            unit = UNITS.get(code)
+            label, om2 = (unit.label, unit.om2 and _OM2 + unit.om2) if unit else (code, "")
+            yield _node("Unit", f"_:{code}", label=label, symbol=code, omUnitIdentifier=om2)
+
+    def _proposal(self, offer: Offer) -> Node:
+        uri, is_offer = to_uri(offer.id), offer.side == "have"
+        giver, taker = (offer.author, None) if is_offer else (None, offer.author)
+        intent = _node(
+            "Intent",
+            f"{uri}#intent",
+            name=offer.title,
+            note=offer.text,
+            image=offer.image and to_uri(offer.image),
+            resourceClassifiedAs=offer.kind,
+            hasBeginning=self._time(offer.from_ms),
+            finished=offer.state == "closed",
+        )
+        price = _node("Intent", f"{uri}#price") | self._flow("give", taker, giver, offer.price)
+        return _node(
+            "Proposal",
+            uri,
+            purpose="offer" if is_offer else "request",
+            created=self._time(offer.created_ms),
+            hasEnd=self._time(offer.expires_ms),
+            eligibleLocation=_node("SpatialThing", name=offer.area) if offer.area else None,
+            publishes=intent | self._flow(mode_of(offer), giver, taker, offer.quantity),
+            reciprocal=price if offer.price else None,
+        )
+
+    def _agreement(self, deal: Deal) -> Node:
+        uri, terms, events = to_uri(deal.id), deal.terms, events_of(deal)
+        times = {step.key: self._time(step.at_ms) for step in deal.steps}
+        legs = [("handover", terms.giver, terms.taker)]
+        if terms.mode == "lend":
+            legs.append(("return", terms.taker, terms.giver))
+        promised: list[JsonValue] = []
+        happened: list[JsonValue] = []
+        for place, (leg, provider, receiver) in enumerate(legs):
+            flow = self._flow(terms.mode, provider, receiver, terms.quantity or ONE)
+            promise = _node("Commitment", f"{uri}#{leg}", finished=deal.is_over) | flow
+            if place == 0 and terms.offer in self._records.offers:
+                promise["satisfies"] = f"{to_uri(terms.offer)}#intent"
+            if place == len(legs) - 1 and terms.due:
+                promise["due"] = f"{terms.due}T23:59:59Z"
+            if place < len(events):
+                key, promise["finished"] = MsgId(events[place].id), True
+                event = _node("EconomicEvent", to_uri(key), hasPointInTime=times[key])
+                happened.append(event | flow | {"fulfills": promise["@id"]})
+            promised.append(promise)
+        price = _node("Commitment", f"{uri}#price", finished=deal.state == "cancelled" or None)
+        price |= self._flow("give", terms.taker, terms.giver, terms.price)
+        return _node(
+            "Agreement",
+            uri,
+            name=terms.title,
+            created=times[deal.id],
+            stipulates=promised,
+            stipulatesReciprocal=price if terms.price else None,
+            realizes=happened,
+        )
+
+    def _account(self, account: Account) -> Iterator[Node]:
+        uri = to_uri(account.id)
+        name = account.name or account.unit
+        yield _node("ResourceSpecification", uri, name=name, mediumOfExchange=True)
+        # Added up here, so that the file agrees with itself even if entries arrive meanwhile.
+        balances = dict.fromkeys(account.balances, Decimal(0))
+        for entry in all_entries(self._records.peer, account):
+            if entry.state == "confirmed":
+                for feed in (entry.payer, entry.payee):
+                    balances[feed] = balances.get(feed, 0) + entry.change_for(feed)
+                yield self._payment(account, entry)
+        for feed, balance in sorted(balances.items()):
+            yield _node(
+                "EconomicResource",
+                _balance_uri(account, feed),
+                conformsTo=uri,
+                primaryAccountable=self._person(feed),
+                accountingQuantity=self._measure(account.amount(balance)),
+            )
+
+    def _payment(self, account: Account, entry: Entry) -> Node:
+        """Return an entry. A correction has the direction of what it corrects, and a sign."""
+        first = history_of(self._records.peer, account, entry)[0] if entry.corrects else entry
+        first = first if first.state == "confirmed" else entry
+        event = _node(
+            "EconomicEvent",
+            to_uri(entry.id),
+            note=entry.note,
+            hasPointInTime=self._time(entry.at_ms),
+            resourceConformsTo=to_uri(account.id),
+            resourceInventoriedAs=_balance_uri(account, first.payer),
+            toResourceInventoriedAs=_balance_uri(account, first.payee),
+            corrects=None if first.id == entry.id else to_uri(first.id),
+        )
+        deal = self._agreed.get(first.deal) if first.deal else None
+        if deal and (deal.terms.taker, deal.terms.giver) == (first.payer, first.payee):
+            event["reciprocalRealizationOf"] = to_uri(deal.id)
+            if deal.terms.price:
+                event["fulfills"] = f"{to_uri(deal.id)}#price"
+        amount = account.amount(entry.change_for(first.payee))
+        return event | self._flow("give", first.payer, first.payee, amount)
+
+    def _flow(
+        self, mode: str, provider: FeedId | None, receiver: FeedId | None, amount: Amount | None
+    ) -> Node:
+        """Return the members that intents, commitments and events share."""
+        return _node(
+            "",
+            action=_ACTIONS[mode],
+            provider=provider and self._person(provider),
+            receiver=receiver and self._person(receiver),
+            resourceQuantity=self._measure(amount) if amount else None,
+        )
+
+    def _person(self, feed: FeedId) -> str:
+        self._people.add(feed)
+        return to_uri(feed)
+
+    def _measure(self, amount: Amount) -> Node:
+        self._units.add(amount.unit)
+        value = encode_value(amount.value)
+        return _node("Measure", hasNumericalValue=value, hasUnit=f"_:{amount.unit}")
+
+    def _time(self, claimed_ms: float | None) -> str:
+        return self._records.words.iso(claimed_ms / 1000) if claimed_ms else ""

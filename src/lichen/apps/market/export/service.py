@@ -1,0 +1,57 @@
+"""The formats, and the method ``market.export``."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterator
+from itertools import islice
+
+from msgspec import Struct
+
+from lichen.apps.market.export.calendar import encode_due_dates
+from lichen.apps.market.export.linked import encode_graph
+from lichen.apps.market.export.records import Records, read_records
+from lichen.apps.market.export.tables import encode_deals, encode_entries
+from lichen.node.app import Call, Item, source
+from lichen.node.errors import ApiError
+from lichen.words import N_, choose_language, words_for
+
+PIECE_LINES = 50
+"""Lines that are made and sent in one go: usually less than 50 kB."""
+
+
+class Format(Struct, frozen=True):
+    """One kind of export."""
+
+    file: str
+    media_type: str
+    lines: Callable[[Records], Iterator[str]]
+
+    def pieces(self, records: Records) -> Iterator[str]:
+        """Yield the text of the file. It blocks: take the pieces in a thread."""
+        lines = self.lines(records)
+        while piece := "".join(islice(lines, PIECE_LINES)):
+            yield piece
+
+
+FORMATS = {
+    "entries": Format("entries.csv", "text/csv; charset=utf-8", encode_entries),
+    "deals": Format("deals.csv", "text/csv; charset=utf-8", encode_deals),
+    "due": Format("due.ics", "text/calendar; charset=utf-8", encode_due_dates),
+    "all": Format("market.jsonld", "application/ld+json", encode_graph),
+}
+
+
+async def export(call: Call) -> AsyncIterator[Item]:
+    """Yield a file as pieces of text: ``{what, account?, language?}``."""
+    options = call.options()
+    what, account = str(options.get("what")), options.get("account")
+    if what not in FORMATS:
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(FORMATS)))
+    if account and what != "entries":
+        raise ApiError("usage", N_("Only entries can be exported for one account."))
+    words = words_for(choose_language(str(options.get("language"))))
+    pieces = FORMATS[what].pieces(await read_records(call.peer, words, account))
+    while piece := await asyncio.to_thread(next, pieces, ""):
+        yield piece
+
+
+METHODS = {"market.export": source(export, reads="always")}
