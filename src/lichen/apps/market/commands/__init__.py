@@ -5,4 +5,5 @@ from lichen.cli.words import _
 
 COMMANDS = Commands(
     {_("Write"): {"market": ("market", _("Market: offers, needs, deals and accounts."))}},
+    lines={"market/offer": "lines"},
 )

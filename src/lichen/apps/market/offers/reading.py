@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import Circle, as_list, circle_of
+from lichen.people.circle import BLOCKS, Circle, as_list, circle_of
 from lichen.people.hiding.rules import Cause
 from lichen.words import N_
 
@@ -95,7 +95,7 @@ def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iter
     """Yield what is neither over nor hidden, of the feeds that are kept, the newest first."""
     circle = circle_of(peer, peer.id)
     rows = peer.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, before))
-    near = (row for row in rows if peer.is_kept(FeedId(str(row[1]))))
+    near = (row for row in rows if _is_near(peer, FeedId(str(row[1]))))
     return (offer for offer in _in_order(peer, near) if cause_of(circle, offer) is None)
 
 
@@ -107,6 +107,11 @@ def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
 def cause_of(circle: Circle, offer: Offer) -> Cause | None:
     """Return why an offer is hidden; None if it is not."""
     return circle.cause_of(offer.author, {"text": f"{offer.title}\n{offer.text}"}, offer.id)
+
+
+def _is_near(peer: Peer, feed: FeedId) -> bool:
+    # Blocks are left to the circle, which keeps private ones from a public token.
+    return peer.is_kept(feed) or peer.real_relation(feed) == BLOCKS
 
 
 def _in_order(peer: Peer, rows: Iterable[Sequence[object]]) -> Iterator[Offer]:

@@ -1,0 +1,220 @@
+"""Offers in a browser: Nearby, Add, the page of one, and what open pages ask about them."""
+
+import asyncio
+import time
+from collections.abc import Iterable, Sequence
+from urllib.parse import urlencode
+
+import msgspec
+
+from lichen.apps.market.offers import writing
+from lichen.apps.market.offers.content import KINDS, LINE_CHARACTERS_MAX, Offer
+from lichen.apps.market.offers.finding import LISTS, Filter, find_matches, list_offers
+from lichen.apps.market.offers.part import offer_path
+from lichen.apps.market.offers.reading import (
+    cause_of,
+    due_offers,
+    folded,
+    open_offer,
+    read_offers,
+)
+from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, tell_offer
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_blob_id
+from lichen.node.attachments.pictures import prepare_picture
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
+from lichen.node.paths import message_of, segment_of
+from lichen.people.circle import BLOCKS, circle_of
+
+PAGE_ROWS = 24
+"""Offers on a page: full rows of two or three."""
+
+
+async def show_nearby(visit: Visit) -> Answer:
+    """Show reminders, matches, and a page of a list."""
+    peer, wanted, now_ms = visit.peer, _filter(visit), visit.now * 1000
+    await folded(peer)
+    found = await asyncio.to_thread(_listed, visit)
+    due = await asyncio.to_thread(due_offers, peer, now_ms)
+    after = _key_in(visit.query.get("after", ""))
+    is_front = wanted == Filter() and after is None
+    matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
+    shown = [*found, *due, *(each.found for each in matches)]
+    narrowed = {name: text for name in ("words", "area", "kind") if (text := getattr(wanted, name))}
+    return Shown(
+        "market/offers/nearby.html",
+        {
+            "wanted": wanted,
+            "narrowed": urlencode(narrowed),
+            "query": urlencode({"list": wanted.list, **narrowed}),
+            "after": after,
+            "offers": found[:PAGE_ROWS],
+            "has_more": len(found) > PAGE_ROWS,
+            "due": due,
+            "matches": matches,
+            "kind_labels": KIND_LABELS,
+            "told": await asyncio.to_thread(_told, visit, shown),
+            "version": _version(visit, found),
+            "faces": await peer.faces(each.author for each in shown),
+        },
+    )
+
+
+async def show_one(visit: Visit) -> Answer:
+    """Show an offer and its matches."""
+    peer, now_ms = visit.peer, visit.now * 1000
+    offer = await open_offer(peer, _key_in(visit.path["offer"]))
+    matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
+    cause, shown = cause_of(circle_of(peer, peer.id), offer), [offer, *matches]
+    named = cause.named if cause else ()
+    return Shown(
+        "market/offers/one.html",
+        {
+            "offer": offer,
+            "status": offer.status(now_ms),
+            "is_own": offer.author == peer.id,
+            "is_blocked": peer.relation(offer.author) == BLOCKS,
+            "cause": cause,
+            "matches": matches,
+            "told": await asyncio.to_thread(_told, visit, shown),
+            "version": _version(visit, [offer]),
+            "faces": await peer.faces([*(each.author for each in shown), *named]),
+        },
+    )
+
+
+async def show_form(visit: Visit) -> Answer:
+    """Show the form, with the area of the last own offer or with an offer that is replaced."""
+    peer, now_ms = visit.peer, visit.now * 1000
+    if "offer" in visit.path:
+        old = await writing.open_own(peer, _key_in(visit.path["offer"]))
+        return _form(writing.details_of(old, visit.words.language, now_ms))
+    await folded(peer)
+    last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
+    area, side = last[0].area if last else "", visit.query.get("side", "")
+    return _form({"side": side, "area": area, "days": str(writing.DAYS)})
+
+
+async def save(visit: Visit) -> Answer:
+    """Publish the form; after a fault show it again with all that was typed and chosen."""
+    peer, typed = visit.peer, dict(visit.form)
+    if typed.get("no-image") or not is_blob_id(typed.get("image")):
+        typed["image"] = ""
+    try:
+        if (upload := visit.uploads.get("picture")) is not None:
+            picture = await prepare_picture(upload.data)
+            typed["image"] = await peer.blobs.add(picture, is_shared=False)
+        return _go_to(await writing.add(peer, typed, visit.words.language, visit.now * 1000))
+    except ApiError as fault:
+        return _form(typed, fault)
+
+
+async def renew(visit: Visit) -> Answer:
+    """List an own offer again or for longer."""
+    key = _key_in(visit.path["offer"])
+    written = await writing.renew(visit.peer, key, "", visit.now * 1000)
+    return Moved("/market") if visit.form.get("back") else _go_to(written)
+
+
+async def withdraw(visit: Visit) -> Answer:
+    """Close an own offer."""
+    written = await writing.withdraw(visit.peer, _key_in(visit.path["offer"]))
+    return Moved("/market") if visit.form.get("back") else _go_to(written)
+
+
+async def watch_due(visit: Visit) -> JsonValue:
+    """Tell how many own offers need renewing by now; the page may be open for days."""
+    return len(await asyncio.to_thread(due_offers, visit.peer, time.time() * 1000))
+
+
+async def watch_list(visit: Visit) -> JsonValue:
+    """Tell the version of a page of a list."""
+    return {"version": _version(visit, await asyncio.to_thread(_listed, visit))}
+
+
+async def watch_one(visit: Visit) -> JsonValue:
+    """Tell the version of the offer ``of``."""
+    return {"version": _version(visit, await _asked(visit))}
+
+
+async def watch_lines(visit: Visit) -> JsonValue:
+    """Tell way, price and status of the offers ``of``, for their messages on other pages."""
+    found = await asyncio.to_thread(_told, visit, await _asked(visit))
+    return {
+        segment_of(key): {
+            "text": " · ".join(filter(None, (told["way"], told["price"], told["status"]))),
+            "mayChange": True,
+        }
+        for key, told in found.items()
+    }
+
+
+async def _asked(visit: Visit) -> list[Offer]:
+    keys = set(filter(None, map(_key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+    return list((await asyncio.to_thread(read_offers, visit.peer, keys)).values())
+
+
+def _filter(visit: Visit) -> Filter:
+    names = Filter.__struct_fields__
+    typed = Filter(*(visit.query.get(name, "").strip()[:LINE_CHARACTERS_MAX] for name in names))
+    return msgspec.structs.replace(
+        typed,
+        list=typed.list if typed.list in LISTS else "all",
+        kind=typed.kind if typed.kind in KINDS else "",
+    )
+
+
+def _listed(visit: Visit) -> list[Offer]:
+    after = _key_in(visit.query.get("after", ""))
+    return list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
+
+
+def _version(visit: Visit, offers: Sequence[Offer]) -> str:
+    pictures = [visit.peer.blobs.size(each.image) for each in offers if each.image]
+    return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
+
+
+def _told(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
+    return {each.id: tell_offer(each, visit.words, visit.now * 1000) for each in offers}
+
+
+def _form(typed: writing.Details, fault: ApiError | None = None) -> Answer:
+    data = {
+        "typed": {name: typed.get(name, "") for name in writing.DETAILS},
+        "kind_labels": KIND_LABELS,
+        "way_labels": WAY_LABELS,
+        "days_max": writing.DAYS_MAX,
+        "fault": fault,
+    }
+    return Shown("market/offers/form.html", data, 400 if fault else 200)
+
+
+def _go_to(written: writing.Written) -> Answer:
+    assert written.id, "a page makes no dry run"
+    return Moved(offer_path(written.id))
+
+
+def _key_in(segment: str) -> MsgId | None:
+    try:
+        return message_of(segment)
+    except ValueError:
+        return None
+
+
+PAGES = (
+    Page("/market", show_nearby),
+    Page("/market/add", show_form),
+    Page("/market/add", save, "POST"),
+    Page("/market/offers/{offer}", show_one),
+    Page("/market/offers/{offer}/edit", show_form),
+    Page("/market/offers/{offer}/renew", renew, "POST"),
+    Page("/market/offers/{offer}/withdraw", withdraw, "POST"),
+)
+WATCHES = (
+    Watch("market.offers.waiting", watch_due),
+    Watch("market.offers.list", watch_list),
+    Watch("market.offers.one", watch_one),
+    Watch("market.offers.lines", watch_lines),
+)

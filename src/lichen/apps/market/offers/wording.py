@@ -1,0 +1,48 @@
+"""Offers in everyday words, for pages and the terminal."""
+
+import datetime as dt
+
+from lichen.apps.market.amounts import format_amount
+from lichen.apps.market.offers.content import Offer, Terms
+from lichen.words import N_, Words
+
+KIND_LABELS = {
+    "food": N_("Food"),
+    "tools": N_("Tools"),
+    "household": N_("Household"),
+    "clothes": N_("Clothes"),
+    "transport": N_("Transport"),
+    "garden": N_("Garden"),
+    "care": N_("Care"),
+    "learning": N_("Learning"),
+}
+WAY_LABELS = {"give": N_("Gift"), "lend": N_("Loan"), "sell": N_("Sale"), "help": N_("Help")}
+_SIDE_LABELS = {"have": N_("On offer"), "need": N_("Needed")}
+_STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed": N_("Closed")}
+
+
+def tell_terms(terms: Terms, words: Words) -> dict[str, str]:
+    """Return the terms as a person reads them; what is absent is empty."""
+    return {
+        "side": words.tell(_SIDE_LABELS[terms.side]),
+        "way": words.tell(WAY_LABELS[terms.way]),
+        "kind": words.tell(KIND_LABELS.get(terms.kind, "")),
+        "quantity": format_amount(terms.quantity, words) if terms.quantity else "",
+        "price": format_amount(terms.price, words) if terms.price else "",
+        "start": _tell_day(terms.from_ms, words) if terms.from_ms else "",
+    }
+
+
+def tell_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
+    """Return the same with the expiry, and with the status unless it is open."""
+    status = words.tell(_STATUS_LABELS.get(offer.status(now_ms), ""))
+    return {**tell_terms(offer, words), "status": status, "end": _tell_day(offer.expires_ms, words)}
+
+
+def day_of(epoch_ms: int) -> dt.date:
+    """Return the date of a time in the time zone of this computer."""
+    return dt.datetime.fromtimestamp(epoch_ms / 1000, dt.UTC).astimezone().date()
+
+
+def _tell_day(epoch_ms: int, words: Words) -> str:
+    return words.ago(epoch_ms / 1000, 0)  # a time in the future is told as its whole date

@@ -1,0 +1,154 @@
+"""Offers through pages and methods: who sees them, expiry, marks, forms and what they refuse."""
+
+import html
+import io
+import re
+import time
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+from PIL import Image
+
+from lichen.apps.market.offers import reading
+from lichen.apps.market.offers.content import DAY_MS, OFFER, encode_promise, encode_state
+from lichen.apps.market.offers.part import offer_path
+from lichen.node.errors import ApiError
+
+Visit = Callable[[Any], None]
+
+
+def days(count: float) -> int:
+    return int(time.time() * 1000 + count * DAY_MS)
+
+
+def content(title: str, **more: Any) -> dict[str, Any]:
+    return {"type": OFFER, "side": "have", "way": "give", "title": title, "expires": days(9)} | more
+
+
+def fields_in(page: Any) -> dict[str, str]:
+    found = re.findall(r'<input(?! type="radio")[^>]* name="([^"]+)" value="([^"]*)"', page.text)
+    return {name: html.unescape(value) for name, value in found}
+
+
+async def listed(house: Any, query: str = "") -> list[str]:
+    """Return the titles on all pages of a list."""
+    titles, paths = [], [f"/market?{query}"]
+    while paths:
+        page = (await house.get(html.unescape(paths[0]))).text
+        titles += re.findall(r"<h3>.*?<bdi>(.*?)</bdi>", page)
+        paths = re.findall(r'href="([^"]+)" rel="next"', page)
+    return titles
+
+
+def test_nearby_has_what_is_current_in_the_circle(
+    visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(house: Any) -> None:
+        anna, stranger = writer(1), writer(2)
+        await house.call("social.follow", {"id": anna.id})
+        for n in range(30):
+            anna.write(**content(f"Jar {n}"))
+        anna.write(**content("Expired", expires=days(-1)))
+        anna.write(**content("No gift", price={"value": "-5", "unit": "EUR"}))
+        anna.write(**encode_state(anna.write(**content("Gone")), "closed", days(9)))
+        key = anna.write(**content("<b>Vélo", side="need", area="Old Harbour", kind="transport"))
+        stranger.write(**content("Far away"))
+        stranger.write(**encode_state(key, "closed", days(9)))
+        stranger.write(**encode_promise(key, "a"))
+        await house.receive(stranger, anna)
+        title = "&lt;b&gt;Vélo"
+        assert await listed(house) == [title, *(f"Jar {n}" for n in reversed(range(30)))]
+        for query in ("list=need", "words=VELO", "area=harbour", "kind=transport"):
+            assert await listed(house, query) == [title]
+        assert "I can help" in (await house.get(offer_path(key))).text
+        with pytest.raises(ApiError, match="Only its author"):
+            await house.call("market.withdraw", {"id": key})
+
+        await house.call("market.add", {"title": "Mon velo"})
+        assert "These may fit" in (await house.get("/market")).text
+        monkeypatch.setattr(reading, "AUTHOR_OFFERS_MAX", 1)
+        assert await listed(house) == ["Mon velo", title]
+        await house.call("social.block", {"id": anna.id})
+        for path in ("/market", offer_path(key)):
+            page = await house.get(path)
+            assert (page.status_code, "Vélo" in page.text) == (200, False)
+
+    visit(scene)
+
+
+def test_an_offer_that_expired_meanwhile_is_reminded_of_unless_promised(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        key = (await house.call("publish", content("Ladder", expires=days(-40))))["key"]
+        path = offer_path(key)
+        assert await listed(house) == []
+        assert f"{path}/renew" in (await house.get("/market")).text
+
+        for promise in "ab":
+            await house.call("publish", encode_promise(key, promise))
+        assert f"{path}/renew" not in (await house.get("/market")).text
+        assert "promised more than once" in (await house.get(path)).text
+        with pytest.raises(ApiError, match="is promised"):
+            await house.call("market.add", {"title": "Stool", "replaces": key})
+        for promise in "ab":
+            await house.call("publish", encode_promise(key, promise, is_released=True))
+        assert (await house.call("market.offer", {"id": key}))["status"] == "expired"
+
+        await house.post(f"{path}/renew", {})
+        assert await listed(house) == ["Ladder"]
+        assert f"{path}/renew" not in (await house.get("/market")).text
+        await house.call("market.renew", {"id": key, "days": 2})
+        assert "Expires soon" in (await house.get("/market")).text
+        await house.post(f"{path}/withdraw", {})
+        assert (await listed(house), await listed(house, "list=own")) == ([], ["Ladder"])
+        assert (await house.call("market.withdraw", {"id": key}))["contents"] == []
+
+    visit(scene)
+
+
+def test_the_form_asks_back_keeps_the_picture_and_replaces(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        file = io.BytesIO()
+        Image.new("RGB", (8, 8)).save(file, "PNG")
+        typed = {"title": "Honey [raw]", "price": "1,500 EUR", "quantity": "½ kg", "area": "Hill"}
+        files = {"picture": ("a.png", file.getvalue())}
+        page = await house.post("/market/add", typed, files=files)
+        assert page.status_code == 400
+        assert "Do you mean 1500 EUR or 1.5 EUR?" in page.text
+        moved = await house.post("/market/add", fields_in(page) | {"price": "15 €"})
+        form = await house.get(moved.headers["location"] + "/edit")
+        moved = await house.post("/market/add", fields_in(form) | {"title": "Dark honey"})
+        shown = (await house.get(moved.headers["location"])).text
+        assert all(each in shown for each in ("Sale", "15 EUR", "0.5 kg", '<img src="/blob/'))
+        assert await listed(house) == ["Dark honey"]
+        assert fields_in(await house.get("/market/add"))["area"] == "Hill"
+
+    visit(scene)
+
+
+def test_bad_details_publish_nothing(visit: Visit) -> None:
+    refused: list[tuple[dict[str, Any], str]] = [
+        ({"title": " \u200b"}, "one line"),
+        ({"title": "x" * 121}, "more than 120"),
+        ({"text": "x" * 2001}, "more than 2"),
+        ({"quantity": "-1"}, "Check the amount"),
+        ({"quantity": "9" * 12}, "Check the amount"),
+        ({"price": "1.5 h", "language": "de"}, "Check the amount"),
+        ({"price": "20"}, "needs a unit"),
+        ({"days": 0}, "number of days"),
+        ({"from": "2020-01-01"}, "first day"),
+        ({"from": "soon"}, "first day"),
+        ({"way": "swap"}, "Choose one"),
+        ({"image": "x"}, "picture"),
+        ({"area": []}, "must be a text"),
+        ({"recps": []}, "are public"),
+    ]
+
+    async def scene(house: Any) -> None:
+        for details, cause in refused:
+            with pytest.raises(ApiError, match=cause):
+                await house.call("market.add", {"title": "Jam", **details})
+        assert (await house.call("market.add", {"title": "Jam", "dryRun": True}))["id"] is None
+        assert await listed(house, "list=own") == []
+
+    visit(scene)
