@@ -54,4 +54,4 @@ async def export(call: Call) -> AsyncIterator[Item]:
         yield piece
 
 
-METHODS = {"market.export": source(export, reads="always")}
+METHODS = {"market.export": source(export)}

@@ -1,0 +1,150 @@
+"""The exports of a peer with a loan, a sale, a request and an account, read as other programs do."""
+
+import csv
+import io
+import json
+import os
+from base64 import b64encode
+from datetime import date
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import pytest
+from rdflib import RDF, Graph, Literal, Namespace, URIRef
+
+from lichen.apps.market.accounts.content import (
+    encode_account,
+    encode_answer,
+    encode_entry,
+    encode_limit,
+)
+from lichen.apps.market.amounts import Amount
+from lichen.apps.market.deals.content import Terms, encode_accept, encode_step
+from lichen.apps.market.export.tables import encode_row
+from lichen.apps.market.offers import content as offers
+from lichen.feed.boxes.private_box import box1
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.feed.uris import to_uri
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.words import words_for
+
+VF = Namespace("https://w3id.org/valueflows/ont/vf#")
+TERMS = Path(__file__).with_name("terms.txt")
+FILES = ("entries.csv", "deals.csv", "due.ics", "market.jsonld")
+TITLE, PRICE = "=Ladder; groß, " + "ü" * 60, Amount(Decimal("2.5"), "h")
+
+
+async def trade(house: Any, other: Any) -> None:
+    peer, pair = house.service.peer_for("market"), [house.own, other.id]
+
+    async def mine(content: Any) -> Any:
+        return (await peer.private.publish(content, pair)).key
+
+    def theirs(content: Any) -> Any:
+        keys = {name: os.urandom(32) for name in ("one_time_secret", "body_key")}
+        box = box1(json.dumps({**content, "recps": pair}).encode(), pair, nonce=bytes(24), **keys)
+        return other.add(f"{b64encode(box).decode()}.box", 1e30).key  # a time of no calendar
+
+    other.write(type="about", about=other.id, name="Neighbour")
+    image = blob_id_from_bytes(bytes(32))
+    full = offers.Terms("have", TITLE, "lend", "tools", "Tall", "North", image, None, PRICE, 10**12)
+    need = offers.Terms("need", "Weeding", "help")
+    offer, _ = await peer.publish([offers.encode_offer(each, 2 * 10**12) for each in (full, need)])
+    for mode in ("help", "lend", "give"):
+        terms = Terms(offer.key, *pair, TITLE, mode, "salt", price=PRICE, due=date(2031, 5, 17))
+        deal = theirs(encode_accept(terms))
+        theirs(encode_step("receipt", deal))
+        for act in () if mode == "help" else ("agree", "handover"):
+            await mine(encode_step(act, deal))
+    account = await mine(encode_account("h", Decimal(10)))
+    theirs(encode_limit(account, "h", Decimal(10)))
+    paid = theirs(encode_entry(account, "h", *pair[::-1], PRICE.value, note="=1+1", deal=deal))
+    await mine(encode_answer(account, "h", paid, True))
+    less = await mine(encode_entry(account, "h", *pair, Decimal(1), corrects=paid))
+    theirs(encode_answer(account, "h", less, True))
+    theirs(encode_entry(account, "h", *pair, Decimal(7)))
+    await house.receive(other)
+
+
+def terms_in(graph: Graph) -> list[str]:
+    """Return each use of a property: class, property, kind of value, least and most values."""
+    found = set()
+    for subject, term, value in graph:
+        if term != RDF.type:
+            kind = graph.value(subject, RDF.type)
+            counts = [len([*graph.objects(each, term)]) for each in graph.subjects(RDF.type, kind)]
+            if isinstance(value, Literal):
+                assert not value.ill_typed
+                target = value.datatype.fragment if value.datatype else "string"
+            else:
+                target = graph.value(value, RDF.type) or value
+            found.add(f"{kind} {term} {target} {min(counts)} {max(counts)}".replace(VF, ""))
+    return sorted(found)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning:rdflib")
+def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        await trade(house, writer(1))
+        text = (await house.get("/market/export/market.jsonld")).text
+        graph = Graph().parse(data=text, format="json-ld")
+        assert terms_in(graph) == TERMS.read_text().splitlines(), "see SOURCE.md"
+        assert len([*graph.subjects(RDF.type, VF.Agreement)]) == 2
+        events = graph.subjects(RDF.type, VF.EconomicEvent)
+        values = [graph.value(each, VF.resourceQuantity / VF.hasNumericalValue) for each in events]
+        assert sorted(map(str, values)) == ["-1", "1", "1", "2.5"]
+        balance = ~VF.primaryAccountable / VF.accountingQuantity / VF.hasNumericalValue
+        assert graph.value(URIRef(to_uri(house.own)), balance).value == Decimal("1.5")
+
+    visit(scene)
+
+
+def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        async def rows(file: str) -> list[dict[str, str]]:
+            data = (await house.get(f"/market/export/{file}")).content
+            return list(csv.DictReader(io.StringIO(data.decode("utf-8-sig"))))
+
+        assert await rows("entries.csv") == []
+        assert (await house.get("/market/export/market.jsonld")).json()["@graph"] == []
+        await trade(house, writer(1))
+        entries = {each["my_change"]: each for each in await rows("entries.csv")}
+        assert (entries["2.5"]["payer"], entries["2.5"]["note"]) == ("Neighbour", "'=1+1")
+        assert (entries["-1"]["corrects"], entries[""]["state"]) == (
+            entries["2.5"]["id"],
+            "claimed",
+        )
+        assert {each["state"] for each in await rows("deals.csv")} == {"asked", "lent", "done"}
+
+        calendar = await house.get("/market/export/due.ics")
+        assert "no-store" in calendar.headers["cache-control"]
+        assert max(map(len, calendar.content.split(b"\r\n"))) <= 75
+        text = calendar.text.replace("\r\n ", "")
+        assert text.count("DTSTART;VALUE=DATE:20310517") == 1
+        assert rf"SUMMARY:Due: =Ladder\; groß\, {'ü' * 60}\, from Neighbour to" in text
+
+        client = OfflineClient(house.service)
+        assert [each async for each in client.source("market.export", {"what": "due"})] == [
+            calendar.text
+        ]
+        for wrong in ({}, {"what": "entries", "account": "x"}, {"what": "due", "account": "x"}):
+            with pytest.raises(ApiError):
+                await anext(client.source("market.export", wrong))
+        page = (await house.get("/market/export")).text
+        house.browser.cookies.clear()
+        for file in FILES:
+            assert f'href="/market/export/{file}"' in page
+            assert (await house.get(f"/market/export/{file}")).is_client_error
+
+    visit(scene)
+
+
+def test_text_stays_text_and_numbers_stay_numbers() -> None:
+    english, german = words_for("en"), words_for("de")
+    for text in ("=A1", "+49 30", "-x", "@SUM(1)", " =1", "\uff1d1", "007", "3/4", "May 1", "true"):
+        assert encode_row([text], english) == f'"\'{text}"\r\n'
+    cells = ['a "b"\r\nc;=1', Decimal("-1.50"), None, date(2031, 5, 17)]
+    assert encode_row(cells, english) == '"a ""b"" c;\'=1",-1.5,,2031-05-17\r\n'
+    assert encode_row(cells[1:], german) == "-1,5;;2031-05-17\r\n"
