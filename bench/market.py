@@ -31,7 +31,7 @@ from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.lab.corpus.feed import SignedFeed
 from lichen.node.paths import segment_of
 from lichen.store.views import FoldRow
-from lichen.store.views.engine import COMMIT_ROWS
+from lichen.store.views.engine import CACHE_KIB, COMMIT_ROWS
 from lichen.store.views.order import SLICE_ROWS
 
 SERVING = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
@@ -70,6 +70,8 @@ def fold_alone(file: Path, events: int) -> Row:
     with closing(apsw.Connection(str(file))) as db:
         db.pragma("journal_mode", "wal")
         db.pragma("synchronous", "normal")
+        db.pragma("temp_store", "memory")
+        db.pragma("cache_size", -CACHE_KIB)
         db.execute(view.schema)
         began, began_cpu = time.monotonic(), time.process_time()
         for first in reversed(range(0, len(rows), COMMIT_ROWS)):

@@ -35,9 +35,9 @@ TIME_MS_MAX = 1 << 42
 """The year 2109. It bounds the number of periods, whatever times people claim."""
 
 _ADD_TO_TOTALS = f"""
-    INSERT INTO market_totals VALUES
-        (new.book, new.payer, new.at_ms >> {PERIOD_BITS}, -new.amount),
-        (new.book, new.payee, new.at_ms >> {PERIOD_BITS}, new.amount)
+    INSERT INTO market_totals VALUES (new.book, new.payer, new.at_ms >> {PERIOD_BITS}, -new.amount)
+    ON CONFLICT DO UPDATE SET total = total + excluded.total;
+    INSERT INTO market_totals VALUES (new.book, new.payee, new.at_ms >> {PERIOD_BITS}, new.amount)
     ON CONFLICT DO UPDATE SET total = total + excluded.total;
 """  # noqa: S608 (fixed texts)
 _SCHEMA = f"""
@@ -73,7 +73,8 @@ BEGIN {_ADD_TO_TOTALS} END;
 CREATE TRIGGER market_confirmed AFTER UPDATE OF state ON market_entries
 WHEN new.state = 3 AND old.state < 3
 BEGIN {_ADD_TO_TOTALS} END;
-CREATE TRIGGER market_answered AFTER INSERT ON market_answers BEGIN
+CREATE TRIGGER market_answered AFTER INSERT ON market_answers
+WHEN EXISTS (SELECT 1 FROM market_entries WHERE key = new.entry) BEGIN
     UPDATE market_entries
     SET state = max(state,
         iif(new.author = author, iif(new.confirms, 0, 2), iif(new.confirms, 3, 1)))
@@ -92,7 +93,7 @@ ON CONFLICT DO UPDATE SET note = max(note, excluded.note)
 _ADD_ENTRY = """
 INSERT INTO market_entries VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, (
     SELECT ifnull(max(iif(author = ?3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
-    FROM market_answers WHERE entry = ?1 AND book = ?2 AND +author IN (?4, ?5)))
+    FROM market_answers WHERE entry = ?1 AND book = ?2 AND (+author = ?4 OR +author = ?5)))
 ON CONFLICT DO NOTHING
 """
 _SET_GROUP_NAME = """
@@ -124,7 +125,7 @@ class AccountsView:
             if row.type == "about":
                 _name_group(db, row, content)
                 continue
-            readers = row.group or _people(read_recps(content.get("recps")), row.feed)
+            readers = row.group or _readers(content, row.feed)
             account = row.key if row.type == ACCOUNT else content.get("account")
             unit = content.get("unit")
             if not (readers and isinstance(account, str) and isinstance(unit, str)):
@@ -146,10 +147,18 @@ class AccountsView:
         db.executemany(_ADD_ENTRY, filter(None, entries))
 
 
+def _readers(content: Content, author: str) -> str:
+    recps = content.get("recps")
+    try:
+        return _people(tuple(recps), author) if isinstance(recps, list) else ""
+    except TypeError:  # objects, which the cache cannot keep
+        return _people(read_recps(recps), author)
+
+
 @lru_cache(64)
 def _people(recps: tuple[str, ...], author: str) -> str:
     """Return the readers of a message to people. Naming a group without its key gives none."""
-    people = sorted({*recps, author})
+    people = sorted({*read_recps([*recps]), author})
     is_valid = 1 < len(people) <= RECIPIENTS_MAX and all(map(is_feed_id, people))
     return " ".join(people) if is_valid else ""
 
