@@ -206,7 +206,7 @@ def purchase(seed: int, hops: int) -> list[Figure]:
         witness.step("seen", deal)
     seller.wait(lambda: len({each.deal(deal) for each in people}) == 1)
     return [
-        Figure(f"accept to agree, {hops} links", "s", agreed_s, 1 if hops == 1 else None),
+        Figure(f"accept to agree, links: {hops}", "s", agreed_s, 1 if hops == 1 else None),
         Figure("handover to receipt, cut off", "s", done_s, 1),
         Figure("people who sign", "", len({step.author for step in seller.deal(deal).steps}), 5),
         Figure("messages of the deal", "kB", signed_kb(world) - before_kb - payment_kb, 10),

@@ -1,4 +1,4 @@
-"""The exports of a peer with a loan, a sale, a request and an account, read as other programs do."""
+"""The exports of a peer with a loan, a sale, a request and an account."""
 
 import csv
 import io

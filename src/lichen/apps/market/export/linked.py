@@ -129,7 +129,7 @@ class _Graph:
             "Agreement",
             uri,
             name=terms.title,
-            created=times[deal.id],
+            created=next(times[step.key] for step in deal.steps if step.act == "agree"),
             stipulates=promised,
             stipulatesReciprocal=price if terms.price else None,
             realizes=happened,

@@ -2,16 +2,22 @@
 
 from functools import partial
 
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.deals.reading import PRIVATE, PUBLIC
 from lichen.apps.market.export.records import read_records
 from lichen.apps.market.export.service import FORMATS, Format
 from lichen.node.page import Answer, Download, Page, Shown, Visit
 from lichen.node.paths import message_of
 from lichen.words import words_for
 
+_VIEWS = (AccountsView.name, PRIVATE, PUBLIC)
+
 
 async def show_exports(visit: Visit) -> Answer:
     """Show what can be downloaded."""
-    return Shown("market/export/all.html", {})
+    await visit.peer.private.folded(*_VIEWS)
+    is_indexing = visit.peer.private.views.behind(*_VIEWS) is not None
+    return Shown("market/export/all.html", {"is_indexing": is_indexing})
 
 
 async def send_file(kind: Format, visit: Visit) -> Answer:
