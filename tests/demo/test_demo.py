@@ -84,6 +84,11 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
             await hear("Graphis", visitor.keyring.id)
             await call("private.write", {"people": [far], "text": "hello"})
             await hear("Graphis", "scripted answer")
+            await asyncio.wrap_future(visitor.store.wait_folded("market_offers"))
+            found = OfflineClient(visitor).source("market.nearby", {"words": "ladder"})
+            (ladder,) = [each async for each in found]
+            await call("market.accept", {"offer": ladder["id"]})
+            await hear("Usnea", "market/handover")
             living.cancel()
             await asyncio.wait([living])
 

@@ -89,6 +89,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     lost = anna.write(type="post", text="Ж2", root=missing, branch=missing)
     for _ in range(4):
         carl.write(type="post", text="Ж3", root=root, branch=reply)
+    offer = anna.write(type="market/offer", side="have", way="lend", title="Ж9", expires=4e12)
     await house.receive(anna, bert, carl)
     await house.call("social.follow", {"id": anna.id})
     await house.call("social.follow", {"id": carl.id})
@@ -101,6 +102,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     await house.call("tags.set", {"id": own, "tag": "Ж6"})
     await house.call("bookmarks.set", {"id": own})
     article = (await house.call("articles.publish", {"title": "Ж7", "text": "Ж8"}))["id"]
+    need = (await house.call("market.add", {"side": "need", "title": "Ж9", "days": 1}))["id"]
     threads = [root, reply, side, strange, sealed, careful, empty, lost, missing]
     people = [house.own, anna.id, bert.id, carl.id, writer(9).id]
     return [
@@ -109,6 +111,9 @@ async def furnish(house: Any, writer: Any) -> list[str]:
         "/people/x", "/blob/x", "/thread/x", f"/channel/{quote('ʒ')}", "/channel/zz", "/channel/.",
         "/people?name=zz", "/people?before=1", "/?before=1", "/channel/zz?before=1",
         "/search?q=%3F", "/gatherings", "/gatherings/new", "/gatherings/calendar",
+        *(f"/market{page}" for page in ("", "/add", "/mine", "/accounts", "/accounts/new")),
+        *(f"/market/{page}/{segment_of(offer)}" for page in ("offers", "deals/new")),
+        *(f"/market/{page}/{segment_of(need)}" for page in ("offers", "things")),
         "/settings/writing", "/write/held/x",
         *(f"/people?kind={kind}" for kind in ("follows", "followers", "nearby", "blocked")),
         *(f"/people/{segment_of(feed)}" for feed in people),

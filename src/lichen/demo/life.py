@@ -2,6 +2,7 @@
 
 import asyncio
 import datetime as dt
+from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
 
@@ -35,6 +36,8 @@ class Life:
         gathering: JsonValue = {**script.GATHERING, "start": f"{tomorrow} 06:00"}
         await self._call(script.HOST, "gatherings.create", gathering)
         await self._write_privately(script.HOST, script.LETTER)
+        for name, offer in script.MARKET:
+            await self._call(name, "market.add", {**offer})
         for line in script.OPENING:
             await self._say(line)
             # Home is in the order of receipt.
@@ -93,11 +96,19 @@ class Life:
             opened = peer.private.get(stored.key)
             if opened is not None and opened.content.get("type") == "post":
                 await self._write_privately(name, text)
+            elif opened is not None:
+                await self._deal(name, stored.key, opened.content)
         elif content.get("contact") == peer.id and content.get("following"):
             await self._call(name, "social.follow", {"id": stored.feed})
         elif content.get("type") == "post" and name == script.HOST:
             await self._call(name, "social.vote", {"id": stored.key})
             await self._call(name, "social.post", {"text": text, "root": stored.key})
+        else:
+            await self._deal(name, stored.key, content)
+
+    async def _deal(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
+        for act in script.DEAL_ANSWERS.get(str(content.get("type")), ()):
+            await self._call(name, "market.step", {"id": content.get("deal", key), "act": act})
 
     async def _write_privately(self, name: str, text: str) -> None:
         letter: JsonValue = {"people": [self._visitor.keyring.id], "text": text}

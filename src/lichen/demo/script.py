@@ -92,3 +92,16 @@ GATHERING = {
     "location": "North side of the wall",
     "description": "Everybody stays where they are. Bring your own alga.",
 }
+MARKET = (
+    ("Usnea", {"title": "A ladder of six twigs", "way": "lend", "kind": "tools", "area": "Oak"}),
+    ("Parmelia", {"side": "need", "title": "A dry stone", "text": "The gate will be painted."}),
+    ("Peltigera", {"title": "A flat stone", "kind": "garden", "area": "Grass"}),
+    ("Xanthoria", {"title": "Rain water", "quantity": "2 l", "kind": "food", "area": "Roof"}),
+)
+"""Offers and needs. Their authors agree to every request, and do their part at once."""
+DEAL_ANSWERS = {
+    "market/accept": ("agree", "handover"),
+    "market/handover": ("receipt", "thanks"),
+    "market/return": ("returned", "thanks"),
+}
+"""The steps with which a neighbour answers one of the visitor, as far as the deal allows them."""

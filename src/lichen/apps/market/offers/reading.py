@@ -106,7 +106,8 @@ def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
 
 def cause_of(circle: Circle, offer: Offer) -> Cause | None:
     """Return why an offer is hidden; None if it is not."""
-    return circle.cause_of(offer.author, {"text": f"{offer.title}\n{offer.text}"}, offer.id)
+    text = f"{offer.title}\n{offer.text}\n{offer.area}"
+    return circle.cause_of(offer.author, {"text": text}, offer.id)
 
 
 def _is_near(peer: Peer, feed: FeedId) -> bool:
