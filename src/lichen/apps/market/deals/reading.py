@@ -1,15 +1,19 @@
 """Deals as the views have them. What is not ``async`` blocks, and runs in any thread."""
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from datetime import date, datetime
 from typing import Any
 from weakref import WeakKeyDictionary
 
 import msgspec
 
+from lichen.apps.market.deals import things
 from lichen.apps.market.deals.content import Terms
-from lichen.apps.market.deals.rules import Deal, Step, settle
+from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
+from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.offers.reading import read_offers
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -21,6 +25,9 @@ from lichen.words import N_
 PUBLIC, PRIVATE = "market_deals", "private_market_deals"
 OTHERS_MAX = 500
 """Deals in one list in which the owner took no step: others can write any number of them."""
+REMINDER_DAYS = 1
+"""So long before it is due, a deal counts as waiting: there is still time to arrange a meeting."""
+LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
 
 _TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
 _STEPS = """
@@ -40,9 +47,37 @@ WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
 _known: WeakKeyDictionary[Peer, tuple[object, tuple[Deal, ...]]] = WeakKeyDictionary()
 
 
+class Case(msgspec.Struct, frozen=True, rename="camel"):
+    """A deal as it stands for the owner today."""
+
+    deal: Deal
+    offer: Offer | None
+    """None if it is not here."""
+    section: str
+    """One of ``LISTS``."""
+    acts: list[str]
+    """The owner's possible steps, and ``release`` if the offer is still marked as promised."""
+    warning: str
+    is_turn: bool
+    urgency: str
+    """``soon``, ``overdue`` or empty."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """Tell whether it needs the owner's attention."""
+        is_endangered = self.warning == "twice" and not self.deal.is_over
+        return self.section != "witnessed" and (self.is_turn or bool(self.urgency) or is_endangered)
+
+
 async def folded(peer: Peer) -> None:
     """Wait until the newest offers and steps can be read."""
     await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
+
+
+def is_folded_to(peer: Peer, newest: int) -> bool:
+    """Tell whether the views hold every message up to a ``received_no``."""
+    views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
+    return not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
 
 
 async def open_deal(peer: Peer, key: object) -> Deal:
@@ -52,6 +87,48 @@ async def open_deal(peer: Peer, key: object) -> Deal:
     if deal is None:
         raise ApiError("not-found", N_("This deal is not here, or you cannot read it."))
     return deal
+
+
+async def open_case(peer: Peer, key: object, now: float) -> Case:
+    """Return one deal as it stands. Raises ApiError."""
+    return (await asyncio.to_thread(cases_of, peer, [await open_deal(peer, key)], now))[0]
+
+
+def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
+    """Return the owner's deals, those that wait first. Requests that fit no offer are left out."""
+    deals = [deal for deal in my_deals(peer) if has_done or deal.state != "done"]
+    cases = [
+        case
+        for case in cases_of(peer, deals, now)
+        if (case.offer and case.warning != "unfit")
+        or any(step.author == peer.id for step in case.deal.steps)
+    ]
+    return sorted(cases, key=lambda case: not case.is_waiting)
+
+
+def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
+    """Return how deals stand."""
+    offers = read_offers(peer, {deal.terms.offer for deal in deals}) if deals else {}
+    agreed: dict[MsgId, list[Deal]] = {}
+    for deal in my_deals(peer):
+        if deal.owner == peer.id and deal.terms.offer in offers and deal.step("agree"):
+            agreed.setdefault(deal.terms.offer, []).append(deal)
+    stale = {key for key, some in agreed.items() if things.stale_marks(offers[key], some)}
+    today, cases = day_of(now), []
+    for deal in deals:
+        offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
+        warning = things.warning_of(deal, offer) if offer else ""
+        if deal.terms.offer in stale and deal.state == "cancelled" and deal.step("agree"):
+            acts.append("release")
+        has_turn = is_turn(deal, peer.id) or "release" in acts
+        section, urgency = _section(deal, peer.id), _urgency(deal, today)
+        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency))
+    return cases
+
+
+def day_of(now: float) -> date:
+    """Return the day in the time zone of this machine."""
+    return datetime.fromtimestamp(now).astimezone().date()
 
 
 def read_deal(peer: Peer, key: object) -> Deal | None:
@@ -83,6 +160,23 @@ def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
     """Return the readable deals to which the author of an offer has agreed."""
     limit = -1 if author == peer.id else OTHERS_MAX
     return [deal for deal in _deals(peer, _AGREED, author, offer, limit) if deal.owner == author]
+
+
+def _section(deal: Deal, own: FeedId) -> str:
+    if deal.is_over:
+        return "past"
+    if not deal.is_party(own):
+        return "witnessed"
+    if deal.state in {"lent", "returning"}:
+        return "lent" if deal.terms.giver == own else "borrowed"
+    return "asked" if deal.state == "asked" else "promises"
+
+
+def _urgency(deal: Deal, today: date) -> str:
+    if deal.terms.due is None or deal.state not in {"agreed", "claimed", "lent"}:
+        return ""
+    days = (deal.terms.due - today).days
+    return "overdue" if days < 0 else "soon" if days <= REMINDER_DAYS else ""
 
 
 def _deals(peer: Peer, sql: str, *values: str | int) -> Iterator[Deal]:

@@ -7,15 +7,44 @@ confirmed, in the order of the feed of the offer's author.
 from collections.abc import Sequence
 from decimal import Decimal
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from lichen.apps.market.amounts import Amount
 from lichen.apps.market.deals.rules import Deal
-from lichen.apps.market.offers.reading import Offer
+from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.rules import Books, Event, reduce
 
 ONE = Amount(Decimal(1), "one")
 _ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+
+
+class Move(Struct, frozen=True, rename="camel"):
+    """A line in the history of a thing. ``what``: offered, give, lend, help or returned."""
+
+    what: str
+    giver: str
+    taker: str
+    quantity: Amount | None
+    at_ms: float
+    deal: str | None
+
+
+class Holding(Struct, frozen=True):
+    """Whose a thing or a part of a stock is, and who has it."""
+
+    owner: str
+    holder: str
+    quantity: Amount
+
+
+class Thing(Struct, frozen=True, rename="camel"):
+    """What the readable deals say of an offer."""
+
+    moves: list[Move]
+    holdings: list[Holding]
+    is_overdrawn: bool
+    """More was handed over than there was."""
 
 
 def mode_of(offer: Offer) -> str:
@@ -54,7 +83,9 @@ def stale_marks(offer: Offer, deals: Sequence[Deal]) -> list[str]:
 
 
 def warning_of(deal: Deal, offer: Offer) -> str:
-    """Return what the public marks say against a deal: ``twice``, ``taken``, ``unmarked``."""
+    """Return what the offer says against a deal: unfit, taken, twice, unmarked, or nothing."""
+    if not fits(deal, offer):
+        return "unfit"
     has_others = any(mark != deal.promise for mark in offer.promises)
     if deal.state == "asked":
         return "taken" if has_others else ""
@@ -97,6 +128,29 @@ def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
     return reduce(events)
 
 
+def thing_of(offer: Offer, deals: Sequence[Deal]) -> Thing:
+    """Return the history of an offer in everyday terms."""
+    books = books_of(offer, deals)
+    steps = {str(step.key): (step, deal) for deal in deals for step in deal.steps}
+    moves = []
+    for event in books.events:
+        between = (event.provider, event.receiver, event.quantity)
+        if event.id == offer.id:
+            moves.append(Move("offered", *between, offer.created_ms, None))
+        else:
+            step, deal = steps[event.id]
+            what = "returned" if step.act == "returned" else deal.terms.mode
+            moves.append(Move(what, *between, step.at_ms, deal.id))
+    if not books.resources:  # the events have no common order
+        moves.sort(key=lambda move: move.at_ms)
+    parts = books.resources.values()
+    held = (part for part in parts if part.onhand > 0)
+    holdings = [Holding(p.accountable, p.custodian, Amount(p.onhand, p.unit)) for p in held]
+    return Thing(moves, holdings, bool(books.refused) or any(part.onhand < 0 for part in parts))
+
+
 def _holds(deal: Deal, offer: Offer) -> bool:
+    if deal.state == "disputed":  # the other's claim alone must not keep an offer from its author
+        return not any((step.act, step.author) == ("cancel", deal.owner) for step in deal.steps)
     is_back = deal.state == "done" and (offer.side, offer.way) == ("have", "lend")
     return deal.state not in {"asked", "cancelled"} and not is_back

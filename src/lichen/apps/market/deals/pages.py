@@ -1,0 +1,190 @@
+"""Deals in a browser: the request, one deal, Mine, and the history of a thing."""
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from functools import partial
+from typing import Any
+
+from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.amounts import Amount, format_amount, typed
+from lichen.apps.market.deals import content, reading, telling, things, writing
+from lichen.apps.market.deals.part import deal_path
+from lichen.apps.market.deals.reading import Case
+from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.offers.reading import open_offer
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
+from lichen.node.paths import message_of
+from lichen.node.peer import Peer
+from lichen.node.private import Opened
+from lichen.node.typed import chosen_in, number_in
+from lichen.people.circle import circle_of
+
+PAGE_DEALS = 30
+"""Earlier deals on one page of Mine; the open ones are all shown."""
+CANDIDATES_MAX = 300
+"""Followed people who are offered as witnesses: twice a large circle."""
+
+
+async def show_request(visit: Visit) -> Answer:
+    """Show the form that asks for a deal, or the request that was already sent."""
+    await reading.folded(visit.peer)
+    offer = await open_offer(visit.peer, _key(visit))
+    if earlier := await asyncio.to_thread(writing.open_request, visit.peer, offer):
+        return Moved(deal_path(earlier.id))
+    writing.check_open(visit.peer, offer, visit.now)
+    amounts = {"quantity": offer.quantity, "price": offer.price}
+    form = {name: typed(each, visit.words.language) for name, each in amounts.items() if each}
+    return await _request_form(visit, offer, form)
+
+
+async def send_request(visit: Visit) -> Answer:
+    """Ask for a deal; after a fault show the form again with all that was typed."""
+    offer, form = await open_offer(visit.peer, _key(visit)), visit.form
+    request = writing.Request(
+        form.get("quantity", ""),
+        form.get("price"),
+        form.get("due", ""),
+        form.get("text", ""),
+        tuple(chosen_in(form)),
+        bool(form.get("public")),
+        visit.words.language,
+    )
+    try:
+        return Moved(deal_path(await writing.accept(visit.peer, offer.id, request, visit.now)))
+    except ApiError as fault:
+        return await _request_form(visit, offer, form, fault)
+
+
+async def show_deal(visit: Visit, fault: ApiError | None = None) -> Answer:
+    """Show a deal, and what the owner can do."""
+    data = await _deal_data(visit)
+    data |= {"version": digest_of(data), "fault": fault, "text": visit.form.get("text", "")}
+    return await _shown(visit, "deal", data, data["case"].deal.terms.people)
+
+
+async def take_step(visit: Visit) -> Answer:
+    """Take the step of the button that was pressed, or pay."""
+    peer, form, deal = visit.peer, visit.form, await reading.open_deal(visit.peer, _key(visit))
+    act, text = form.get("act", ""), form.get("text", "")
+    try:
+        if "account" in form:
+            await writing.pay(peer, deal.id, form["account"])
+        else:
+            await writing.take_step(peer, deal.id, act, text, visit.now)
+    except ApiError as fault:
+        return await show_deal(visit, fault)
+    return Moved(deal_path(deal.id))
+
+
+async def show_mine(visit: Visit) -> Answer:
+    """Show requests, promises, loans and a page of earlier deals."""
+    cases, start = await _cases(visit), number_in(visit.query, "from") or 0
+    lists = {name: [case for case in cases if case.section == name] for name in reading.LISTS}
+    end = start + PAGE_DEALS
+    more = end if len(lists["past"]) > end else None
+    lists = {**({} if start else lists), "past": lists["past"][start:end]}
+    people = (feed for some in lists.values() for case in some for feed in case.deal.terms.people)
+    data = {"lists": lists, "more": more, "version": digest_of(cases)}
+    return await _shown(visit, "mine", data, people)
+
+
+async def show_thing(visit: Visit) -> Answer:
+    """Show who has what is offered, how it got there, and the owner's open deals about it."""
+    mine, offer = await _cases(visit), await open_offer(visit.peer, _key(visit))
+    deals = await asyncio.to_thread(reading.agreed_deals, visit.peer, offer.id, offer.author)
+    cases = [case for case in mine if case.deal.terms.offer == offer.id and not case.deal.is_over]
+    thing = await asyncio.to_thread(things.thing_of, offer, deals)
+    people = [feed for deal in (*deals, *(c.deal for c in cases)) for feed in deal.terms.people]
+    data = {"offer": offer, "thing": thing, "cases": cases, "version": digest_of(mine)}
+    return await _shown(visit, "thing", data, [offer.author, *people])
+
+
+async def watch_waiting(visit: Visit) -> int:
+    """Count the deals that need the owner's attention."""
+    return sum(case.is_waiting for case in await _cases(visit, has_done=False))
+
+
+async def watch_mine(visit: Visit) -> JsonValue:
+    """Return the version of the owner's deals."""
+    return {"version": digest_of(await _cases(visit))}
+
+
+async def watch_deal(visit: Visit) -> JsonValue:
+    """Return the version of one deal."""
+    return {"version": digest_of(await _deal_data(visit))}
+
+
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of the deal that a private message belongs to."""
+    act = content.TYPES.get(str(opened.content.get("type")))
+    key = opened.stored.key if act == "accept" else opened.content.get("deal")
+    deal = reading.read_deal(peer, key) if act else None
+    return deal_path(deal.id) if deal else None
+
+
+def _key(visit: Visit) -> MsgId | None:
+    try:
+        return message_of(visit.path.get("message") or visit.query.get("of", ""))
+    except ValueError:
+        return None
+
+
+async def _cases(visit: Visit, *, has_done: bool = True) -> list[Case]:
+    await reading.folded(visit.peer)
+    return await asyncio.to_thread(reading.my_cases, visit.peer, visit.now, has_done=has_done)
+
+
+async def _deal_data(visit: Visit) -> dict[str, Any]:
+    peer, case = visit.peer, await reading.open_case(visit.peer, _key(visit), visit.now)
+    await accounts.folded(peer)
+    payments = await asyncio.to_thread(writing.payments_of, peer, case.deal)
+    possible = await asyncio.to_thread(writing.accounts_for, peer, case.deal)
+    circle = await asyncio.to_thread(circle_of, peer, peer.id)
+    return {
+        "case": case,
+        "payments": [(entry, Amount(entry.amount, entry.unit)) for entry in payments],
+        "claim": writing.claim_of(case.deal, payments, peer.id),
+        "accounts": [(account.id, account.name) for account, _price in possible],
+        "hidden": [feed for feed in case.deal.terms.people if feed in circle.hidden],
+    }
+
+
+async def _request_form(
+    visit: Visit, offer: Offer, form: Mapping[str, str], fault: ApiError | None = None
+) -> Answer:
+    circle = await asyncio.to_thread(circle_of, visit.peer, visit.peer.id)
+    known = sorted(circle.follows - circle.hidden - {offer.author})[:CANDIDATES_MAX]
+    faces = await visit.peer.faces(known)
+    known.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
+    data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": fault}
+    return await _shown(visit, "request", data, [offer.author, *known])
+
+
+async def _shown(
+    visit: Visit, name: str, data: Mapping[str, object], people: Iterable[FeedId]
+) -> Answer:
+    shared = {
+        "faces": await visit.peer.faces(people),
+        "telling": telling,
+        "amount": partial(format_amount, words=visit.words),
+        "text_max": content.TEXT_CHARACTERS_MAX,
+    }
+    return Shown(f"market/deals/{name}.html", {**data, **shared}, 400 if data.get("fault") else 200)
+
+
+PAGES = (
+    Page("/market/mine", show_mine),
+    Page("/market/deals/new/{message}", show_request),
+    Page("/market/deals/new/{message}", send_request, "POST"),
+    Page("/market/deals/{message}", show_deal),
+    Page("/market/deals/{message}", take_step, "POST"),
+    Page("/market/things/{message}", show_thing),
+)
+WATCHES = (
+    Watch("market.deals.waiting", watch_waiting),
+    Watch("market.deals.mine", watch_mine),
+    Watch("market.deals.one", watch_deal),
+)

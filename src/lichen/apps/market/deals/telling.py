@@ -1,0 +1,64 @@
+"""The words for deals that pages and commands share."""
+
+from datetime import date
+
+from lichen.words import N_, Words
+
+STATES = {
+    "asked": N_("Not agreed yet"),
+    "agreed": N_("Agreed"),
+    "claimed": N_("Handover not confirmed yet"),
+    "disputed": N_("Handover disputed"),
+    "lent": N_("On loan"),
+    "returning": N_("Return not confirmed yet"),
+    "done": N_("Completed"),
+    "cancelled": N_("Cancelled"),
+}
+SECTIONS = {
+    "asked": N_("Requests"),
+    "promises": N_("Promises"),
+    "borrowed": N_("Borrowed"),
+    "lent": N_("Lent"),
+    "witnessed": N_("As a witness"),
+    "past": N_("Earlier deals"),
+}
+SAYINGS = {
+    "accept": N_("I ask for this deal"),
+    "agree": N_("I agree"),
+    "handover": N_("I have given it"),
+    "receipt": N_("I have received it"),
+    "return": N_("I have given it back"),
+    "returned": N_("I have it back"),
+    "cancel": N_("I cancel this deal"),
+    "seen": N_("I saw the handover"),
+    "thanks": N_("Thank you"),
+    "release": N_("Remove the mark “promised”"),
+}
+"""What a step says: the text of its button, and its line in the list of steps."""
+WARNINGS = {
+    "unfit": N_("This deal does not fit the offer or need that it names."),
+    "taken": N_("This is already promised to somebody else."),
+    "twice": N_("This was promised twice. Ask about it before you give or pay anything."),
+    "unmarked": N_("This is not publicly marked as promised, so others can still ask for it."),
+}
+URGENCIES = {"soon": N_("Due soon"), "overdue": N_("Overdue")}
+PAYMENTS = {
+    "claimed": N_("Payment not confirmed yet"),
+    "confirmed": N_("Paid"),
+    "disputed": N_("Payment disputed"),
+}
+MOVES = {
+    "offered": N_("Offered"),
+    "give": N_("Handed over"),
+    "lend": N_("Lent"),
+    "help": N_("Helped"),
+    "returned": N_("Given back"),
+}
+
+
+def tell_day(day: date, words: Words) -> str:
+    """Return a day for a reader."""
+    from babel import dates, localedata  # noqa: PLC0415 (slow to import)
+
+    locale = words.language if localedata.exists(words.language) else "en"
+    return dates.format_date(day, "long", locale)

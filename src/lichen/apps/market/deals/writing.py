@@ -1,0 +1,236 @@
+"""What the owner signs in deals. Each function raises ApiError, and then publishes nothing."""
+
+import asyncio
+import secrets
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from msgspec import Struct
+
+from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
+from lichen.apps.market.accounts.rules import Account, Entry
+from lichen.apps.market.accounts.writing import answer, read_typed, record
+from lichen.apps.market.amounts import Amount, convert
+from lichen.apps.market.deals import content, reading, things
+from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.rules import Deal, Step, settle
+from lichen.apps.market.deals.telling import STATES, WARNINGS
+from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
+from lichen.apps.market.offers.reading import open_offer
+from lichen.feed.message import FeedId, MsgId
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+INDEXING_S_MAX = 10
+"""Seconds that a step waits for the views: enough for what arrives after some days offline."""
+_OVER = N_("This offer or need has expired or is closed. Its author can renew it.")
+
+
+class Request(Struct, frozen=True):
+    """What a person types to ask for a deal. Without quantity and price, the offer's apply."""
+
+    quantity: str = ""
+    price: str | None = None
+    due: str = ""
+    text: str = ""
+    witnesses: tuple[FeedId, ...] = ()
+    public: bool = False
+    language: str = "en"
+
+
+async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId:
+    """Ask the author of an offer or need for a deal, and return its id."""
+    async with _all_deals(peer):
+        offer = await open_offer(peer, key)
+        check_open(peer, offer, now)
+        if await asyncio.to_thread(open_request, peer, offer):
+            raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
+        terms = _terms(peer.id, offer, request)
+        if request.due and (terms.due is None or terms.due < reading.day_of(now)):
+            raise ApiError("usage", N_("Write a day that is not in the past, such as 2031-05-17."))
+        said = content.encode_accept(terms, _note(request.text))
+        if content.parse_terms(said, peer.id) is None:
+            most = content.WITNESSES_MAX
+            raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
+        if any(peer.real_relation(feed) == BLOCK for feed in terms.people):
+            raise ApiError("refused", N_("You block this person."))
+        return (await peer.publish([_addressed(said, terms, request.public)]))[0].key
+
+
+def check_open(peer: Peer, offer: Offer, now: float) -> None:
+    """Refuse an offer for which the owner cannot ask."""
+    if offer.author == peer.id:
+        raise ApiError("refused", N_("You cannot make a deal with yourself."))
+    if (status := offer.status(now * 1000)) != "open":
+        raise ApiError("refused", WARNINGS["taken"] if status == "promised" else _OVER)
+
+
+def open_request(peer: Peer, offer: Offer) -> Deal | None:
+    """Return the owner's unanswered request for an offer. Blocks."""
+    asked = (deal for deal in reading.my_deals(peer) if deal.state == "asked")
+    own = (deal for deal in asked if deal.steps[0].author == peer.id)
+    return next((deal for deal in own if deal.terms.offer == offer.id), None)
+
+
+async def take_step(peer: Peer, key: object, act: str, text: str, now: float) -> bool:
+    """Publish a step together with what it changes in public. False: it was taken before."""
+    async with _all_deals(peer):
+        case = await reading.open_case(peer, key, now)
+        deal = case.deal
+        if any((step.act, step.author) == (act, peer.id) for step in deal.steps):
+            return False
+        if act not in case.acts:
+            raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
+        said = content.encode_step(act, deal.id, _note(text))
+        step = [] if act == "release" else [_addressed(said, deal.terms, deal.is_public)]
+        marks: list[Content] = []
+        if deal.owner == peer.id and case.offer and case.warning != "unfit":
+            marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
+        elif act == "agree":
+            raise ApiError("refused", WARNINGS["unfit"])
+        # In this order no reader ever has an agreed deal without its mark.
+        await peer.publish([*marks, *step] if act == "agree" else [*step, *marks])
+        return True
+
+
+def payments_of(peer: Peer, deal: Deal) -> list[Entry]:
+    """Return the entries in which the taker pays for a deal, unless withdrawn. Blocks."""
+    entries = accounts.entries_of_deal(peer, deal.id, (deal.terms.giver, deal.terms.taker))
+    return [e for e in entries if e.payer == deal.terms.taker and e.state != "withdrawn"]
+
+
+def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
+    """Return the accounts through which a deal can be paid, with the price in each. Blocks."""
+    price = deal.terms.price
+    if price is None or not deal.is_party(peer.id) or deal.state in {"asked", "cancelled"}:
+        return []
+    shared = accounts.accounts_with(peer, deal.other(peer.id))
+    prices = ((account, convert(price, account.unit)) for account in shared)
+    return [(account, amount) for account, amount in prices if isinstance(amount, Amount)]
+
+
+def claim_of(deal: Deal, payments: list[Entry], own: FeedId) -> Entry | None:
+    """Return the other party's claim if it is the only payment, and exactly the price."""
+    if len(payments) != 1 or deal.terms.price is None or deal.state in {"asked", "cancelled"}:
+        return None
+    (entry,) = payments
+    is_asked = entry.state == "claimed" and deal.is_party(own) and entry.author != own
+    is_price = convert(deal.terms.price, entry.unit) == Amount(entry.amount, entry.unit)
+    return entry if is_asked and is_price else None
+
+
+async def pay(peer: Peer, key: object, account: object = None) -> MsgId:
+    """Enter the price of a deal in an account, or confirm the other party's entry."""
+    async with _all_deals(peer):
+        deal = await reading.open_deal(peer, key)
+        await accounts.folded(peer)
+        payments = await asyncio.to_thread(payments_of, peer, deal)
+        if claim := claim_of(deal, payments, peer.id):
+            await answer(peer, claim.id, True)
+            return claim.id
+        if payments:
+            raise ApiError("refused", N_("A payment for this deal is already in an account."))
+        possible = await asyncio.to_thread(accounts_for, peer, deal)
+        chosen = [each for each in possible if account in (None, each[0].id)]
+        if not chosen:
+            reason = N_("This needs an agreed price, and an account of you both in its unit.")
+            raise ApiError("refused", reason)
+        if len(chosen) > 1:
+            choices = ", ".join(each.id for each, _price in chosen)
+            raise ApiError("usage", N_("Choose one of: {choices}", choices=choices))
+        ((book, price),), terms = chosen, deal.terms
+        # Other members of a common account must not learn what a private deal is about.
+        is_told = deal.is_public or (not book.group and {*book.people} <= {*terms.people})
+        note = clean_line(terms.title, LINE_CHARACTERS_MAX) if is_told else ""
+        return await record(peer, book.id, terms.taker, terms.giver, price.value, note, deal.id)
+
+
+@asynccontextmanager
+async def _all_deals(peer: Peer) -> AsyncIterator[None]:
+    """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
+    async with peer.alone("market.write"):
+        newest = peer.log.last_no
+        await reading.folded(peer)
+        for _ in range(10 * INDEXING_S_MAX):
+            if reading.is_folded_to(peer, newest):
+                yield
+                return
+            await asyncio.sleep(0.1)
+    raise ApiError(
+        "refused", N_("Deals are still being indexed."), N_("Try again when it is done.")
+    )
+
+
+def _terms(own: FeedId, offer: Offer, request: Request) -> Terms:
+    quantity, price, language = offer.quantity, offer.price, request.language
+    if request.quantity.strip():
+        unit = quantity.unit if quantity else None
+        quantity = read_typed(request.quantity, language, unit, may_be_zero=False)
+        if offer.quantity and quantity.value > offer.quantity.value:
+            raise ApiError("usage", N_("This is more than the offer or need has left."))
+    if request.price is not None:
+        price = _price(request.price, language, offer.price)
+    elif price and offer.quantity and quantity != offer.quantity:
+        raise ApiError("usage", N_("Name the price for this quantity."))
+    giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
+    return Terms(
+        offer.id,
+        giver,
+        taker,
+        offer.title,
+        things.mode_of(offer),
+        secrets.token_hex(16),
+        quantity,
+        price,
+        content.parse_due(request.due.strip()),
+        tuple(dict.fromkeys(request.witnesses)),
+    )
+
+
+def _price(text: str, language: str, offered: Amount | None) -> Amount | None:
+    price = read_typed(text.strip() or "0", language, None)
+    if not price.value:
+        return None
+    if price.unit != "one":
+        return price
+    if offered is None:
+        raise ApiError("usage", N_("Write the price with its unit, such as 20 EUR or 2 h."))
+    return Amount(price.value, offered.unit)
+
+
+def _note(text: str) -> str:
+    most = content.TEXT_CHARACTERS_MAX
+    if len(text) > most:
+        raise ApiError("usage", N_("A name or note can have {most} characters.", most=most))
+    return clean_line(text, most)
+
+
+def _addressed(said: Content, terms: Terms, is_public: bool) -> Content:
+    return said if is_public else {**said, "recps": [*terms.people]}
+
+
+def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
+    """Return what the author of an offer says in public with a step."""
+    others = [each for each in reading.agreed_deals(peer, offer.id, peer.id) if each.id != deal.id]
+    deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
+    stale = things.stale_marks(offer, others if act == "agree" else deals)
+    marks = [encode_promise(offer.id, mark, is_released=True) for mark in stale]
+    left = things.left_of(offer, deals)
+    if act == "agree":
+        if offer.state == "closed":
+            raise ApiError("refused", _OVER)
+        if {*offer.promises} - {*stale}:
+            raise ApiError("refused", WARNINGS["taken"])
+        if left < 0:
+            raise ApiError("refused", N_("This is more than the offer or need has left."))
+        if left == 0:
+            marks.append(encode_promise(offer.id, deal.promise))
+    elif act in {"handover", "receipt"} and (offer.side, offer.way) != ("have", "lend"):
+        is_gone = left <= 0 and all(each.state != "agreed" for each in deals)
+        if is_gone and offer.state == "open":
+            marks.append(encode_state(offer.id, "closed", offer.expires_ms))
+    return marks
