@@ -1,0 +1,241 @@
+"""Deals of one peer with neighbours whose messages the test writes, also dishonest ones."""
+
+import json
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+from commanding import run_command
+
+from lichen.apps.market.deals import reading
+from lichen.apps.market.deals.part import deal_path
+from lichen.feed.boxes.private_box import box1
+from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+
+Visit = Callable[[Any], None]
+
+
+def kilos(value: str) -> dict[str, str]:
+    return {"value": value, "unit": "kg"}
+
+
+async def says(house: Any, who: Any, act: str, **content: Any) -> Any:
+    """Let a neighbour send a private message of the market; return its id."""
+    people = [who.id, house.own]
+    text = json.dumps({"type": f"market/{act}", "recps": people, **content}).encode()
+    box = box1(
+        text, people, nonce=os.urandom(24), one_time_secret=os.urandom(32), body_key=os.urandom(32)
+    )
+    key = who.write(json.loads(encode_boxed(Boxed(BoxKind.BOX1, box))))
+    await house.receive(who)
+    return key
+
+
+async def asks(house: Any, who: Any, offer: str, **more: Any) -> Any:
+    terms = {"giver": house.own, "taker": who.id, "title": "Thing", "mode": "give", "salt": "s"}
+    return await says(house, who, "accept", offer=offer, **terms | more)
+
+
+async def offers(house: Any, who: Any = None, **more: Any) -> Any:
+    """Let a neighbour or the owner offer something."""
+    said = {"type": "market/offer", "side": "have", "title": "Thing", "way": "give"}
+    content = {**said, "expires": 9e12, **more}
+    if who is None:
+        return (await house.call("publish", content))["key"]
+    key = who.write(content)
+    await house.receive(who)
+    return key
+
+
+async def step(house: Any, deal: str, act: str) -> Any:
+    return (await house.call("market.step", {"id": deal, "act": act}))["state"]
+
+
+async def case_of(house: Any, deal: str) -> reading.Case:
+    return await reading.open_case(house.service.peer_for("market"), deal, time.time())
+
+
+async def status(house: Any, deal: str) -> str:
+    offer = (await case_of(house, deal)).offer
+    assert offer
+    return offer.status(time.time() * 1000)
+
+
+def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        one, two, offer = writer(1), writer(2), await offers(house, way="lend")
+        first = await asks(house, one, offer, mode="lend", due="2020-01-31")
+        second = await asks(house, two, offer, mode="lend")
+        assert await step(house, first, "agree") == await step(house, first, "agree") == "agreed"
+        _offer, mark, sealed = house.own_messages()
+        assert isinstance(sealed, str)
+        assert set(mark) == {"type", "offer", "promise"}
+        with pytest.raises(ApiError, match="already promised"):
+            await step(house, second, "agree")
+        await says(house, one, "receipt", deal=first)
+        assert await step(house, first, "handover") == "lent"
+
+        await house.call("publish", {"type": "contact", "contact": one.id, "blocking": True})
+        mine = (await house.get("/market/mine")).text
+        assert all(text in mine for text in ("<h2>Lent</h2>", "Overdue", "January 31, 2020"))
+        (held,) = (await house.call("market.thing", {"offer": offer}))["holdings"]
+        assert (held["owner"], held["holder"]) == (house.own, one.id)
+        assert await step(house, first, "returned") == "done"
+        assert await status(house, first) == "open"
+        assert "Given back" in (await house.get(f"/market/things/{segment_of(offer)}")).text
+
+        await step(house, second, "agree")
+        await says(house, two, "cancel", deal=second)
+        assert (await case_of(house, second)).is_waiting
+        await house.post(deal_path(second), {"act": "release"})
+        assert await status(house, second) == "open"
+        assert not (await case_of(house, second)).is_waiting
+
+    visit(scene)
+
+
+def test_a_stock_is_shared_out_also_after_its_expiry(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        one, offer = writer(1), await offers(house, quantity=kilos("2"), expires=1e12)
+        most, more, rest = [
+            await asks(house, one, offer, quantity=kilos(value)) for value in ("1.5", "1", "0.5")
+        ]
+        await step(house, most, "agree")
+        with pytest.raises(ApiError, match="more than"):
+            await step(house, more, "agree")
+        await step(house, rest, "agree")
+        for deal, after in ((most, "promised"), (rest, "closed")):
+            await step(house, deal, "handover")
+            assert await status(house, deal) == after
+            assert not (await case_of(house, deal)).warning
+        await says(house, one, "receipt", deal=most)
+        thing = await house.call("market.thing", {"offer": offer})
+        owned = {each["owner"]: each["quantity"] for each in thing["holdings"]}
+        assert owned == {house.own: kilos("0.5"), one.id: kilos("1.5")}
+
+    visit(scene)
+
+
+def test_a_missing_mark_and_a_double_promise_are_noticed(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        seller = writer(1)
+        offer = await offers(house, seller)
+        deal = (await house.call("market.accept", {"offer": offer}))["id"]
+        await says(house, seller, "agree", deal=deal)
+        case = await case_of(house, deal)
+        assert case.warning == "unmarked"
+        for mark, warning in ((case.deal.promise, ""), ("0" * 32, "twice")):
+            seller.write(type="market/promised", offer=offer, promise=mark)
+            await house.receive(seller)
+            assert (await case_of(house, deal)).warning == warning
+        assert "promised twice" in (await house.get(deal_path(deal))).text
+
+    visit(scene)
+
+
+def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        one = writer(1)
+        for offer in (
+            await offers(house, writer(2)),
+            await offers(house, way="lend"),
+            await offers(house, side="need"),
+            await offers(house, quantity=kilos("2")),
+            one.write(type="post", text="No offer"),
+        ):
+            deal = await asks(house, one, offer)
+            assert (await house.post(deal_path(deal), {"act": "agree"})).status_code == 400
+        assert "No deals here" in (await house.get("/market/mine")).text
+        assert (await house.get("/market/deals/x")).status_code == 404
+
+    visit(scene)
+
+
+def test_wrong_requests_are_shown_back(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        one, price = writer(1), {"value": "4", "unit": "EUR"}
+        offer = await offers(house, one, way="sell", quantity=kilos("2"), price=price)
+        path = f"/market/deals/new/{segment_of(offer)}"
+        for name, typed, reason in (
+            ("quantity", "-1", "more than zero"),
+            ("quantity", "3", "more than the offer"),
+            ("quantity", "1 h", "counted in kg"),
+            ("quantity", "1", "Name the price"),
+            ("price", "1,500", "Do you mean"),
+            ("due", "2020-01-01", "not in the past"),
+            (f"to-{segment_of(one.id)}", "on", "other people as witnesses"),
+        ):
+            page = (await house.post(path, {name: typed, "text": "At noon?"})).text
+            assert reason in page
+            assert "At noon?" in page
+        with pytest.raises(ApiError, match="expired"):
+            await house.call("market.accept", {"offer": await offers(house, one, expires=1e12)})
+        assert not house.own_messages()
+
+        form = {"quantity": "½ kg", "price": "1", "text": "🚲" * 500}
+        form |= {f"to-{segment_of(writer(number).id)}": "on" for number in range(2, 7)}
+        place = (await house.post(path, form)).headers["location"]
+        assert "1 EUR" in (await house.get(place)).text
+        assert "already asked" in (await house.post(path, form)).text
+        assert (await house.get(path)).headers["location"] == place
+
+    visit(scene)
+
+
+def test_a_need_is_met_in_public(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        one = writer(1)
+        need = await offers(house, one, side="need", way="help")
+        deal = (await house.call("market.accept", {"offer": need, "public": True}))["id"]
+        await says(house, one, "cancel", deal=deal)  # other readers could not know of it
+        one.add({"type": "market/agree", "deal": deal, "text": ["odd"]}, 1e300)
+        one.write(type="market/receipt", deal=deal)
+        await house.receive(one)
+        assert await step(house, deal, "handover") == "done"
+        assert house.own_messages()[-1] == {"type": "market/handover", "deal": deal}
+        assert "Everybody can read this deal" in (await house.get(deal_path(deal))).text
+        assert "Helped" in (await house.get(f"/market/things/{segment_of(need)}")).text
+
+    visit(scene)
+
+
+def test_a_witness_only_adds_evidence(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        giver, taker = writer(1), writer(2)
+        offer = await offers(house, giver)
+        deal = await asks(house, taker, offer, giver=giver.id, witnesses=[house.own])
+        agree = await says(house, giver, "agree", deal=deal)
+        assert await house.service.peer_for("market").private.path_of(agree) == deal_path(deal)
+        assert "As a witness" in (await house.get("/market/mine")).text
+        assert (await case_of(house, deal)).acts == ["seen"]
+        assert await step(house, deal, "seen") == "agreed"
+        assert "I saw the handover" in (await house.get(deal_path(deal))).text
+
+    visit(scene)
+
+
+def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
+    offered = []
+
+    async def scene(house: Any) -> None:
+        offered.append(await offers(house, writer(1), title="Saw\x1b[2J", way="lend"))
+
+    def market(*arguments: str, code: int = 0) -> str:
+        done = run_command(tmp_path / "house", "market", *arguments)
+        assert done.returncode == code, done.stderr
+        assert "\x1b" not in done.stdout
+        return done.stdout.strip()
+
+    visit(scene)
+    deal = market("accept", offered[0], "--price", "1.5h", "--due", "2931-05-17")
+    assert "2931-05-17 · Not agreed yet" in market("mine")
+    market("pay", deal, code=6)
+    shown = market("deal", deal[:12], "Cancel", "--note", "Found mine")
+    assert "Price: 1.5 h" in shown
+    assert shown.endswith("I cancel this deal. Found mine")
+    assert "Who has it" in market("history", offered[0])

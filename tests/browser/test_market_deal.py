@@ -1,0 +1,69 @@
+"""A bicycle is bought from a neighbour who is offline in between. The seller has no scripts."""
+
+import json
+
+from looking import look_through
+from playwright.sync_api import Page, expect
+from scenes import befriend
+from windows import MakeWebPeer, OpenWindow, WebPeer
+
+NOTE = '"><img src=x onerror=alert(1)>' + "W" * 60
+
+
+def press(page: Page, name: str) -> None:
+    """Press a button, and wait for the page that no longer has it."""
+    with page.expect_navigation():
+        page.get_by_role("button", name=name).click()
+    expect(page.get_by_role("button", name=name)).to_have_count(0)
+
+
+def deliver(sender: WebPeer, receiver: WebPeer) -> None:
+    receiver.wait_for({sender.feed: sender.received(sender.feed)})
+
+
+def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
+    one, other = make_web_peer(), make_web_peer()
+    befriend(one, other)
+    one.connect(other.address)
+    seller, buyer = open_window(one, java_script_enabled=False).page, open_window(other).page
+    account = one.call("market.accounts.propose", {"people": [other.feed], "limit": "100 EUR"})
+    seller.goto(f"{one.origin}/market/add")
+    seller.get_by_label("What?").fill("Green bicycle")
+    seller.get_by_label("Price").fill("80 EUR")
+    press(seller, "Publish")
+    deliver(one, other)
+    one.stop()
+
+    other.call("market.accounts.agree", {"id": account["id"], "limit": "100 EUR"})
+    buyer.goto(f"{other.origin}/market")
+    buyer.get_by_role("link", name="Green bicycle").click()
+    buyer.get_by_role("link", name="I would like this").click()
+    buyer.get_by_label("Note").fill(NOTE)
+    buyer.get_by_label("Price").fill("70")
+    look_through(buyer)
+    press(buyer, "Send the request")
+    expect(buyer.get_by_text("Not agreed yet")).to_be_visible()
+
+    one.start().connect(other.address)
+    deliver(other, one)
+    seller.goto(f"{one.origin}/market/mine")
+    seller.get_by_role("link", name="Green bicycle").click()
+    expect(seller.locator("q")).to_have_text(NOTE)
+    expect(seller.locator("#terms .notice")).to_contain_text("80 EUR")
+    press(seller, "I agree")
+    press(seller, "I have given it")
+    expect(buyer.get_by_text("Your turn")).to_be_visible()
+    expect(buyer.locator("[data-watch='market.waiting']").first).to_have_text("1")
+    look_through(buyer)
+    for name in ("I have received it", "Enter it in the account", "Thank you"):
+        press(buyer, name)
+    deliver(other, one)
+    seller.reload()
+    press(seller, "Confirm the payment")
+    expect(buyer.get_by_role("link", name="Paid: 70 EUR")).to_be_visible()
+
+    (case,) = map(json.loads, one.source("market.mine", {"all": True}))
+    deal, offer = case["deal"]["id"], case["offer"]["id"]
+    assert (case["deal"]["state"], case["offer"]["state"]) == ("done", "closed")
+    assert other.call("market.deal", {"id": deal})["deal"] == case["deal"]
+    assert other.call("market.thing", {"offer": offer})["holdings"][0]["owner"] == other.feed
