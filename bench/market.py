@@ -43,7 +43,8 @@ WAIT_S_MAX = 600
 def entry(account: MsgId, people: list[FeedId], number: int) -> content.Content:
     """Return an entry; the two pay in turns."""
     payer, payee = people[number % 2], people[1 - number % 2]
-    said = content.encode_entry(account, "h", payer, payee, Decimal("1.5"), note=f"Work {number}")
+    hours = Decimal(1 + number // 2 % 32) / 4
+    said = content.encode_entry(account, "h", payer, payee, hours, note=f"Work {number}")
     return {**said, "recps": [*people]}
 
 

@@ -4,6 +4,7 @@ A content with a wrong number, unit or id is ignored whole, so all peers ignore 
 """
 
 from decimal import Decimal
+from functools import lru_cache
 
 from lichen.apps.market.amounts import encode_value, read_amount
 from lichen.feed.canonical import JsonValue
@@ -22,8 +23,13 @@ Content = dict[str, JsonValue]
 
 def parse_thousandths(content: Content, name: str) -> int | None:
     """Return a number of a content, zero or more, as tables keep it; None if it is none."""
-    plain = {"value": content.get(name), "unit": content.get("unit")}
-    amount = read_amount(plain, is_signed=True)
+    value, unit = content.get(name), content.get("unit")
+    return _thousandths(value, unit) if isinstance(value, str) and isinstance(unit, str) else None
+
+
+@lru_cache(64)
+def _thousandths(value: str, unit: str) -> int | None:
+    amount = read_amount({"value": value, "unit": unit}, is_signed=True)
     return None if amount is None or amount.value < 0 else amount.thousandths
 
 
