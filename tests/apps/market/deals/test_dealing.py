@@ -163,6 +163,7 @@ def test_wrong_requests_are_shown_back(visit: Visit, writer: Any) -> None:
         path = f"/market/deals/new/{segment_of(offer)}"
         for name, typed, reason in (
             ("quantity", "-1", "more than zero"),
+            ("quantity", "0", "more than zero"),
             ("quantity", "3", "more than the offer"),
             ("quantity", "1 h", "counted in kg"),
             ("quantity", "1", "Name the price"),

@@ -169,7 +169,9 @@ def _terms(own: FeedId, offer: Offer, request: Request) -> Terms:
     quantity, price, language = offer.quantity, offer.price, request.language
     if request.quantity.strip():
         unit = quantity.unit if quantity else None
-        quantity = read_typed(request.quantity, language, unit, may_be_zero=False)
+        quantity = read_typed(request.quantity, language, unit)
+        if not quantity.value:
+            raise ApiError("usage", N_("An amount must be more than zero."))
         if offer.quantity and quantity.value > offer.quantity.value:
             raise ApiError("usage", N_("This is more than the offer or need has left."))
     if request.price is not None:
