@@ -47,6 +47,7 @@ def test_all_promised_commands_are_there() -> None:
         rebuild restore search start status thread trust unfollow whoami join proxy sync
         activity notify demo names edit delete history home channels mute unmute unblock hidden
         blocklist metered"""
+    market = "accept deal export have history mine nearby need offer pay renew withdraw"
     serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
     assert {path for path in PATHS if len(path) == 2} == {
@@ -58,6 +59,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("gathering", name) for name in ("new", "reminders", "show")),
         *(("git", name) for name in ("clone", "create", "forget", "fork", "forks", "list")),
         *(("git", name) for name in ("log", "name", "quota", "star", "sync", "who")),
+        *(("market", name) for name in market.split()),
         ("room", "aliases"),
         *(("article", name) for name in ("list", "publish", "show")),
         *(("bookmark", name) for name in ("add", "list", "remove")),
@@ -73,9 +75,11 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "reproduce"),
     }
     experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
+    account = "agree charge confirm correct dispute leave list new pay show"
     tracking = "assign close comment edit label list new react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
         *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
+        *(("market", "account", name) for name in account.split()),
         *(("git", kind, name) for kind in ("issue", "pr") for name in tracking.split()),
         *(("git", "pr", name) for name in ("checkout", "diff", "merge", "ready", "review")),
     }

@@ -17,6 +17,7 @@ TITLES = {
         "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
+        "Offers and needs", "Public deals", "Private deals", "Accounts",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -25,6 +26,7 @@ TITLES = {
         "Nachrichten in privaten Gruppen", "Notizen an dich selbst", "Treffen",
         "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
+        "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
     },
 }  # fmt: skip
 

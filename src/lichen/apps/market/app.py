@@ -1,8 +1,9 @@
 """The market as the peer takes it: the sum of its parts."""
 
-from importlib import import_module
-from pathlib import Path
-
+from lichen.apps.market.accounts.part import PART as ACCOUNTS
+from lichen.apps.market.deals.part import PART as DEALS
+from lichen.apps.market.export.part import PART as EXPORT
+from lichen.apps.market.offers.part import PART as OFFERS
 from lichen.node.app import App, Place
 from lichen.node.later import later
 from lichen.node.page import Visit, Watch
@@ -10,10 +11,7 @@ from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.words import N_
 
-PARTS: tuple[App, ...] = tuple(
-    import_module(f"lichen.apps.market.{file.parent.name}.part").PART
-    for file in sorted(Path(__file__).parent.glob("*/part.py"))
-)
+PARTS = (OFFERS, DEALS, ACCOUNTS, EXPORT)
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:

@@ -1,17 +1,17 @@
 """``market``: the commands of all parts under one word."""
 
-from importlib import import_module
-from pathlib import Path
-
+from lichen.apps.market.accounts import commands as accounts
+from lichen.apps.market.deals import commands as deals
+from lichen.apps.market.export import commands as export
+from lichen.apps.market.offers import commands as offers
 from lichen.cli.command import section
 from lichen.cli.words import _
 
 market_command = section(
     "market",
     _("Market: offers, needs, deals and accounts."),
-    *(
-        each
-        for file in sorted(Path(__file__).parent.parent.glob("*/commands*"))
-        for each in import_module(f"lichen.apps.market.{file.parent.name}.commands").COMMANDS
-    ),
+    *offers.COMMANDS,
+    *deals.COMMANDS,
+    *accounts.COMMANDS,
+    *export.COMMANDS,
 )
