@@ -49,7 +49,7 @@ async def trade(house: Any, other: Any) -> None:
 
     other.write(type="about", about=other.id, name="Neighbour")
     image = blob_id_from_bytes(bytes(32))
-    full = offers.Terms("have", TITLE, "lend", "tools", "Tall", "North", image, None, PRICE, 10**12)
+    full = offers.Terms("have", TITLE, "lend", "tools", "\x9b", "North", image, None, PRICE, 10**12)
     need = offers.Terms("need", "Weeding", "help")
     offer, _ = await peer.publish([offers.encode_offer(each, 2 * 10**12) for each in (full, need)])
     for mode in ("help", "lend", "give"):
@@ -89,6 +89,7 @@ def test_json_ld_has_the_checked_terms_and_only_what_both_signed(visit: Any, wri
     async def scene(house: Any) -> None:
         await trade(house, writer(1))
         text = (await house.get("/market/export/market.jsonld")).text
+        assert r'"note":"\u009b"' in text
         graph = Graph().parse(data=text, format="json-ld")
         assert terms_in(graph) == TERMS.read_text().splitlines(), "see SOURCE.md"
         assert len([*graph.subjects(RDF.type, VF.Agreement)]) == 2

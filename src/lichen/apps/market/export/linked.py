@@ -24,6 +24,8 @@ Node = dict[str, JsonValue]
 VF = "https://w3id.org/valueflows/ont/vf#"
 _OM2 = "http://www.ontology-of-units-of-measure.org/resource/om-2/"
 _ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+_CONTROLS = {code: f"\\u{code:04x}" for code in range(0x7F, 0xA0)}
+"""JSON allows them unescaped, but a terminal would obey them."""
 _TYPED = {
     "@vocab": "action purpose",
     "@id": """provider receiver primaryAccountable hasUnit conformsTo resourceConformsTo
@@ -44,7 +46,7 @@ def encode_graph(records: Records) -> Iterator[str]:
     """Yield the document, one node to a line."""
     yield f'{{"@context":{orjson.dumps(_CONTEXT).decode()},\n"@graph":['
     for count, node in enumerate(_Graph(records).nodes()):
-        yield (",\n" if count else "\n") + orjson.dumps(node).decode()
+        yield (",\n" if count else "\n") + orjson.dumps(node).decode().translate(_CONTROLS)
     yield "\n]}\n"
 
 
