@@ -1,0 +1,9 @@
+"""The market in a terminal."""
+
+from lichen.cli.app import Commands
+from lichen.cli.words import _
+
+COMMANDS = Commands(
+    {_("Write"): {"market": ("market", _("Market: offers, needs, deals and accounts."))}},
+    lines={"market/offer": "lines"},
+)

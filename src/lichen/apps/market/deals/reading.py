@@ -1,0 +1,200 @@
+"""Deals as the views have them. What is not ``async`` blocks, and runs in any thread."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from datetime import date, datetime
+from typing import Any
+from weakref import WeakKeyDictionary
+
+import msgspec
+
+from lichen.apps.market.deals import things
+from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
+from lichen.apps.market.deals.view import sql_for
+from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.offers.reading import read_offers
+from lichen.apps.market.offers.view import OffersView
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import as_list, circle_of
+from lichen.words import N_
+
+PUBLIC, PRIVATE = "market_deals", "private_market_deals"
+OTHERS_MAX = 500
+"""Deals in one list in which the owner took no step: others can write any number of them."""
+REMINDER_DAYS = 1
+"""So long before it is due, a deal counts as waiting: there is still time to arrange a meeting."""
+LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
+
+_TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
+_STEPS = """
+SELECT s.key, act, author, sequence, at_ms, text FROM json_each(?) p
+CROSS JOIN market_deal_steps s ON author = p.value AND deal = ?
+"""
+_JOINED = "SELECT DISTINCT deal FROM market_deal_steps WHERE author = ?"
+_ASKED = """
+SELECT deal FROM market_deal_people WHERE feed = ? AND asker NOT IN (SELECT value FROM json_each(?))
+ORDER BY received_no DESC LIMIT ?
+"""
+_AGREED = """
+SELECT deal FROM market_deal_steps CROSS JOIN market_deals USING (deal)
+WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
+"""
+
+_known: WeakKeyDictionary[Peer, tuple[object, tuple[Deal, ...]]] = WeakKeyDictionary()
+
+
+class Case(msgspec.Struct, frozen=True, rename="camel"):
+    """A deal as it stands for the owner today."""
+
+    deal: Deal
+    offer: Offer | None
+    """None if it is not here."""
+    section: str
+    """One of ``LISTS``."""
+    acts: list[str]
+    """The owner's possible steps, and ``release`` if the offer is still marked as promised."""
+    warning: str
+    is_turn: bool
+    urgency: str
+    """``soon``, ``overdue`` or empty."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """Tell whether it needs the owner's attention."""
+        is_endangered = self.warning == "twice" and not self.deal.is_over
+        return self.section != "witnessed" and (self.is_turn or bool(self.urgency) or is_endangered)
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the newest offers and steps can be read."""
+    await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
+
+
+def is_folded_to(peer: Peer, newest: int) -> bool:
+    """Tell whether the views hold every message up to a ``received_no``."""
+    views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
+    return not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
+
+
+async def open_deal(peer: Peer, key: object) -> Deal:
+    """Return the deal with an id. Raises ApiError."""
+    await folded(peer)
+    deal = await asyncio.to_thread(read_deal, peer, key)
+    if deal is None:
+        raise ApiError("not-found", N_("This deal is not here, or you cannot read it."))
+    return deal
+
+
+async def open_case(peer: Peer, key: object, now: float) -> Case:
+    """Return one deal as it stands. Raises ApiError."""
+    return (await asyncio.to_thread(cases_of, peer, [await open_deal(peer, key)], now))[0]
+
+
+def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
+    """Return the owner's deals, those that wait first. Requests that fit no offer are left out."""
+    deals = [deal for deal in my_deals(peer) if has_done or deal.state != "done"]
+    cases = [
+        case
+        for case in cases_of(peer, deals, now)
+        if (case.offer and case.warning != "unfit")
+        or any(step.author == peer.id for step in case.deal.steps)
+    ]
+    return sorted(cases, key=lambda case: not case.is_waiting)
+
+
+def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
+    """Return how deals stand."""
+    offers = read_offers(peer, {deal.terms.offer for deal in deals}) if deals else {}
+    agreed: dict[MsgId, list[Deal]] = {}
+    for deal in my_deals(peer):
+        if deal.owner == peer.id and deal.terms.offer in offers and deal.step("agree"):
+            agreed.setdefault(deal.terms.offer, []).append(deal)
+    stale = {key for key, some in agreed.items() if things.stale_marks(offers[key], some)}
+    today, cases = day_of(now), []
+    for deal in deals:
+        offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
+        warning = things.warning_of(deal, offer) if offer else ""
+        if deal.terms.offer in stale and deal.state == "cancelled" and deal.step("agree"):
+            acts.append("release")
+        has_turn = is_turn(deal, peer.id) or "release" in acts
+        section, urgency = _section(deal, peer.id), _urgency(deal, today)
+        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency))
+    return cases
+
+
+def day_of(now: float) -> date:
+    """Return the day in the time zone of this machine."""
+    return datetime.fromtimestamp(now).astimezone().date()
+
+
+def read_deal(peer: Peer, key: object) -> Deal | None:
+    """Return the deal with an id, if its accept can be read."""
+    return (_deal(peer, key, False) or _deal(peer, key, True)) if is_msg_id(key) else None
+
+
+def my_deals(peer: Peer) -> tuple[Deal, ...]:
+    """Return the deals in which the owner is a party or a witness, the newest first.
+
+    Hiding a person hides their requests, but no deal in which the owner took a step. Every page
+    asks, so the answer is kept until a view changes.
+    """
+    hidden = circle_of(peer, peer.id).hidden_listed
+    version = (peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC), hidden)
+    known = _known.get(peer)
+    if known is None or known[0] != version:
+        found = (
+            *_deals(peer, _JOINED, peer.id),
+            *_deals(peer, _ASKED, peer.id, hidden, OTHERS_MAX),
+        )
+        mine = {deal.id: deal for deal in found if peer.id in deal.terms.people}
+        deals = sorted(mine.values(), key=lambda deal: (-deal.steps[0].at_ms, deal.id))
+        known = _known[peer] = version, tuple(deals)
+    return known[1]
+
+
+def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
+    """Return the readable deals to which the author of an offer has agreed."""
+    limit = -1 if author == peer.id else OTHERS_MAX
+    return [deal for deal in _deals(peer, _AGREED, author, offer, limit) if deal.owner == author]
+
+
+def _section(deal: Deal, own: FeedId) -> str:
+    if deal.is_over:
+        return "past"
+    if not deal.is_party(own):
+        return "witnessed"
+    if deal.state in {"lent", "returning"}:
+        return "lent" if deal.terms.giver == own else "borrowed"
+    return "asked" if deal.state == "asked" else "promises"
+
+
+def _urgency(deal: Deal, today: date) -> str:
+    if deal.terms.due is None or deal.state not in {"agreed", "claimed", "lent"}:
+        return ""
+    days = (deal.terms.due - today).days
+    return "overdue" if days < 0 else "soon" if days <= REMINDER_DAYS else ""
+
+
+def _deals(peer: Peer, sql: str, *values: str | int) -> Iterator[Deal]:
+    for is_public in (False, True):
+        keys = _read(peer, is_public, sql, *values)
+        yield from filter(None, (_deal(peer, key, is_public) for (key,) in keys))
+
+
+def _deal(peer: Peer, key: MsgId, is_public: bool) -> Deal | None:
+    rows = _read(peer, is_public, _TERMS, key)
+    if not rows:
+        return None
+    terms = msgspec.json.decode(rows[0][0], type=Terms)
+    steps = [Step(*row) for row in _read(peer, is_public, _STEPS, as_list(terms.people), key)]
+    accept = next((step for step in steps if step.key == key), None)
+    return settle(accept, terms, steps, is_public=is_public) if accept else None
+
+
+def _read(peer: Peer, is_public: bool, sql: str, *values: str | int) -> list[Any]:
+    views = peer.views if is_public else peer.private.views
+    return views.read(sql_for(sql, is_public), values)

@@ -1,0 +1,34 @@
+"""The page of the downloads. They hold private text, so none of them is a feed."""
+
+from functools import partial
+
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.deals.reading import PRIVATE, PUBLIC
+from lichen.apps.market.export.records import read_records
+from lichen.apps.market.export.service import FORMATS, Format
+from lichen.node.page import Answer, Download, Page, Shown, Visit
+from lichen.node.paths import message_of
+from lichen.words import words_for
+
+_VIEWS = (AccountsView.name, PRIVATE, PUBLIC)
+
+
+async def show_exports(visit: Visit) -> Answer:
+    """Show what can be downloaded."""
+    await visit.peer.private.folded(*_VIEWS)
+    is_indexing = visit.peer.private.views.behind(*_VIEWS) is not None
+    return Shown("market/export/all.html", {"is_indexing": is_indexing})
+
+
+async def send_file(kind: Format, visit: Visit) -> Answer:
+    """Send an export; ``?account=`` keeps one of the accounts."""
+    account = visit.query.get("account")
+    words = words_for(visit.words.language)  # without the marks of direction that pages get
+    records = await read_records(visit.peer, words, account and message_of(account))
+    return Download((piece.encode() for piece in kind.pieces(records)), kind.media_type, kind.file)
+
+
+PAGES = (
+    Page("/market/export", show_exports),
+    *(Page(f"/market/export/{each.file}", partial(send_file, each)) for each in FORMATS.values()),
+)
