@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -92,7 +93,7 @@ def test_a_thing_is_lent_to_one_person_at_a_time(visit: Visit, writer: Any) -> N
         await step(house, second, "agree")
         await says(house, two, "cancel", deal=second)
         assert (await case_of(house, second)).is_waiting
-        await house.post(deal_path(second), {"act": "release"})
+        await house.post(deal_path(second), {"act": "release"}, follow_redirects=True)
         assert await status(house, second) == "open"
         assert not (await case_of(house, second)).is_waiting
 
@@ -128,7 +129,9 @@ def test_a_missing_mark_and_a_double_promise_are_noticed(visit: Visit, writer: A
         deal = (await house.call("market.accept", {"offer": offer}))["id"]
         await says(house, seller, "agree", deal=deal)
         case = await case_of(house, deal)
-        assert case.warning == "unmarked"
+        assert (case.warning, case.is_waiting) == ("unmarked", True)
+        await house.get(deal_path(deal))
+        assert not (await case_of(house, deal)).is_waiting
         for mark, warning in ((case.deal.promise, ""), ("0" * 32, "twice")):
             seller.write(type="market/promised", offer=offer, promise=mark)
             await house.receive(seller)
@@ -216,6 +219,20 @@ def test_a_witness_only_adds_evidence(visit: Visit, writer: Any) -> None:
         assert (await case_of(house, deal)).acts == ["seen"]
         assert await step(house, deal, "seen") == "agreed"
         assert "I saw the handover" in (await house.get(deal_path(deal))).text
+
+    visit(scene)
+
+
+def test_a_public_token_reads_no_deal(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        offer = await offers(house)
+        deal = await asks(house, writer(1), offer, text="Behind the mill")
+        page = await house.post("/settings/data", {"act": "create", "name": "script"})
+        (token,) = re.findall('id="token" value="(.*?)"', page.text)
+        headers = {"cookie": "", "authorization": f"Bearer {token}"}
+        for path in (deal_path(deal), "/market/mine", f"/market/things/{segment_of(offer)}"):
+            assert "Behind the mill" in (await house.get(f"{path}.json")).text
+            assert (await house.get(f"{path}.json", headers)).status_code == 403
 
     visit(scene)
 

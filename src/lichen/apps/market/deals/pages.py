@@ -5,6 +5,8 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Any
 
+from msgspec.structs import replace
+
 from lichen.apps.market.accounts import reading as accounts
 from lichen.apps.market.amounts import Amount, format_amount, typed
 from lichen.apps.market.deals import content, reading, telling, things, writing
@@ -61,6 +63,7 @@ async def send_request(visit: Visit) -> Answer:
 async def show_deal(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show a deal, and what the owner can do."""
     data = await _deal_data(visit)
+    reading.mark_read(visit.peer, data["case"].deal)
     data |= {"version": digest_of(data), "fault": fault, "text": visit.form.get("text", "")}
     return await _shown(visit, "deal", data, data["case"].deal.terms.people)
 
@@ -114,7 +117,10 @@ async def watch_mine(visit: Visit) -> JsonValue:
 
 async def watch_deal(visit: Visit) -> JsonValue:
     """Return the version of one deal."""
-    return {"version": digest_of(await _deal_data(visit))}
+    try:
+        return {"version": digest_of(await _deal_data(visit))}
+    except ApiError:
+        return {"version": ""}
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
@@ -144,7 +150,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
     possible = await asyncio.to_thread(writing.accounts_for, peer, case.deal)
     circle = await asyncio.to_thread(circle_of, peer, peer.id)
     return {
-        "case": case,
+        "case": replace(case, is_new=False),
         "payments": [(entry, Amount(entry.amount, entry.unit)) for entry in payments],
         "claim": writing.claim_of(case.deal, payments, peer.id),
         "accounts": [(account.id, account.name) for account, _price in possible],

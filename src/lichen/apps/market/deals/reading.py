@@ -61,12 +61,15 @@ class Case(msgspec.Struct, frozen=True, rename="camel"):
     is_turn: bool
     urgency: str
     """``soon``, ``overdue`` or empty."""
+    is_new: bool
+    """The other party has agreed or cancelled since the owner last opened it."""
 
     @property
     def is_waiting(self) -> bool:
         """Tell whether it needs the owner's attention."""
         is_endangered = self.warning == "twice" and not self.deal.is_over
-        return self.section != "witnessed" and (self.is_turn or bool(self.urgency) or is_endangered)
+        reasons = (self.is_turn, self.is_new, self.urgency, is_endangered)
+        return self.section != "witnessed" and any(reasons)
 
 
 async def folded(peer: Peer) -> None:
@@ -122,8 +125,15 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
             acts.append("release")
         has_turn = is_turn(deal, peer.id) or "release" in acts
         section, urgency = _section(deal, peer.id), _urgency(deal, today)
-        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency))
+        is_new = bool(_unread_answer(peer, deal))
+        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency, is_new))
     return cases
+
+
+def mark_read(peer: Peer, deal: Deal) -> None:
+    """Note that the owner has seen a deal."""
+    if number := _unread_answer(peer, deal):
+        peer.desk.mark_read(peer.private.mark_of(deal.id.encode()), number)
 
 
 def day_of(now: float) -> date:
@@ -160,6 +170,16 @@ def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
     """Return the readable deals to which the author of an offer has agreed."""
     limit = -1 if author == peer.id else OTHERS_MAX
     return [deal for deal in _deals(peer, _AGREED, author, offer, limit) if deal.owner == author]
+
+
+def _unread_answer(peer: Peer, deal: Deal) -> int:
+    """Return the ``received_no`` of the other party's yes or no; 0 if none is unread."""
+    step = deal.step({"agreed": "agree", "cancelled": "cancel"}.get(deal.state, ""))
+    own = {each.act for each in deal.steps if each.author == peer.id}
+    if step is None or step.act in own or own.isdisjoint({"accept", "agree"}):
+        return 0
+    stored, read = peer.log.get(step.key), peer.read_to(peer.private.mark_of(deal.id.encode()))
+    return stored.received_no if stored and stored.received_no > read else 0
 
 
 def _section(deal: Deal, own: FeedId) -> str:

@@ -46,8 +46,9 @@ async def pay(call: Call) -> JsonValue:
 
 
 async def get(call: Call) -> JsonValue:
-    """Return a deal as it stands, with its ``payments``: ``{id}``."""
+    """Return a deal as it stands, with its ``payments``, and mark it as read: ``{id}``."""
     case = await reading.open_case(call.peer, call.options().get("id"), time.time())
+    reading.mark_read(call.peer, case.deal)
     await accounts.folded(call.peer)
     payments = await asyncio.to_thread(writing.payments_of, call.peer, case.deal)
     return to_json({**msgspec.to_builtins(case), "payments": payments})

@@ -116,7 +116,7 @@ def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
     if offer.side == "need" or offer.way == "help":
         return reduce(event for deal in deals for event in events_of(deal))
     whole = offer.quantity or ONE
-    sequences = {step.key: step.sequence for deal in deals for step in deal.steps}
+    sequences = {str(step.key): step.sequence for deal in deals for step in deal.steps}
     moves = [(event, deal) for deal in deals for event in events_of(deal)]
     events = [Event(offer.id, "raise", offer.author, offer.author, whole, offer.id)]
     for event, deal in sorted(moves, key=lambda move: sequences[move[0].id]):
