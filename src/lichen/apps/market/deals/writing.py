@@ -19,9 +19,9 @@ from lichen.apps.market.deals.telling import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.reading import open_offer
 from lichen.feed.message import FeedId, MsgId
-from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.people.circle import BLOCKS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -56,7 +56,7 @@ async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId
         if content.parse_terms(said, peer.id) is None:
             most = content.WITNESSES_MAX
             raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
-        if any(peer.real_relation(feed) == BLOCK for feed in terms.people):
+        if any(peer.real_relation(feed) == BLOCKS for feed in terms.people):
             raise ApiError("refused", N_("You block this person."))
         return (await peer.publish([_addressed(said, terms, request.public)]))[0].key
 
