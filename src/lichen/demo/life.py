@@ -88,6 +88,8 @@ class Life:
                 await service.hub.growth().wait()
             with suppress(ApiError):  # it may be in a thread that this neighbour does not have
                 await self._answer(name, stored)
+            if (task := asyncio.current_task()) and task.cancelling():
+                return  # in Python 3.11, wait_for can lose a cancellation
 
     async def _answer(self, name: str, stored: Stored) -> None:
         peer, content = self._peers[name].peer_for(""), content_of(stored)
