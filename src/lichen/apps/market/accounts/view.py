@@ -9,6 +9,7 @@ when it becomes confirmed, which can happen once.
 from collections.abc import Sequence
 from functools import lru_cache
 from hashlib import blake2b
+from itertools import chain
 
 import apsw
 
@@ -33,6 +34,8 @@ PERIOD_BITS = 30
 """Totals are kept for periods of twelve days, so an old balance needs few entries added up."""
 TIME_MS_MAX = 1 << 42
 """The year 2109. It bounds the number of periods, whatever times people claim."""
+STATEMENT_ROWS = 25
+"""Rows inserted at once: for each statement with a trigger, SQLite copies the pages it changes."""
 
 _ADD_TO_TOTALS = f"""
     INSERT INTO market_totals VALUES (new.book, new.payer, new.at_ms >> {PERIOD_BITS}, -new.amount)
@@ -86,15 +89,15 @@ _SET_LIMIT = """
 INSERT INTO market_limits VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, most = excluded.most WHERE excluded.sequence > sequence
 """
-_ADD_ANSWER = """
-INSERT INTO market_answers VALUES (?, ?, ?, ?, ?)
-ON CONFLICT DO UPDATE SET note = max(note, excluded.note)
+_ADD_ANSWERS = """
+INSERT INTO market_answers VALUES {} ON CONFLICT DO UPDATE SET note = max(note, excluded.note)
 """
-_ADD_ENTRY = """
-INSERT INTO market_entries VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, (
-    SELECT ifnull(max(iif(author = ?3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
-    FROM market_answers WHERE entry = ?1 AND book = ?2 AND (+author = ?4 OR +author = ?5)))
-ON CONFLICT DO NOTHING
+_ADD_ENTRIES = """
+INSERT OR IGNORE INTO market_entries SELECT *, (
+    SELECT ifnull(max(iif(author = column3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
+    FROM market_answers
+    WHERE entry = column1 AND book = column2 AND (+author = column4 OR +author = column5))
+FROM (VALUES {})
 """
 _SET_GROUP_NAME = """
 INSERT INTO market_group_names VALUES (?, ?, ?) ON CONFLICT DO UPDATE
@@ -143,8 +146,15 @@ class AccountsView:
                     name = parse_line(content, "name")
                     db.execute(_ADD_ACCOUNT, (book, row.key, row.feed, name, unit, readers))
         # In this order most entries are written once, with their last state.
-        db.executemany(_ADD_ANSWER, filter(None, answers))
-        db.executemany(_ADD_ENTRY, filter(None, entries))
+        _insert(db, _ADD_ANSWERS, [*filter(None, answers)])
+        _insert(db, _ADD_ENTRIES, [*filter(None, entries)])
+
+
+def _insert(db: apsw.Connection, sql: str, rows: list[_Values]) -> None:
+    for start in range(0, len(rows), STATEMENT_ROWS):
+        some = rows[start : start + STATEMENT_ROWS]
+        marks = f"({','.join('?' * len(some[0]))})"
+        db.execute(sql.format(",".join([marks] * len(some))), [*chain.from_iterable(some)])
 
 
 def _readers(content: Content, author: str) -> str:
