@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+import pytest
 from looking import look_through
 from PIL import Image
 from playwright.sync_api import expect
@@ -11,6 +12,7 @@ from windows import MakeWebPeer, OpenWindow
 ODD = '"><b>x](y)' + "W" * 60
 
 
+@pytest.mark.campaign
 def test_an_open_page_shows_an_offer_and_its_withdrawal(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
