@@ -11,12 +11,13 @@ from lichen.apps.market.accounts.rules import ZERO, Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
+BLOCK = -1
+"""What ``Peer.relation`` says of somebody who is blocked."""
 INDEXING_S_MAX = 10
 """How long a step waits for complete books: a person is waiting, too."""
 
