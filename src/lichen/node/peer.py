@@ -123,13 +123,15 @@ class Peer:
         views = (*views, RevisionsView.name) if views else ()
         newest = asyncio.wrap_future(self._service.store.wait_newest(*views))
         with suppress(TimeoutError):
-            await asyncio.wait_for(newest, limits.FOLD_S_MAX)
+            async with asyncio.timeout(limits.FOLD_S_MAX):
+                await newest
 
     async def folded_all(self, patience_s: float) -> None:
         """Wait until all public views hold the whole log, at most so long."""
         everything = asyncio.wrap_future(self._service.store.wait_folded())
         with suppress(TimeoutError):
-            await asyncio.wait_for(everything, patience_s)
+            async with asyncio.timeout(patience_s):
+                await everything
 
     # Publishing
 
