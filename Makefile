@@ -153,6 +153,7 @@ bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 .PHONY: bench-market
 bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
 	$(BIN)/python bench/market.py
+	$(BIN)/python bench/bicycle.py
 
 .PHONY: campaign-full
 campaign-full: ## all of `make test`, with the large tests at their full size

@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-import pytest
 from looking import look_through
 from PIL import Image
 from playwright.sync_api import expect
@@ -12,7 +11,6 @@ from windows import MakeWebPeer, OpenWindow
 ODD = '"><b>x](y)' + "W" * 60
 
 
-@pytest.mark.campaign
 def test_an_open_page_shows_an_offer_and_its_withdrawal(
     open_window: OpenWindow, make_web_peer: MakeWebPeer, tmp_path: Path
 ) -> None:
