@@ -330,8 +330,9 @@ def test_no_command_tells_or_writes_private_text(
     for words in commands_in(build_group()):
         for ref in (key, own):
             arguments = [values.get(word, ref) if word.isupper() else word for word in words]
-            run([*arguments])
-            told[" ".join(arguments)] = "".join(capfd.readouterr())
+            if (line := " ".join(arguments)) not in told:
+                run([*arguments])
+                told[line] = "".join(capfd.readouterr())
     os.umask(umask)
     assert any(LOUD in text for text in told.values())
     telling = {words.split()[0] for words, text in told.items() if CANARY in text}

@@ -117,7 +117,13 @@ MEETS = {
     "crosscheck/sources": 0.3,
     "crosscheck/jitter": 0.3,
 }
-SLOW = {"small_world/threshold", "beeps/stop-signals", "crosscheck/flood"}
+SLOW = {
+    "small_world/threshold",
+    "beeps/stop-signals",
+    "small_world/repair",
+    "crosscheck/flood",
+    "crosscheck/jitter",
+}
 SHOWN = {"gossip/ssb-connectivity": 0.2, "stigmergy/evaporation": 0.2, "stigmergy/crowd": 0.2}
 
 

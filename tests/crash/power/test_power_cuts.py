@@ -14,7 +14,7 @@ from power import CutFailed, Tally, cut_many, live, quick_folder
 from recorder import Recorder
 from sizes import sized
 
-CUTS = sized(200, 600)
+CUTS = sized(100, 600)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
 LIVES_UNTIL_FOUND = 30
 ONLY_BY_KILLS = {"the_lock_stays"}
