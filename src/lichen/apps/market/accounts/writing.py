@@ -13,11 +13,10 @@ from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.people.circle import BLOCKS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-BLOCK = -1
-"""What ``Peer.relation`` says of somebody who is blocked."""
 INDEXING_S_MAX = 10
 """How long a step waits for complete books: a person is waiting, too."""
 
@@ -40,7 +39,7 @@ async def propose(
     if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
         most = RECIPIENTS_MAX - 1
         raise ApiError("usage", N_("Choose 1 to {most} other people, or one group.", most=most))
-    if any(peer.real_relation(feed) == BLOCK for feed in others):
+    if any(peer.real_relation(feed) == BLOCKS for feed in others):
         raise ApiError("refused", N_("You block this person."))
     if group and await asyncio.to_thread(peer.groups.get, group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
