@@ -6,6 +6,7 @@ Each method takes a call and returns a value or yields items; the table at the e
 from collections import ChainMap
 from collections.abc import AsyncGenerator, AsyncIterator, MutableMapping, Sequence
 from functools import partial
+from pathlib import Path
 
 import msgspec
 
@@ -267,6 +268,12 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no table before it has.
     """
     return ChainMap(
+        {},
+        *(
+            later(f"lichen.node.ssb_server.{part}.methods:METHODS")
+            for part in ("streams", "query")
+            if (Path(__file__).parents[1] / "ssb_server" / part / "methods.py").exists()
+        ),
         dict(METHODS),
         *(later(f"lichen.node.api.{part}:METHODS") for part in ("blobs", "keeping", "private")),
         *(later(partial(_methods_for, app)) for app in apps),
