@@ -62,8 +62,7 @@ __all__ = ["Binding", "Store", "read_binding"]
 OWN_FORMAT = "classic"
 TOGETHER_MAX = 2_000
 """Messages of several waiting batches decided in one transaction: some 30 ms of work, 100 ms if all
-their signatures are checked. With half as many a first sync takes 5 % longer: each transaction
-writes anew the pages of the index that it touches."""
+their signatures are checked. With half as many a first sync takes 5 % longer."""
 NEWEST_ROWS = 200
 """How many messages are the newest ones, for whoever waits to see what was just written."""
 
@@ -122,11 +121,9 @@ class Store:
         """Open or create a data directory. Raises ``StoreError`` in words.
 
         ``verify="all"`` leaves no signature to the audit from now on. ``on_audit`` is told from
-        the writer thread what the audit has come to, once it is written.
-        ``on_notice`` hears, also from the writer thread, what was repaired without
-        asking. ``on_trouble`` is told there when writing begins to fail, and when it works again
-        (None). ``signature_threads`` check signatures beside the writer: by default one for each
-        further core.
+        the writer thread what the audit has come to, once it is written; ``on_notice``, what was
+        repaired without asking; ``on_trouble``, when writing begins to fail, and when it works
+        again (None). ``signature_threads`` check beside the writer: by default one a further core.
         """
         store = cls(directory, formats)
         store._clock_ms = clock_ms
@@ -257,6 +254,10 @@ class Store:
         self.follow_clock()
         last_no = self.log.last_no
         return self._folding.wait_for(names, (max(1, last_no - NEWEST_ROWS + 1), last_no))
+
+    def add_view(self, view: View, file: str | None = None) -> Future[None]:
+        """Add a late view (``views/rows.py``) to views.db, or to a further file."""
+        return self._submit_write(lambda: self._folding.add(view, file))
 
     def rebuild(self, names: Sequence[str]) -> Future[None]:
         """Empty these views, so that they are folded anew from the whole log."""

@@ -27,7 +27,7 @@ from lichen.store.views.opening import Opener, ViewReaders, make_view
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
 from lichen.store.views.rows import FoldRow, UnfoldingView, View
 from lichen.store.views.sources import Source, log_rows
-from lichen.store.views.tables import VIEWS_SCHEMA, create_tables, drop_tables
+from lichen.store.views.tables import VIEWS_SCHEMA, create_tables, drop_tables, savepoint
 
 COMMIT_ROWS = 20_000
 """Messages folded in one transaction at most: some 0.5 s of work that a crash would cost."""
@@ -103,6 +103,19 @@ class FoldEngine:
         self._db = self._opener.open()
         self.readers = ViewReaders(path)
 
+    def add(self, view: View) -> None:
+        """Fold a late view too from now on, beginning where an earlier run left it."""
+        while view.name not in self._cursors:  # again if the file was damaged
+            with self._mending():
+                try:
+                    self._write()
+                except apsw.Error:
+                    self._fall_back()
+                    raise
+                cursor = self._opener.add(self._db, view)
+                self._order.add(cursor)
+                self._cursors = {**self._cursors, view.name: cursor}  # other threads read the old
+
     def shows(self, wanted: Wanted) -> bool:
         """Tell whether readers see what somebody waits for, as far as it is in this file."""
         return not self.damage and self._has(wanted, lambda cursor: cursor.folded)
@@ -172,6 +185,8 @@ class FoldEngine:
         self._drop_asked()
         with self._mending():
             self._write()
+            with immediate(self._db):
+                self._opener.drop_unused(self._db)
             for name, cursor in self._cursors.items():
                 if name in names:
                     make_view(self._db, cursor)
@@ -185,6 +200,7 @@ class FoldEngine:
                 ends = [end for first, last in intervals for end in (first - 1, last + 1)]
                 keys = self._keys_at(ends)
                 with immediate(self._db):
+                    self._opener.drop_unused(self._db)
                     for cursor in self._cursors.values():
                         for interval in intervals:
                             cursor.let_go(interval, keys)
@@ -209,6 +225,7 @@ class FoldEngine:
             cursors = self._cursors.values()
             gone = [c for c in cursors if isinstance(c.view, UnfoldingView) or c.holds_any(numbers)]
             with durable(self._db):
+                self._opener.drop_unused(self._db)
                 for cursor in gone:
                     if isinstance(cursor.view, UnfoldingView):
                         cursor.view.unfold(self._db, numbers)
@@ -340,7 +357,7 @@ class FoldEngine:
             return
         try:
             # A savepoint costs as much as the fold: SQLite keeps a copy of each page it touches.
-            with _savepoint(self._db) if self._is_careful else nullcontext():
+            with savepoint(self._db) if self._is_careful else nullcontext():
                 view.fold(self._db, rows)
         except Exception as fault:
             # A fold is an app's and meets any content; but the disk's faults are nobody's message.
@@ -379,16 +396,3 @@ def _connect(path: Path) -> apsw.Connection:
     db.pragma("cache_size", -CACHE_KIB)
     db.wal_autocheckpoint(CHECKPOINT_PAGES)
     return db
-
-
-@contextmanager
-def _savepoint(db: apsw.Connection) -> Iterator[None]:
-    db.execute("SAVEPOINT fold")
-    try:
-        yield
-        db.execute("RELEASE fold")
-    except BaseException:
-        if db.in_transaction:
-            db.execute("ROLLBACK TO fold")
-            db.execute("RELEASE fold")
-        raise

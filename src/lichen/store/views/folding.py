@@ -13,6 +13,7 @@ from lichen.store.log import Log
 from lichen.store.views.engine import FoldEngine, Note
 from lichen.store.views.intervals import Interval
 from lichen.store.views.order import Wanted, stretches_of
+from lichen.store.views.rows import LATE, View
 from lichen.store.views.sources import ViewsFile
 
 
@@ -58,14 +59,22 @@ class Folding:
         self._names = None
         return engine
 
+    def add(self, view: View, file: str | None) -> None:
+        """Add a late view to a further file, or (None) to views.db."""
+        (self._first() if file is None else self.further[file]).add(view)
+
     def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
         """Return a future for when these views, or all of views.db, show an interval of the log.
 
-        Rows of further files can take long, and nobody waits for them who does not name them.
+        Further files and late views can take long: nobody waits for them who does not name them.
         """
         if self._names is None:
-            self._names = [frozenset(v.name for v in each.progress()) for each in self._engines()]
-        assert not set(names).difference(*self._names), "no view has such a name"
+            self._names = [
+                frozenset(v.name for v in each.progress() if not v.name.startswith(LATE))
+                for each in self._engines()
+            ]
+        others = set(names).difference(*self._names)
+        assert all(name.startswith(LATE) for name in others), "no view has such a name"
         wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
         if self._is_shown(wanted):
             wanted.answer()

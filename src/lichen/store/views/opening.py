@@ -9,6 +9,7 @@ from lichen.store.errors import NewerFormat, Unreadable, reason_of
 from lichen.store.log import Log
 from lichen.store.schema import Readers, delete_database, immediate
 from lichen.store.views.cursors import Cursor, agreed
+from lichen.store.views.rows import LATE, View
 from lichen.store.views.tables import create_tables, drop_tables
 
 
@@ -52,28 +53,45 @@ class Opener:
         self._prepare(db)
         return db
 
+    def add(self, db: apsw.Connection, view: View) -> Cursor:
+        """Return the cursor of a late view, at what the file holds of it."""
+        assert view.name.startswith(LATE), "the next start would drop it"
+        cursor = Cursor(view)
+        self._resume(db, cursor)
+        self._cursors = (*self._cursors, cursor)
+        return cursor
+
+    def drop_unused(self, db: apsw.Connection) -> None:
+        """Drop the late views that this run has not added: they would miss a change of old rows."""
+        for name in self._unused(db):
+            drop_tables(db, name)
+
     def _prepare(self, db: apsw.Connection) -> None:
         """Make each view's tables unless they are there in its version and agree with the log.
 
         Tables of a view that no app brings any more are dropped.
         """
-        brought = {cursor.view.name for cursor in self._cursors}
-        for (name,) in db.execute("SELECT view FROM view_versions").fetchall():
-            if name not in brought:
+        for name in self._unused(db):
+            if not name.startswith(LATE):
                 with immediate(db):
-                    drop_tables(db, str(name))
+                    drop_tables(db, name)
         for cursor in self._cursors:
-            view = cursor.view
-            version = db.execute(
-                "SELECT version FROM view_versions WHERE view = ?", (view.name,)
-            ).get
-            held = agreed(db, view.name, self._log) if version == view.version else None
-            if held is not None:
-                cursor.restart(*held)
-                continue
-            if version == view.version:
-                self._on_notice(f"View {view.name} disagrees with the log and is made anew.")
-            make_view(db, cursor)
+            self._resume(db, cursor)
+
+    def _unused(self, db: apsw.Connection) -> set[str]:
+        held = {str(name) for (name,) in db.execute("SELECT view FROM view_versions")}
+        return held - {cursor.view.name for cursor in self._cursors}
+
+    def _resume(self, db: apsw.Connection, cursor: Cursor) -> None:
+        view = cursor.view
+        version = db.execute("SELECT version FROM view_versions WHERE view = ?", (view.name,)).get
+        held = agreed(db, view.name, self._log) if version == view.version else None
+        if held is not None:
+            cursor.restart(*held)
+            return
+        if version == view.version:
+            self._on_notice(f"View {view.name} disagrees with the log and is made anew.")
+        make_view(db, cursor)
 
 
 class ViewReaders(Readers):

@@ -17,6 +17,7 @@ from lichen.feed.message import FeedId
 from lichen.store.log import Log, feed_mark
 from lichen.store.views.cursors import Cursor
 from lichen.store.views.intervals import Interval, first_gap, last_gap
+from lichen.store.views.rows import LATE
 
 STRETCH_ROWS = 2_000
 """Messages that are folded one after the other before another place is looked for."""
@@ -80,9 +81,13 @@ class Order:
         self._slices = self._slices_max = 0
         self._is_early_turn = False
 
+    def add(self, cursor: Cursor) -> None:
+        """Choose slices for one more view."""
+        self._cursors = (*self._cursors, cursor)
+
     def next(self, waiting: Iterable[Wanted], *, is_held: bool) -> Slice | None:
         """Return what to fold next, None if nothing is left; ``is_held``: only what is awaited."""
-        for wanted in waiting:
+        for wanted in sorted(waiting, key=_is_late):
             cursors = [each for each in self._cursors if each.view.name in wanted.names]
             if wanted.interval[0] == 1 and len(cursors) == len(self._cursors) and not is_held:
                 continue  # whoever waits for everything is served by any order
@@ -135,6 +140,11 @@ class Order:
                 ):  # fmt: skip
                     distance.setdefault((number - 1) // STRETCH_ROWS, steps)
         return sorted(distance, key=lambda stretch: (-distance[stretch], stretch))
+
+
+def _is_late(wanted: Wanted) -> bool:
+    """Tell whether only late views are awaited: building one must keep no page waiting."""
+    return all(name.startswith(LATE) for name in wanted.names)
 
 
 def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:

@@ -18,6 +18,11 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Stored
 
+LATE = "late_"
+"""Begins the name of a late view: one that is added to an open store when it is first needed.
+
+A run that does not add it keeps its tables and folds nothing into them.
+"""
 # In canonical text the only escapes with these digits are surrogates that stand alone.
 _LONE_SURROGATE = re.compile(rb"(?<!\\)((?:\\\\)*)\\ud[89a-f][0-9a-f]{2}")
 

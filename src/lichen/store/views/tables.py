@@ -1,5 +1,8 @@
 """The tables of views in views.db: whose they are, and making and dropping them."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 import apsw
 
 from lichen.store.schema import Schema
@@ -46,6 +49,20 @@ def drop_tables(db: apsw.Connection, name: str) -> None:
             db.execute(f'DROP {kind} "{table}"')
     for notes in ("view_tables", "view_folded", "view_faults", "view_versions"):
         db.execute(f"DELETE FROM {notes} WHERE view = ?", (name,))  # noqa: S608 (fixed names)
+
+
+@contextmanager
+def savepoint(db: apsw.Connection) -> Iterator[None]:
+    """Undo what is written inside if it fails; the transaction goes on."""
+    db.execute("SAVEPOINT fold")
+    try:
+        yield
+        db.execute("RELEASE fold")
+    except BaseException:
+        if db.in_transaction:
+            db.execute("ROLLBACK TO fold")
+            db.execute("RELEASE fold")
+        raise
 
 
 def _tables(db: apsw.Connection) -> set[str]:
