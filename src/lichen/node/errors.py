@@ -87,6 +87,23 @@ class ApiError(Exception):
         return f"{self.message}\n{self.hint}" if self.hint else self.message
 
 
+class ServerError(ApiError):
+    """A fault that travels with the ``name`` and ``text`` that ssb-server gives it.
+
+    ``parse_error`` finds slug, message and hint in its details.
+    """
+
+    def __init__(self, fault: ApiError, name: str, text: str = "") -> None:
+        super().__init__(fault.slug, fault.message, fault.hint)
+        self.name = name
+        self.text = text or fault.words
+
+    @property
+    def details(self) -> bytes:
+        """Return the phrases and the slug as JSON text."""
+        return orjson.dumps({**orjson.loads(super().details), "slug": self.slug})
+
+
 _STORE_SLUGS: dict[type[StoreError], str] = {
     DataDirLocked: "locked",
     WrongNetwork: "wrong-key",
@@ -154,8 +171,9 @@ def parse_error(name: str, words: str, details: bytes = b"") -> ApiError:
     except orjson.JSONDecodeError:
         said = {}
     phrases = said if isinstance(said, dict) else {}
+    slug = str(phrases.get("slug", name))
     return ApiError(
-        name if name in EXIT_CODES else "failed",
+        slug if slug in EXIT_CODES else "failed",
         parse_phrase(phrases.get("message")) or message,
         parse_phrase(phrases.get("hint")) or hint,
     )

@@ -174,10 +174,14 @@ def encode_request(name: tuple[str, ...], args: bytes, kind: CallKind) -> bytes:
 
 
 def encode_error(message: str, name: str = ERROR_NAME, details: bytes = b"") -> bytes:
-    """Write an error as peers expect it. No stack: ours is nobody's business."""
+    """Write an error as peers expect it.
+
+    Local programs, which get ``details``, show the ``stack``: it repeats name and message only.
+    """
     text = message.encode("utf-8", "replace").decode()
     error: dict[str, object] = {"name": name, "message": text, "stack": ""}
     if details:
+        error["stack"] = f"{name}: {text}"
         error["details"] = msgspec.Raw(details)
     body: bytes = msgspec.json.encode(error)
     return body

@@ -1,7 +1,7 @@
 """Local programs calling the peer: on the Unix socket, or on the normal port with the own key.
 
 They speak muxrpc. Each call runs its method in a task of its own. Back-pressure goes both ways:
-``send`` waits until the program has read what was sent before, and a program that sends more than
+a method waits until the program has read what was sent before, and a program that sends more than
 its method takes is not read from until there is room. A fault of the program or the person travels
 as an error object whose ``name`` is a slug; a fault of ours is logged and told without its details.
 """
@@ -20,7 +20,7 @@ import orjson
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId
 from lichen.node.app import Binary, Encoded, Item, Method, OwnCall
-from lichen.node.errors import ApiError, store_fault
+from lichen.node.errors import ApiError, ServerError, store_fault
 from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.store.errors import StoreError
@@ -46,6 +46,8 @@ INBOUND_BYTES_HIGH = 1 << 20
 """So much of one call may wait for its method before the program is read from no more."""
 INBOUND_BYTES_LOW = 1 << 18
 """It is read from again once no call has more than this waiting."""
+OUTBOUND_BYTES = 1 << 16
+"""Items are sent together up to this size; then other calls have their turn."""
 ITEM_BYTES = 64
 """What an item costs beside its bytes: many small ones are no way around the limit."""
 
@@ -60,6 +62,7 @@ class LocalSession:
         self._inbound: dict[int, Inbound] = {}
         self._room = asyncio.Event()
         self._room.set()
+        self._turn = asyncio.Lock()
         self._is_paused = False
 
     def identified(self, link: Link, peer: FeedId) -> bool:
@@ -98,7 +101,7 @@ class LocalSession:
         method = self._methods.get(".".join(event.name))
         kind = CallKind.ASYNC if method is None or method.kind == "async" else CallKind(method.kind)
         if method is None or kind is not event.kind:
-            link.perform(EndCall(event.call, missing_method(event.name)))
+            link.perform(EndCall(event.call, missing_method(event.name), error_details=b"{}"))
             return
         inbound = self._inbound[event.call] = Inbound(
             lambda: self._pace(link), is_taken=kind in {CallKind.SINK, CallKind.DUPLEX}
@@ -124,20 +127,19 @@ class LocalSession:
             self._is_paused = False
             link.resume_reading()
 
-    async def _run(
-        self, link: Link, event: CallReceived, method: Method, inbound: "Inbound"
-    ) -> None:
-        async def send(value: Item) -> None:
-            body, kind = _encode(value)
-            if event.kind is CallKind.ASYNC:
-                link.perform(Answer(event.call, kind, body))
-            elif body:
-                link.perform(SendItems(event.call, kind, (body,)))
-            link.flush()
-            if link.is_full:
+    async def _take_turn(self, link: Link) -> None:
+        """Let other calls run, and wait until the program has read enough."""
+        await asyncio.sleep(0)
+        # In the order of arrival, one at a time: each may fill the pipe again.
+        async with self._turn:
+            while link.is_full:
                 self._room.clear()
                 await self._room.wait()
 
+    async def _run(
+        self, link: Link, event: CallReceived, method: Method, inbound: "Inbound"
+    ) -> None:
+        outbound = Outbound(link, event)
         end = EndCall(event.call)
         mistake: Exception | None = None
         try:
@@ -147,7 +149,8 @@ class LocalSession:
             call = OwnCall(self._service, args, inbound.items())
             async with aclosing(method.run(call)) as items:
                 async for item in items:
-                    await send(item)
+                    if outbound.put(item):
+                        await self._take_turn(link)
         except (ApiError, StoreError, JsonError) as error:
             if isinstance(error, StoreError):
                 self._service.store.faults.note_fault(error)
@@ -158,6 +161,7 @@ class LocalSession:
             mistake = error
             fault = ApiError("failed", N_("Internal error in the peer; see its log."))
             end = EndCall(event.call, fault.words, error_details=fault.details)
+        outbound.send()
         if event.kind is not CallKind.ASYNC or end.error is not None:
             link.perform(end)
             link.flush()
@@ -169,9 +173,51 @@ class LocalSession:
 
 def _end_with(call: int, error: ApiError | StoreError | JsonError) -> EndCall:
     if isinstance(error, JsonError):
-        return EndCall(call, str(error), "invalid")
+        return EndCall(call, str(error), "invalid", b"{}")
+    if isinstance(error, ServerError):
+        return EndCall(call, error.text, error.name, error.details)
     fault = store_fault(error) if isinstance(error, StoreError) else error
     return EndCall(call, fault.words, fault.slug, fault.details)
+
+
+class Outbound:
+    """What a method gives on one call. Items that it yields without a pause are written at once."""
+
+    __slots__ = ("_bodies", "_bytes", "_event", "_link", "_type")
+
+    def __init__(self, link: Link, event: CallReceived) -> None:
+        self._link = link
+        self._event = event
+        self._bodies: list[bytes] = []
+        self._bytes = 0
+        self._type = BodyType.JSON
+
+    def put(self, item: Item) -> bool:
+        """Take an item; return whether the method must wait before the next."""
+        body, kind = (item, BodyType.JSON) if type(item) is Encoded else _encode(item)
+        if self._event.kind is CallKind.ASYNC:
+            self._link.perform(Answer(self._event.call, kind, body))
+            self._link.flush()
+            return False
+        if kind is not self._type:
+            self.send()
+            self._type = kind
+        if body:
+            if not self._bodies:
+                asyncio.get_running_loop().call_soon(self.send)
+            self._bodies.append(body)
+        self._bytes += len(body) + ITEM_BYTES
+        if self._bytes < OUTBOUND_BYTES and not self._link.is_full:
+            return False
+        self.send()
+        return True
+
+    def send(self) -> None:
+        """Write what was taken."""
+        bodies, self._bodies, self._bytes = self._bodies, [], 0
+        if bodies:
+            self._link.perform(SendItems(self._event.call, self._type, bodies))
+            self._link.flush()
 
 
 class Inbound:

@@ -1,0 +1,150 @@
+"""Ordered indexes over the public messages and the private ones that the owner can read.
+
+An index is built when a program first needs it, so that it costs other people nothing. It is two
+late views with the same rows: of public messages in views.db, of opened ones in private.db.
+"""
+
+# ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
+
+import asyncio
+import math
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache
+from heapq import merge
+from itertools import chain, islice
+from typing import cast
+
+import apsw
+import msgspec
+import orjson
+
+from lichen.node.ssb_server.streams.engine import page_sizes
+from lichen.store.log import link_mark
+from lichen.store.store import Store
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.queries import EVERYTHING, Views
+from lichen.store.views.rows import LATE, FoldRow
+from lichen.words import N_
+
+Place = float | bytes
+"""What orders the entries of a part, before the order of receipt. A part has one kind of them."""
+Entries = Callable[[FoldRow], Iterable[tuple[str, Place]]]
+"""Gives the parts in which a message is listed, and its place in each."""
+Hit = tuple[Place, int]
+"""A place and a ``received_no``."""
+HIGHEST = b"\xff"
+"""Above all numbers, and all text in UTF-8."""
+
+
+class Span(msgspec.Struct, frozen=True):
+    """What to read of a part: places from ``low`` to ``high``, both included."""
+
+    part: str
+    low: Place = -math.inf
+    high: Place = HIGHEST
+    reverse: bool = False
+
+
+class Index:
+    """Lists of messages, called parts. A part is stored as a hash of its name."""
+
+    def __init__(self, name: str, version: int, entries: Entries) -> None:
+        """``version`` counts up when ``entries`` changes."""
+        self._public = _Half(f"{LATE}{name}", version, entries, is_private=False)
+        self._private = _Half(f"{LATE}{name}_private", version, entries, is_private=True)
+
+    async def ready(self, store: Store) -> None:
+        """Wait until the index holds all that is in the log now."""
+        halves = self._halves(store)
+        for views, half in halves:
+            try:
+                views.folded(half.name)
+            except KeyError:
+                await asyncio.wrap_future(store.add_view(half, half.file))
+        folded = store.wait_folded(*(half.name for _, half in halves))
+        if folded.done():
+            folded.result()
+        else:
+            await asyncio.wrap_future(folded)
+
+    def pages(self, store: Store, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
+        """Yield in order the entries of messages with ``after < received_no <= last``."""
+        halves = (half.pages(views, span, after, last) for views, half in self._halves(store))
+        hits = merge(*map(chain.from_iterable, halves), reverse=span.reverse)
+        sizes = page_sizes()
+        while page := list(islice(hits, next(sizes))):
+            yield page
+
+    def _halves(self, store: Store) -> list[tuple[Views, "_Half"]]:
+        private = store.further.get(PRIVATE_FILE)  # none beside another process
+        return [(store.views, self._public), *([(private, self._private)] if private else [])]
+
+
+class _Half:
+    """The view of an index in one file."""
+
+    title = N_("Index for other programs")
+
+    def __init__(self, name: str, version: int, entries: Entries, *, is_private: bool) -> None:
+        self.name = name
+        self.version = version
+        self.file = PRIVATE_FILE if is_private else None
+        self._entries = entries
+        self.schema = f"""
+            CREATE TABLE {name}(
+                part INTEGER NOT NULL, place ANY NOT NULL, received_no INTEGER NOT NULL,
+                PRIMARY KEY(part, place, received_no)) STRICT, WITHOUT ROWID;
+            CREATE TABLE {name}_times(received_no INTEGER PRIMARY KEY, received_ms REAL NOT NULL);
+            """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """List each message. A place may follow from a time of receipt, which can be corrected."""
+        times = {row.received_no: row.received_ms for row in rows}
+        known = db.execute(
+            f"SELECT received_no, received_ms FROM {self.name}_times"
+            " WHERE received_no BETWEEN ? AND ?",
+            (min(times), max(times)),
+        )
+        if moved := [number for number, at_ms in known if times.get(number, at_ms) != at_ms]:
+            self.unfold(db, moved)
+        db.executemany(f"INSERT OR IGNORE INTO {self.name}_times VALUES(?,?)", times.items())
+        db.executemany(
+            f"INSERT OR IGNORE INTO {self.name} VALUES(?,?,?)",
+            [
+                (_mark(part), place, row.received_no)
+                for row in rows
+                for part, place in self._entries(row)
+            ],
+        )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Forget messages, whose entries are found by going through all."""
+        for table in (self.name, f"{self.name}_times"):
+            db.execute(
+                f"DELETE FROM {table} WHERE received_no IN (SELECT value FROM json_each(?))",
+                (orjson.dumps(list(numbers)).decode(),),
+            )
+
+    def pages(self, views: Views, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
+        """Yield the entries of this file. No transaction stays open between two pages."""
+        beyond, until, order = ("<", ">=", "DESC") if span.reverse else (">", "<=", "ASC")
+        sql = (
+            f"SELECT place, received_no FROM {self.name} WHERE part = ?"
+            f" AND (place, received_no) {beyond} (?, ?) AND place {until} ?"
+            " AND +received_no > ? AND +received_no <= ?"
+            f" ORDER BY place {order}, received_no {order} LIMIT ?"
+        )
+        at = (span.high, min(last + 1, EVERYTHING)) if span.reverse else (span.low, after)
+        end = span.low if span.reverse else span.high
+        for size in page_sizes():
+            asked = (_mark(span.part), *at, end, after, last, size)
+            page = cast("list[Hit]", views.read(sql, asked))
+            yield page
+            if len(page) < size:
+                return
+            at = page[-1]
+
+
+@lru_cache(maxsize=1_000)
+def _mark(part: str) -> int:
+    return link_mark(part.encode("utf-8", "replace").decode())
