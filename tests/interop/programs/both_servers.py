@@ -1,0 +1,105 @@
+"""ssb-server and Lichen with the same identity, log and blob, and ssb-client connected to each."""
+
+import json
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+import same_log
+from accounts import Account, Client
+from comparing import Call, received
+from peers import wait_until
+
+
+class Servers:
+    """Makes a call on both servers."""
+
+    def __init__(self, theirs: Client, ours: Client) -> None:
+        self.theirs = theirs
+        self.ours = ours
+        self._late = same_log.late_feed()
+        self._times = {client: _times_of(client) for client in (theirs, ours)}
+        assert list(self._times[theirs]) == list(self._times[ours])
+
+    def answers(self, call: Call) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Return what ssb-server and what Lichen answered."""
+        values = [self._sign(content) for content in call.arriving]
+        asked = call.asked | {"then": [*(["add", value] for value in values), *call.then]}
+        wait_until_indexed(self.theirs)
+        try:
+            return self._ask(self.theirs, asked, call), self._ask(self.ours, asked, call)
+        finally:
+            if values:
+                self._add_missing()
+
+    def _ask(self, client: Client, asked: dict[str, Any], call: Call) -> Any:
+        answer = client.ask(_replaced(asked, self._times[client]))
+        if asked["then"] or call.changes:
+            self._times[client] = _times_of(client)
+        named = _replaced(answer, {time: name for name, time in self._times[client].items()})
+        text = json.dumps(named).replace(str(client.account.home), "HOME")
+        return json.loads(text.replace(f"127.0.0.1:{client.account.port}", "127.0.0.1:PORT"))
+
+    def _sign(self, content: object) -> Any:
+        claimed = same_log.BEGAN_MS + 1000 * (100 + len(self._late.messages))
+        return json.loads(self._late.add(content, claimed).data)
+
+    def _add_missing(self) -> None:
+        """Keep the logs equal after a call that failed before its messages arrived."""
+        for client in self._times:
+            held = _times_of(client)
+            for message in self._late.messages:
+                if received(message.key) not in held:
+                    client.call("add", json.loads(message.data))
+            self._times[client] = _times_of(client)
+
+
+@contextmanager
+def both_servers(folder: Path) -> Iterator[Servers]:
+    """Start both, and end them."""
+    with (
+        closing(Account(folder / "js", same_log.SECRET)) as js,
+        closing(Account(folder / "lichen", same_log.SECRET)) as lichen,
+    ):
+        js.start_ssb_server()
+        theirs = Client(js)
+        for value in same_log.VALUES.values():
+            theirs.call("add", value)
+        theirs.call("blobs.add", send=[same_log.BLOB_TEXT])
+        lichen.start_lichen("--home", lichen.folder, "--port", str(lichen.port))
+        ours = Client(lichen)
+        file = folder / "one.jsonl"
+        for value in same_log.VALUES.values():
+            file.write_text(json.dumps(value) + "\n")
+            ours.call("lichen.importFile", {"path": str(file)})
+        file.write_text(same_log.BLOB_TEXT)
+        ours.call("blobs.addFile", {"path": str(file)})
+        lichen.run(
+            sys.executable,
+            "-m",
+            "lichen",
+            "allow-publishing",
+            "this key publishes only here and I have its newest message",
+            "--home",
+            lichen.folder,
+        )
+        yield Servers(theirs, ours)
+
+
+def wait_until_indexed(client: Client) -> None:
+    """Wait until the views of ssb-server have all of its log."""
+    wait_until(lambda: client.call("status")["sync"]["sync"], every_s=0.01)
+
+
+def _times_of(client: Client) -> dict[str, float]:
+    return {received(each["key"]): each["timestamp"] for each in client.call("createLogStream")}
+
+
+def _replaced(value: Any, table: Mapping[Any, Any]) -> Any:
+    if isinstance(value, dict):
+        return {name: _replaced(member, table) for name, member in value.items()}
+    if isinstance(value, list | tuple):
+        return [_replaced(member, table) for member in value]
+    return table.get(value, value)

@@ -1,0 +1,42 @@
+"""The same calls go to ssb-server 16 and to Lichen, and the answers are compared."""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from both_servers import Servers, both_servers
+from comparing import all_calls
+
+CALLS = all_calls()
+
+
+@pytest.fixture(scope="module")
+def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
+    with both_servers(tmp_path_factory.mktemp("both")) as started:
+        yield started
+
+
+def result_of(answer: dict[str, Any]) -> Any:
+    return answer if "error" in answer else answer.get("items", answer.get("value"))
+
+
+@pytest.mark.parametrize("row", CALLS)
+def test_answer(servers: Servers, row: str) -> None:
+    call = CALLS[row]
+    theirs, ours = servers.answers(call)
+    for label, value in (("asked", call.asked), ("ssb-server", theirs), ("Lichen", ours)):
+        print(f"{label}: {json.dumps(value)}")
+    if "error" in ours:
+        assert ours["error"]["stack"]
+    if call.ours is not None:
+        assert ours != theirs, "the difference is gone"
+        assert call.ours(result_of(ours))
+    elif call.error is not None:
+        assert "error" in theirs
+        assert "error" in ours
+        for member in call.error:
+            assert ours["error"][member] == theirs["error"][member]
+    else:
+        assert not {"error", "ended"} & {*theirs, *ours}
+        assert call.view(result_of(ours)) == call.view(result_of(theirs))
