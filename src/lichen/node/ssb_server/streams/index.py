@@ -22,7 +22,7 @@ from lichen.node.ssb_server.streams.engine import page_sizes
 from lichen.store.log import link_mark
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.queries import EVERYTHING, Views
+from lichen.store.views.queries import Views
 from lichen.store.views.rows import LATE, FoldRow
 from lichen.words import N_
 
@@ -48,8 +48,9 @@ class Span(msgspec.Struct, frozen=True):
 class Index:
     """Lists of messages, called parts. A part is stored as a hash of its name."""
 
-    def __init__(self, name: str, version: int, entries: Entries) -> None:
-        """``version`` counts up when ``entries`` changes."""
+    def __init__(self, name: str, version: int, entries: Entries, *, opens: bool = True) -> None:
+        """``version`` counts up with ``entries``. Without ``opens`` no message is decrypted."""
+        self._opens = opens
         self._public = _Half(f"{LATE}{name}", version, entries, is_private=False)
         self._private = _Half(f"{LATE}{name}_private", version, entries, is_private=True)
 
@@ -76,7 +77,7 @@ class Index:
             yield page
 
     def _halves(self, store: Store) -> list[tuple[Views, "_Half"]]:
-        private = store.further.get(PRIVATE_FILE)  # none beside another process
+        private = store.further.get(PRIVATE_FILE) if self._opens else None
         return [(store.views, self._public), *([(private, self._private)] if private else [])]
 
 
@@ -134,7 +135,7 @@ class _Half:
             " AND +received_no > ? AND +received_no <= ?"
             f" ORDER BY place {order}, received_no {order} LIMIT ?"
         )
-        at = (span.high, min(last + 1, EVERYTHING)) if span.reverse else (span.low, after)
+        at = (span.high, last + 1) if span.reverse else (span.low, after)
         end = span.low if span.reverse else span.high
         for size in page_sizes():
             asked = (_mark(span.part), *at, end, after, last, size)
