@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
+from lichen.gossip.further.events import BlobsSought, FeedsKept
 from lichen.wire.events import CallKind, MuxrpcEvent
 
 ConnectionId = NewType("ConnectionId", int)
@@ -381,6 +382,8 @@ Event = (
     | CallDropped
     | HopsChanged
     | MembersChanged
+    | FeedsKept
+    | BlobsSought
     | GuardLifted
     | ReceiptRecalled
     | ReceiptsWanted

@@ -23,6 +23,8 @@ from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.exchange.replication import FollowGraph
+from lichen.gossip.further.events import FeedsKept
+from lichen.gossip.further.pauses import Pauses
 from lichen.gossip.limits import (
     DRAIN_S_MAX,
     HISTORY_KEPT_FRIEND_MAX,
@@ -47,6 +49,7 @@ class Node:
         "_lifecycle",
         "_neighbours",
         "_parts",
+        "_pauses",
         "_timer_handlers",
     )
 
@@ -60,6 +63,7 @@ class Node:
         self._lifecycle = Lifecycle(self._parts, self._calls, neighbours)
         self._doubts = Doubts(self._parts, self._lifecycle, self._calls.whoami)
         self._guard = Guard(self._parts, self._calls.history)
+        self._pauses = Pauses(self._parts, self._calls.history)
         self._armed_at: float | None = None
         lifecycle = self._lifecycle
         verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls.history)
@@ -82,6 +86,7 @@ class Node:
             events.PeerSeen: lifecycle.on_peer_seen,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
+            FeedsKept: self._on_feeds_kept,
             events.GuardLifted: self._guard.on_lifted,
             events.Resumed: self._doubts.on_resumed,
             events.NetworkChanged: self._doubts.on_network_changed,
@@ -93,6 +98,7 @@ class Node:
         }
         self._timer_handlers: dict[str, Callable[[ConnectionId, float], None]] = {
             "graph": lambda _, now: self._update_replication(now),
+            "quotas": lambda _, now: self._pauses.review(now),
             "stalls": lambda _, now: self._check_stalls(now),
             "dial": lambda _, now: lifecycle.dial(now),
             "compare": lambda _, now: lifecycle.dial(now),
@@ -237,7 +243,7 @@ class Node:
             feeds_wanted=len(parts.replication.wanted),
             feeds_behind=len(lacking),
             messages_behind=sum(lacking),
-            feeds_forked=len(sources.frozen),
+            feeds_forked=len(sources.frozen.keys() - self._pauses.feeds),
             is_guarded=parts.own_feed.is_guarded,
             asked_peers=tuple(parts.own_feed.asked),
             close_reasons=dict(parts.close_reasons),
@@ -273,13 +279,23 @@ class Node:
         self._parts.replication.set_members(event.feeds)
         self._update_replication(now)
 
+    def _on_feeds_kept(self, event: FeedsKept, now: float) -> None:
+        parts = self._parts
+        parts.quotas.grant(event, sum(each.pending_bytes for each in parts.sessions.values()))
+        if parts.replication.set_kept(parts.quotas.feeds()):
+            self._update_replication(now)
+        else:
+            self._pauses.review(now)
+
     def _on_woke(self, _event: events.Woke, _now: float) -> None:
         self._armed_at = None
 
     def _update_replication(self, now: float) -> None:
         parts = self._parts
         parts.timers.cancel("graph")
+        further = parts.replication.further
         changes = parts.replication.update()
+        self._pauses.review(now)
         for feed in changes.removed:
             parts.ebt.unfollow(feed)
         for author, peer in changes.refused:
@@ -292,12 +308,13 @@ class Node:
                 self._lifecycle.dial(now)
         self._calls.rooms.follows_changed(now)
         self._neighbours.review_soon(now)
-        if not (changes.added or changes.removed):
+        moved = sorted(further.keys() ^ parts.replication.further.keys())
+        if not (changes.added or changes.removed or moved):
             return
-        for peer in (*changes.added, *changes.removed):
+        for peer in (*changes.added, *changes.removed, *moved):
             with_peer = self._lifecycle.session_with(peer)
             if with_peer is not None:
-                is_friend = peer in parts.replication.wanted
+                is_friend = parts.replication.is_friend(peer)
                 parts.blobs.set_friend(with_peer.connection, is_friend=is_friend)
         self._calls.history.update(changes, now)
 

@@ -14,6 +14,7 @@ from lichen.gossip.exchange.blobs import BlobExchange
 from lichen.gossip.exchange.ebt import Ebt
 from lichen.gossip.exchange.own_feed import OwnFeed
 from lichen.gossip.exchange.replication import Replication
+from lichen.gossip.further.quotas import Quotas
 from lichen.gossip.limits import CLOSE_REASONS_MAX
 from lichen.gossip.ports import Blobs, Log
 from lichen.gossip.timers import Timers
@@ -37,6 +38,7 @@ class Parts:
         "own",
         "own_feed",
         "parse",
+        "quotas",
         "replication",
         "rooms",
         "sessions",
@@ -52,6 +54,7 @@ class Parts:
         """The time of day at second 0, for pings."""
         self.timers = Timers()
         self.replication = Replication(own)
+        self.quotas = Quotas()
         self.ebt = Ebt(own, log, self.replication)
         self.blobs = BlobExchange(blobs, self.ebt.dirty)
         self.own_feed = OwnFeed()
@@ -78,6 +81,12 @@ class Parts:
 
     def ingest(self, session: Session, batch: list[RawMessage]) -> None:
         """Have messages of a peer checked and kept."""
+        if further := self.replication.further:
+            taken = [raw for raw in batch if raw.author not in further or self.quotas.take(raw)]
+            if len(taken) < len(batch):
+                session.ignored_count += len(batch) - len(taken)
+                self.timers.set("quotas", 0.0)
+            batch = taken
         session.received_count += len(batch)
         verifies_all = not self.is_trusted(session.peer)
         session.ingest(self.out, batch, session.peer, verifies_all=verifies_all)
@@ -91,7 +100,7 @@ class Parts:
 
         Strangers are not: what is found wrong later costs more than what is refused at once.
         """
-        return self.replication.is_wanted(peer) and peer not in self.distrusted
+        return self.replication.is_friend(peer) and peer not in self.distrusted
 
     def hear_own_feed(self, session: Session, claim: int, now: float) -> None:
         """Tell the guard how much of the own feed a peer says it has."""

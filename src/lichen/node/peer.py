@@ -5,10 +5,10 @@ is here is an interface, not a prison.
 """
 
 import asyncio
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar, cast
 
 import msgspec
 
@@ -19,6 +19,7 @@ from lichen.node import limits
 from lichen.node.errors import store_faults
 from lichen.node.facts import Facts
 from lichen.node.groups import Groups
+from lichen.node.net.further import Further
 from lichen.node.private import PrivateMessages
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
@@ -34,6 +35,8 @@ from lichen.store.views.queries import Views
 if TYPE_CHECKING:
     from lichen.node.net.blobs import PeerBlobs
     from lichen.node.service import Service
+
+Made = TypeVar("Made")
 
 APPS_FOLDER = "apps"
 BASE_VIEWS = frozenset(view.name for view in [*base_views(), NamesView(), RevisionsView()])
@@ -61,7 +64,7 @@ class Standing(msgspec.Struct, frozen=True):
 class Peer:
     """One running peer, for one app. Reading may be done from any thread."""
 
-    __slots__ = ("__weakref__", "_app", "_log", "_private", "_service", "_views")
+    __slots__ = ("__weakref__", "_app", "_log", "_private", "_service", "_shared", "_views")
 
     def __init__(
         self,
@@ -73,6 +76,7 @@ class Peer:
         """Make the peer of an app; the views are the names of its own."""
         self._service = service
         self._app = app
+        self._shared: dict[object, object] = {}
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
         self._private = PrivateMessages(service, private_views)
@@ -232,6 +236,23 @@ class Peer:
     def blobs(self) -> "PeerBlobs":
         """Return the blobs: add, want, read."""
         return self._service.blobs
+
+    @property
+    def further(self) -> Further:
+        """Return the app's way to keep feeds and blobs beyond the follow graph."""
+        return Further(self._service, self._app)
+
+    def shared(self, make: "Callable[[Peer], Made]") -> Made:
+        """Return an object that the app's work, methods and pages share; made once in a run.
+
+        It gets the owner's peer, also if a JSON twin asks first.
+        """
+        peer = self._service.peer_for(self._app)
+        if peer is not self:
+            return peer.shared(make)
+        if make not in self._shared:
+            self._shared[make] = make(self)
+        return cast("Made", self._shared[make])
 
     @property
     def desk(self) -> Desk:

@@ -23,6 +23,7 @@ from lichen.gossip.exchange.blob_requests import (
     parse_request,
     parse_wants,
 )
+from lichen.gossip.further.events import BlobsSought
 from lichen.gossip.limits import (
     BLOBS_PER_HAS_MAX,
     BLOBS_SERVED_FRIEND_MAX,
@@ -76,6 +77,7 @@ class BlobCalls(CallPart):
         self.events = {
             BlobRead: self._on_read,
             BlobWanted: lambda event, _now: parts.blobs.want(event.blob),
+            BlobsSought: lambda event, _now: parts.blobs.seek(event.holder, event.blobs),
             BlobPushed: lambda event, _now: parts.blobs.push(event.blob),
             BlobRemoved: lambda event, _now: parts.blobs.end_push(event.blob),
         }
@@ -104,7 +106,7 @@ class BlobCalls(CallPart):
             self._parts.out.append(DropBlob(download.connection, download.call))
 
     def _is_friend(self, session: Session) -> bool:
-        return self._parts.replication.is_wanted(session.peer)
+        return self._parts.replication.is_friend(session.peer)
 
     # Calls of the remote peer
 

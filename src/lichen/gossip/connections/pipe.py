@@ -62,6 +62,11 @@ class Pipe:
         """Since when a report on the pipe is awaited."""
         self._unreported_bytes = 0
 
+    @property
+    def pending_bytes(self) -> int:
+        """Return the size of the messages that wait for the store."""
+        return sum(self._pending_bytes)
+
     def ingest(
         self, out: list[Effect], batch: list[RawMessage], source: FeedId, *, verifies_all: bool
     ) -> None:

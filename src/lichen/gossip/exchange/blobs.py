@@ -10,7 +10,7 @@ whoever had it goes away, a want that comes back as an echo of our own changes n
 peer's word on what it has is remembered only while we want that.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.events import ConnectionId
@@ -54,6 +54,7 @@ class BlobExchange:
         "_dirty",
         "_own",
         "_ready",
+        "_sought",
         "_spent",
         "downloads",
         "fault_count",
@@ -80,6 +81,7 @@ class BlobExchange:
         self.fault_count = 0
         """Blobs with wrong bytes that came in this run."""
         self._own: dict[BlobId, None] = {}
+        self._sought: dict[str, dict[BlobId, None]] = {}
         self._ready: dict[BlobId, None] = {}
         """Wanted blobs that somebody has and nobody is asked for."""
         self.must_choose = False
@@ -149,8 +151,26 @@ class BlobExchange:
         if len(self._own) > WANTS_OWN_MAX:
             oldest = next(iter(self._own))
             del self._own[oldest]
-            self.wants[oldest].is_own = False
-            self._drop_unwanted(oldest)
+            self._give_up(oldest)
+
+    def seek(self, holder: str, blobs: Iterable[BlobId]) -> None:
+        """Look for these blobs for a holder, and no longer for those that it named before."""
+        before = self._sought.get(holder, {})
+        self._sought[holder] = {blob: None for blob in blobs if self.size(blob) is None}
+        for blob in before:
+            self._give_up(blob)
+        for blob in self._sought[holder]:
+            want = self.wants.setdefault(blob, Want())
+            if not want.is_own:
+                want.is_own = True
+                self._announce(blob, 1)
+
+    def _give_up(self, blob: BlobId) -> None:
+        """End the own want of a blob, unless somebody here still has it."""
+        wanting = (self._own, *self._sought.values())
+        if blob in self.wants and not any(blob in each for each in wanting):
+            self.wants[blob].is_own = False
+            self._drop_unwanted(blob)
 
     def ask(self, peer: BlobPeer, blob: BlobId, hops: int) -> None:
         """Look for a blob for a peer whose feed we replicate, and that says so many hops."""

@@ -6,7 +6,8 @@ unfollow of somebody at distance ``a`` gives ``-a - 1`` or ``-a - 2``; the value
 wins, of two equally near the positive one. Blocked nodes pass nothing on, nor do nodes at the
 limit. Feeds at 0 to ``hops_max`` are replicated, and the own feed always. So are members of the own
 feed's private groups, however far they are, unless the own feed blocks them. A feed is not given to
-a peer that its author blocks.
+a peer that its author blocks. Further feeds that an app keeps are replicated like members, but
+their authors gain no trust by that.
 """
 
 from collections.abc import Sequence
@@ -110,10 +111,12 @@ class Replication:
     __slots__ = (
         "_allowed",
         "_is_stale",
+        "_kept",
         "_members",
         "_nearer",
         "_refused",
         "blocked_by",
+        "further",
         "graph",
         "hops",
         "hops_max",
@@ -134,6 +137,9 @@ class Replication:
         """How far away each known feed is; negative: blocked, or followed no longer."""
         self._is_stale = True
         self._members: dict[FeedId, None] = {}
+        self._kept: dict[FeedId, None] = {}
+        self.further: dict[FeedId, FeedId] = {}
+        """The part of ``wanted`` that is there only because of ``set_kept``."""
         self._nearer: dict[FeedId, None] = {}
         self._refused: dict[tuple[FeedId, FeedId], None] = {}
         self._allowed: dict[tuple[FeedId, FeedId], None] = {}
@@ -148,6 +154,13 @@ class Replication:
         self._members = dict.fromkeys(feeds[:MEMBERS_MAX])
         self._is_stale = True
 
+    def set_kept(self, feeds: dict[FeedId, None]) -> bool:
+        """Name further feeds; tell whether ``update`` has something to do because of it."""
+        if feeds == self._kept:
+            return False
+        self._kept, self._is_stale = feeds, True
+        return True
+
     def add(self, contact: Contact) -> bool:
         """Take in a contact message; tell whether ``update`` has something to do because of it."""
         source, target = contact.source, contact.target
@@ -155,6 +168,8 @@ class Replication:
         if not self.graph.add(contact):
             return False
         self._note_block(source, target, contact.value == BLOCK, was_block=old == BLOCK)
+        if source == self.own and target in self._kept:
+            self._is_stale = True
         distance = self.hops.get(source)
         if not self._is_stale and distance is not None and 0 <= distance < self.hops_max:
             self._note_edge(target, hop_over(distance, contact.value), is_new=old is None)
@@ -213,7 +228,15 @@ class Replication:
         wanted = {feed: feed for distance, feed in sorted(near) if distance <= self.hops_max}
         for feed in (self.own, *filter(self.is_member, self._members)):
             wanted.setdefault(feed, feed)
+        self.further = {
+            feed: feed for feed in self._kept if feed not in wanted and not self.is_blocked(feed)
+        }
+        wanted |= self.further
         return wanted
+
+    def is_friend(self, peer: FeedId) -> bool:
+        """Tell whether a peer's feed is replicated, and not only as a further one."""
+        return peer in self.wanted and peer not in self.further
 
     def is_wanted(self, feed: FeedId) -> bool:
         """Tell whether a feed is replicated."""

@@ -56,7 +56,7 @@ class Sources:
         self.behind: dict[FeedId, None] = {}
         """Feeds of which a peer claims more than we have; looked over every ``STALL_S``."""
         self.frozen: dict[FeedId, None] = {}
-        """Forked feeds: what we have is given on, nothing is asked for."""
+        """Forked and paused feeds: what we have is given on, nothing is asked for."""
         self.unstored: dict[FeedId, int] = {}
         """The last message of each feed that has come and waits for the store."""
 

@@ -16,6 +16,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.exchange.blob_room import HeldBlob, choose_evicted
 from lichen.node import limits
 from lichen.node.net.blobs import ADDED, BEGUN, PINNED
+from lichen.node.net.further import held_blobs
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.private_files import PrivateFilesView
@@ -132,7 +133,7 @@ def survey(service: "Service") -> list[Room]:
     own, private = _own_numbers(service), _private(service)
     looked_at = {number for each in linking.values() for number in each[:LINKS_LOOKED_AT_MAX]}
     hops, feeds = service.shell.brain.hops(), dict(_feeds(service, sorted(looked_at)))
-    rooms = []
+    held, rooms = held_blobs(service), []
     for blob, (size, arrived_s) in arrivals.items():
         mark = service.blobs.mark(blob)
         links = linking.get(marks[blob], [])
@@ -145,6 +146,8 @@ def survey(service: "Service") -> list[Room]:
             kind = "private"
         elif not own.isdisjoint(links) or _is_own(mark, arrived_s):
             kind = "own"
+        elif blob in held:
+            kind = "pinned"
         rooms.append(Room(kind, HeldBlob(blob, size, arrived_s, nearest)))
     return rooms
 

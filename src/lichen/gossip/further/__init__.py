@@ -1,0 +1,1 @@
+"""Feeds and blobs that apps keep beyond the follow graph, within their quotas."""

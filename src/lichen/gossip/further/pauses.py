@@ -1,0 +1,37 @@
+"""A further feed without room is paused: what is here is served, and nobody is asked for more."""
+
+from lichen.feed.message import FeedId
+from lichen.gossip.calls.history import HistoryCalls
+from lichen.gossip.exchange.replication import Changes
+from lichen.gossip.parts import Parts
+
+
+class Pauses:
+    """Freezes feeds as if they were forked, until there is room or they are followed."""
+
+    __slots__ = ("_history", "_parts", "feeds")
+
+    def __init__(self, parts: Parts, history: HistoryCalls) -> None:
+        self._parts = parts
+        self._history = history
+        self.feeds: dict[FeedId, None] = {}
+
+    def review(self, now: float) -> None:
+        """Pause and resume feeds, as their room says."""
+        parts, sources = self._parts, self._parts.ebt.sources
+        full = {feed: None for feed in parts.replication.further if not parts.quotas.has_room(feed)}
+        paused = [feed for feed in full if feed not in sources.frozen]
+        resumed = tuple(feed for feed in self.feeds if feed not in full)
+        for feed in paused:
+            self.feeds[feed] = None
+            parts.ebt.freeze(feed)
+            sources.unstored.pop(feed, None)
+        for feed in resumed:
+            del self.feeds[feed]
+            sources.frozen.pop(feed, None)  # if it has forked meanwhile, the store says so again
+            sources.ask_again(feed, now)
+        if paused:
+            for session in parts.sessions.values():
+                self._history.ask_again(session, paused, now, now)  # ends their streams
+        if resumed:
+            self._history.update(Changes(resumed, (), (), ()), now)

@@ -1,0 +1,51 @@
+"""How much further feeds may still grow. Messages are counted before they reach the store.
+
+The message that uses up the last room is still taken. Otherwise the rest of the room would be
+granted again and again, and the same message fetched and dropped each time.
+"""
+
+import msgspec
+
+from lichen.feed.message import FeedId, RawMessage
+from lichen.gossip.further.events import FeedsKept
+
+
+class _Grant(msgspec.Struct):
+    rooms: dict[FeedId, float]
+    room_bytes: float
+
+
+class Quotas:
+    """The room that each holder has left."""
+
+    __slots__ = ("_grants",)
+
+    def __init__(self) -> None:
+        self._grants: dict[str, _Grant] = {}
+
+    def grant(self, event: FeedsKept, pending_bytes: int) -> None:
+        """Replace a holder's room. It could not count what still waits for the store."""
+        rooms = {feed: room - pending_bytes for feed, room in event.rooms.items()}
+        self._grants[event.holder] = _Grant(rooms, event.room_bytes - pending_bytes)
+
+    def feeds(self) -> dict[FeedId, None]:
+        """Return the feeds of all holders."""
+        return {feed: None for grant in self._grants.values() for feed in grant.rooms}
+
+    def has_room(self, feed: FeedId) -> bool:
+        """Tell whether some holder takes more of a feed."""
+        return self._grant_for(feed) is not None
+
+    def take(self, raw: RawMessage) -> bool:
+        """Count a message if there is room; tell whether there was."""
+        grant = self._grant_for(raw.author)
+        if grant is not None:
+            grant.rooms[raw.author] -= len(raw.data)
+            grant.room_bytes -= len(raw.data)
+        return grant is not None
+
+    def _grant_for(self, feed: FeedId) -> _Grant | None:
+        for grant in self._grants.values():
+            if grant.room_bytes > 0 and grant.rooms.get(feed, 0) > 0:
+                return grant
+        return None

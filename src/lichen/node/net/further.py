@@ -1,0 +1,58 @@
+"""Feeds and blobs that a holder, such as an app, keeps beyond the follow graph."""
+
+from collections.abc import Iterable, Mapping
+from math import inf
+from typing import TYPE_CHECKING
+
+from lichen.feed.message import BlobId, FeedId
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.gossip.further.events import BlobsSought, FeedsKept
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+HELD = "held "
+"""How the settings begin that protect a blob from eviction; holder and id follow."""
+
+
+class Further:
+    """The requests of one holder. Each call replaces the holder's last call of that method."""
+
+    __slots__ = ("_holder", "_service")
+
+    def __init__(self, service: "Service", holder: str) -> None:
+        self._service = service
+        self._holder = holder
+
+    def keep_feeds(self, rooms: Mapping[FeedId, float], room_bytes: float = inf) -> None:
+        """Fetch and serve feeds in this run, unless the owner blocks them.
+
+        The numbers say by how many bytes each and all may still grow. They do not limit a feed
+        that is replicated anyway.
+        """
+        self._service.shell.deliver(FeedsKept(self._holder, rooms, room_bytes))
+
+    def seek_blobs(self, blobs: Iterable[BlobId]) -> None:
+        """Ask peers for these blobs in this run."""
+        self._service.shell.deliver(BlobsSought(self._holder, tuple(blobs)))
+
+    def hold_blobs(self, blobs: set[BlobId]) -> None:
+        """Keep these blobs when others are deleted to make room, also in later runs."""
+        local, first = self._service.store.local, f"{HELD}{self._holder} "
+        before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
+        for blob in before ^ blobs:
+            local.set_setting(first + blob, True if blob in blobs else None)
+
+    def blob_bytes(self) -> int:
+        """Return the size of all blobs of the peer. It changes when one comes or goes."""
+        return self._service.store.blobs.total_bytes
+
+    def is_blocked_by(self, feed: FeedId) -> bool:
+        """Tell whether somebody is known to block the owner."""
+        return self._service.shell.brain.graph.value(feed, self._service.keyring.id) == BLOCK
+
+
+def held_blobs(service: "Service") -> set[str]:
+    """Return the blobs of all holders."""
+    names = service.store.local.settings()
+    return {name.rpartition(" ")[2] for name in names if name.startswith(HELD)}
