@@ -1,0 +1,1 @@
+"""The methods that take a map-filter-reduce query: see docs/queries.md."""
