@@ -37,7 +37,7 @@ def reasons(peer: Any) -> dict[str, str]:
 
 def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
     room, host, guest = make_peer("room"), make_peer("lichen"), make_peer("lichen")
-    assert host.call("invite.accept", f"{room.address}:{ROOM_SEED}")["kind"] == "room"
+    assert host.call("lichen.join", f"{room.address}:{ROOM_SEED}")["kind"] == "room"
     guest.command("join", "-", input_text=f'Come: "{host.call("invite.friend")["link"]}"')
     host.wait_for({guest.feed: 1})
     guest.wait_for({host.feed: 1})
@@ -63,28 +63,28 @@ def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
 def test_a_legacy_pub(make_peer: Any) -> None:
     pub, peer = make_peer("legacy", invites=True, host="127.0.0.1"), make_peer("lichen")
     code = pub.call("invoke", "invite", "create", 1)
-    assert peer.call("invite.accept", f'"{code}"')["kind"] == "pub"
+    assert peer.call("lichen.join", f'"{code}"')["kind"] == "pub"
     pub.wait_for({peer.feed: 2})
     peer.wait_for({pub.feed: 1})
     with pytest.raises(PeerError, match="used up"):
-        peer.call("invite.accept", code)
+        peer.call("lichen.join", code)
     with pytest.raises(PeerError, match="not a room"):
-        peer.call("invite.accept", f"{pub.address}:{ROOM_SEED}")
+        peer.call("lichen.join", f"{pub.address}:{ROOM_SEED}")
     assert peer.call("rooms.list") == []
 
 
 def test_a_friend_link_makes_a_member_and_carries_much(own_room: Any, make_peer: Any) -> None:
     host, guest = make_peer("lichen"), make_peer("lichen")
-    host.call("invite.accept", own_room.invite())
+    host.call("lichen.join", own_room.invite())
     link = host.call("invite.friend")["link"]
     last = [host.publish_many([POST] * 1000) for _ in range(sized(2, 6))][-1]
     blob = host.add_blob(os.urandom(4 << 20))
     host.stop()
     with pytest.raises(PeerError, match="not in the room"):
-        guest.call("invite.accept", link)
+        guest.call("lichen.join", link)
     host.start()
     wait_until(lambda: host.feed in reasons(guest))
-    guest.call("invite.accept", link)
+    guest.call("lichen.join", link)
     assert guest.call("rooms.list")[0]["is_member"]
     guest.want_blob(blob)
     guest.wait_for({host.feed: last + 1})
@@ -101,11 +101,11 @@ def test_a_friend_link_makes_a_member_and_carries_much(own_room: Any, make_peer:
 
 def test_aliases_and_signing_in(own_room: Any, make_peer: Any) -> None:
     member, visitor = make_peer("lichen"), make_peer("lichen")
-    member.call("invite.accept", own_room.invite())
+    member.call("lichen.join", own_room.invite())
     link = member.call("rooms.registerAlias", "", "Anna", True)["link"]
     script = make_peer("modern", invites=True)
     script.call("consumeAlias", link)
-    assert visitor.call("invite.accept", link)["peer"] == member.feed
+    assert visitor.call("lichen.join", link)["peer"] == member.feed
     wait_until(lambda: {script.feed, visitor.feed} <= set(member.connected()))
     with pytest.raises(PeerError, match="guest in this room"):
         visitor.call("invite.friend")
@@ -113,7 +113,7 @@ def test_aliases_and_signing_in(own_room: Any, make_peer: Any) -> None:
     visitor.wait_for({member.feed: 1})
     visitor.call("rooms.leave", own_room.feed)
     wait_until(lambda: visitor.call("rooms.find") == [{"peer": member.feed, "link": link}])
-    visitor.call("invite.accept", own_room.invite())
+    visitor.call("lichen.join", own_room.invite())
     with pytest.raises(PeerError, match="The room refused"):
         visitor.call("rooms.registerAlias", "", "anna")
 
@@ -126,8 +126,8 @@ def test_aliases_and_signing_in(own_room: Any, make_peer: Any) -> None:
         uri = html.unescape(re.findall(r'"(ssb:[^"]+)"', second.get("/login").text)[0])
         with pytest.raises(PeerError, match="--sign-in"):
             member.command("join", uri)
-        assert member.call("invite.accept", uri)["kind"] == "sign-in"
+        assert member.call("lichen.join", uri)["kind"] == "sign-in"
     member.call("rooms.revokeAlias", "", "anna")
     assert '"revoked"' in member.messages(member.feed)[-1][1]
     with pytest.raises(PeerError, match="The room refused"):
-        visitor.call("invite.accept", link)
+        visitor.call("lichen.join", link)

@@ -220,7 +220,7 @@ def test_local_programs_add_read_and_throw_away(
         assert [len(piece) for piece in pieces] == [65536, 4459]
         assert b"".join(pieces) == PICTURE[5:70_000]
         assert [item async for item in calls.source("blobs.ls")] == [blob]
-        listed = [item async for item in calls.source("blobs.ls", {"meta": True})]
+        listed = [item async for item in calls.source("lichen.listBlobs", {"meta": True})]
         assert listed == [{"id": blob, "size": 700_000}]
         assert await calls.call("blobs.rm", blob) is True
         assert await calls.call("blobs.rm", blob) is False
@@ -233,7 +233,7 @@ def test_local_programs_add_read_and_throw_away(
                 [piece async for piece in calls.binary(name, *args)]
             assert caught.value.slug == slug
         for name, argument, slug in [
-            ("blobs.push", blob, "not-found"),
+            ("lichen.pushBlob", blob, "not-found"),
             ("blobs.want", "x", "usage"),
             ("blobs.has", ["x"], "usage"),
             ("blobs.addFile", {"path": str(tmp_path / "none")}, "not-found"),

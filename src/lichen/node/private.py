@@ -14,7 +14,8 @@ import msgspec
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.opener import Unsealed
-from lichen.feed.boxes.texts import read_recps
+from lichen.feed.boxes.private_box import unbox1_with
+from lichen.feed.boxes.texts import parse_boxed, read_content, read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
@@ -209,8 +210,18 @@ def open_stored(keyring: Keyring, stored: Stored) -> Stored:
     key that opens this message alone.
     """
     unsealed = unseal(keyring, stored)
-    if unsealed is None:
-        return stored
+    return stored if unsealed is None else _with_content(stored, unsealed)
+
+
+def open_with(key: bytes, stored: Stored) -> Stored | None:
+    """Do the same with the key of this one message, a box of the first kind; None if it fails."""
+    boxed = parse_boxed(b'"%b"' % stored.data.partition(BOXED_MARK)[2].partition(b'"')[0])
+    plain = unbox1_with(boxed.data, key) if boxed else None
+    content = read_content(plain) if plain else None
+    return _with_content(stored, Unsealed(content, key)) if content else None
+
+
+def _with_content(stored: Stored, unsealed: Unsealed) -> Stored:
     start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
     end = stored.data.index(b'"', start + 1) + 1
     text, key = stored.data[start:end], b2a_base64(unsealed.key, newline=False)

@@ -83,7 +83,8 @@ class Shell:
         self._sending = Sending(self._remotes, self._read_run, self._readers, self.deliver)
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
-        self.blobs = PeerBlobs(store, self.deliver)
+        self.blobs = PeerBlobs(store, self._deliver_of_blob)
+        self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
         self.copies = Copies(store)
 
     def deliver(self, event: Event) -> None:
@@ -101,6 +102,12 @@ class Shell:
         finally:
             self._is_handling = False
         self._sending.flush()
+
+    def _deliver_of_blob(self, event: Event) -> None:
+        self.deliver(event)
+        if isinstance(event, events.BlobStored):
+            for listener in self.blob_listeners:
+                listener(event)
 
     def ingested(self, result: IngestResult, connection: ConnectionId | None) -> None:
         """Tell brain and listeners what a batch, an import or an own message came to."""
@@ -241,6 +248,7 @@ class Shell:
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
             if self.accept_local is not None:
+                link.hold_ends()
                 self.accept_local(link)
             return
         if self.guests is not None and self.guests.host.expects(link.peer):

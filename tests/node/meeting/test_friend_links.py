@@ -26,7 +26,7 @@ def test_used_revoked_expired(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -
 
             async def refused(made: Any, words: str) -> None:
                 with pytest.raises(ApiError, match=words):
-                    await OfflineClient(guest).call("invite.accept", made["link"])
+                    await OfflineClient(guest).call("lichen.join", made["link"])
 
             with pytest.raises(ApiError, match="no place to meet"):
                 await OfflineClient(host).call("invite.friend")
@@ -42,7 +42,7 @@ def test_used_revoked_expired(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -
                     await refused(good, "expired")
             assert guest.store.log.count() == 0
             for _again in range(2):
-                await OfflineClient(guest).call("invite.accept", good["link"])
+                await OfflineClient(guest).call("lichen.join", good["link"])
             assert host.store.log.received(host.keyring.id) == 2
             assert guest.store.log.received(guest.keyring.id) == 1
 
@@ -67,6 +67,6 @@ def test_a_link_to_this_computer_is_refused(open_peer: Any) -> None:
     async def scene() -> None:
         async with open_peer("host", allows_loopback=True) as host, open_peer("guest") as guest:
             with pytest.raises(ApiError, match="this computer"):
-                await OfflineClient(guest).call("invite.accept", (await make(host))["link"])
+                await OfflineClient(guest).call("lichen.join", (await make(host))["link"])
 
     asyncio.run(scene())

@@ -1,7 +1,7 @@
 """The calls about blobs, with the names of ssb-blobs where they do what it does.
 
-Added is a file by its path, not a stream of bytes: ``blobs.addFile``. Peers of the network are
-served by the brain and never reach these.
+``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the brain and
+never reach these.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ from lichen.gossip.exchange.blob_requests import BlobRequest, parse_ids, parse_r
 from lichen.gossip.limits import BLOB_FRAME_BYTES
 from lichen.node.app import Binary, Item, Method, OwnCall, answer, source, to_json
 from lichen.node.attachments.attaching import attach_path
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, ServerError
 from lichen.node.net.blob_room import (
     KINDS,
     QUOTA_BYTES_MAX,
@@ -71,7 +71,7 @@ def _stream(call: OwnCall, *, is_slice: bool) -> AsyncIterator[Item]:
     if objection is not None:
         raise ApiError("limit", phrase_of(objection))
     if found is None:
-        raise _missing(blob)
+        raise ServerError(_missing(blob), "Error", "could not get blob")
     return _send_bytes(call, request, found if request.end is None else request.end)
 
 
@@ -81,7 +81,7 @@ async def _send_bytes(call: OwnCall, request: BlobRequest, end: int) -> AsyncIte
         upto = min(at + BLOB_FRAME_BYTES, end)
         data = await call.service.blobs.read(request.blob, at, upto)
         if data is None:
-            raise _missing(request.blob)
+            raise ServerError(_missing(request.blob), "Error", "could not get blob")
         if not data:
             return
         yield Binary(data)
@@ -90,7 +90,7 @@ async def _send_bytes(call: OwnCall, request: BlobRequest, end: int) -> AsyncIte
 
 async def want(call: OwnCall) -> JsonValue:
     """Ask peers for a blob; return true once it is here. ``{nowait: true}``: return at once."""
-    blob = _one_id(call)
+    blob = one_id(call)
     blobs = call.service.blobs
     options = call.args[1] if len(call.args) > 1 else None
     is_waiting = not (isinstance(options, dict) and options.get("nowait"))
@@ -109,7 +109,7 @@ async def want(call: OwnCall) -> JsonValue:
 
 async def push(call: OwnCall) -> JsonValue:
     """Have other peers fetch a blob that is here."""
-    blob = _one_id(call)
+    blob = one_id(call)
     if call.service.blobs.size(blob) is None:
         raise _missing(blob)
     if blob != EMPTY_BLOB:
@@ -119,12 +119,12 @@ async def push(call: OwnCall) -> JsonValue:
 
 async def remove(call: OwnCall) -> JsonValue:
     """Throw a blob away; return whether it was here. Other peers keep theirs."""
-    return await call.service.blobs.remove(_one_id(call))
+    return await call.service.blobs.remove(one_id(call))
 
 
 async def pin(call: OwnCall) -> JsonValue:
     """Never throw a blob away to make room: ``id``, or ``{id, isPinned: false}`` to end that."""
-    blob = _one_id(call)
+    blob = one_id(call)
     if call.service.blobs.size(blob) is None:
         raise _missing(blob)
     is_pinned = call.options().get("isPinned", True) is not False
@@ -201,7 +201,8 @@ def _ids(call: OwnCall) -> tuple[list[BlobId], bool]:
     return asked
 
 
-def _one_id(call: OwnCall) -> BlobId:
+def one_id(call: OwnCall) -> BlobId:
+    """Return the blob that a call names, alone or as ``{id}``. Raises ApiError."""
     first = call.args[0] if call.args else None
     blob = first.get("id") if isinstance(first, dict) else first
     if not is_blob_id(blob):
@@ -226,10 +227,10 @@ METHODS: dict[str, Method] = {
     "blobs.get": source(get, reads="always"),
     "blobs.getSlice": source(get_slice, reads="always"),
     "blobs.want": answer(want),
-    "blobs.push": answer(push),
+    "lichen.pushBlob": answer(push),
     "blobs.rm": answer(remove),
     "blobs.attach": answer(attach),
     "blobs.pin": answer(pin),
     "blobs.room": answer(room),
-    "blobs.ls": source(ls, reads="always"),
+    "lichen.listBlobs": source(ls, reads="always"),
 }

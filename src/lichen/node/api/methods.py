@@ -11,6 +11,7 @@ from pathlib import Path
 import msgspec
 
 from lichen import __version__
+from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.pasted import clean_pasted
@@ -29,10 +30,12 @@ from lichen.node.app import (
     source,
     to_json,
 )
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, ServerError
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
-from lichen.node.private import open_stored
+from lichen.node.private import open_stored, open_with
+from lichen.node.ssb_server.methods import METHODS as SSB_SERVER_METHODS
+from lichen.node.ssb_server.server import status_members
 from lichen.store.log import Stored
 from lichen.words import N_, phrase_of
 
@@ -85,16 +88,25 @@ async def publish_many(call: OwnCall) -> JsonValue:
 async def get(call: OwnCall) -> Item:
     """Return the value of a message by its id; with ``{id, meta: true}`` key and value.
 
-    With ``private: true`` a private message is opened if the owner can read it.
+    With ``private: true`` a private message is opened if the owner can read it, or with the key in
+    ``unbox``. A link with ``?unbox=`` does the same. A number is a position in the log.
     """
-    first = call.args[0] if call.args else None
-    wanted = first.get("id") if isinstance(first, dict) else first
-    stored = find_message(call, wanted)
-    if isinstance(first, dict) and first.get("private") is True:
-        stored = open_stored(call.service.keyring, stored)
-    if isinstance(first, dict) and first.get("meta"):
-        return Encoded(encode_for_program(call.service.store.log, stored))
-    return Encoded(stored.data)
+    log = call.service.store.log
+    options = call.options() or {"id": call.args[0] if call.args else None}
+    wanted, is_private = options.get("id"), options.get("private") is True
+    has_key = is_private and options.get("unbox")
+    link = parse_unbox_link(f"{wanted}?unbox={options['unbox']}" if has_key else str(wanted))
+    if type(wanted) is int and 0 < wanted <= log.last_no and (found := log.at_numbers([wanted])):
+        return Encoded(encode_for_program(log, found[0]))
+    try:
+        stored = find_message(call, link.target if link else wanted)
+    except ApiError as fault:
+        if fault.slug != "not-found":
+            raise ServerError(fault, "TypeError") from None
+        raise ServerError(fault, "NotFoundError", f"Key not found in database [{wanted}]") from None
+    if link or is_private:
+        stored = (link and open_with(link.key, stored)) or open_stored(call.service.keyring, stored)
+    return Encoded(encode_for_program(log, stored) if options.get("meta") else stored.data)
 
 
 def find_message(call: OwnCall, wanted: JsonValue) -> Stored:
@@ -169,6 +181,7 @@ async def status(call: OwnCall) -> JsonValue:
         "views": to_json(service.store.views.progress()),
         "folding": to_json(service.store.views.behind()),
         "network": to_json(msgspec.structs.replace(brain, close_reasons=closed, peers=peers)),
+        **status_members(service),
     }
 
 
@@ -240,13 +253,13 @@ METHODS: dict[str, Method] = {
     "links": source(streams.links, reads="always"),
     "friends.isFollowing": answer(people.is_following, reads="always"),
     "friends.isBlocking": answer(people.is_blocking, reads="always"),
-    "friends.hops": answer(people.hops, reads="always"),
     "friends.graph": answer(people.graph, reads="always"),
     "conn.connect": answer(people.connect),
     "conn.peers": answer(people.peers, reads="always"),
     "conn.disconnect": answer(nearby.disconnect),
     "conn.forget": answer(nearby.forget),
     "conn.addresses": answer(nearby.addresses, reads="always"),
+    "lichen.hops": answer(people.hops, reads="always"),
     "lichen.trust": answer(people.trust),
     "lichen.nearby": answer(nearby.nearby, reads="always"),
     "lichen.lan": answer(nearby.lan, reads="without arguments"),
@@ -268,7 +281,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no table before it has.
     """
     return ChainMap(
-        {},
+        dict(SSB_SERVER_METHODS),
         *(
             later(f"lichen.node.ssb_server.{part}.methods:METHODS")
             for part in ("streams", "query")

@@ -45,6 +45,8 @@ async def is_blocking(call: OwnCall) -> JsonValue:
 def _edge(call: OwnCall) -> int | None:
     options = call.options()
     source, target = options.get("source"), options.get("dest")
+    if source is None or target is None:
+        return None
     if not isinstance(source, str) or not isinstance(target, str):
         raise ApiError("usage", N_("{names} must be feed ids.", names="source, dest"))
     edges = call.service.shell.brain.graph.edges(FeedId(clean_pasted(source)))

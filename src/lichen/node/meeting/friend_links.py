@@ -51,6 +51,9 @@ class GivenLink(msgspec.Struct, frozen=True):
     created_s: float
     expires_s: float
     used_by: FeedId | None = None
+    """The latest person who used it."""
+    uses_left: int = 1
+    """More than one only for a code of ``invite.create``."""
 
     def state(self, now_s: float) -> str:
         """Return ``open``, ``used``, ``revoked`` or ``expired``."""
@@ -58,6 +61,12 @@ class GivenLink(msgspec.Struct, frozen=True):
             return "used" if self.used_by else "revoked"
         # A link that was made under a clock far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
+
+    def after_use(self, feed: FeedId) -> "GivenLink":
+        """Return the link after one more person has used it."""
+        left = self.uses_left - 1
+        link = self.link if left > 0 else ""
+        return msgspec.structs.replace(self, link=link, used_by=feed, uses_left=left)
 
 
 class FriendLinks:
@@ -81,17 +90,22 @@ class FriendLinks:
         days: int,
     ) -> GivenLink:
         """Make a link that leads to this peer at an address."""
-        keyring, now_s, seed = self._service.keyring, time.time(), os.urandom(32)
+        own, seed = PeerAddress(address, self._service.keyring.id), os.urandom(32)
+        text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
+        if len(text) > LINK_CHARACTERS_MAX:
+            raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+        return await self.add(seed, text, note, days)
+
+    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> GivenLink:
+        """Expect guests with the key of a seed, which they get in a text."""
+        now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
         if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
             raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
         for key in closed[:-CLOSED_LINKS_MAX]:
             del self.given[key]
-        link = FriendLink(PeerAddress(address, keyring.id), seed, room, room_invite, name, note)
-        key, text = keyring.for_invite(seed).id, encode_friend_link(link)
-        if len(text) > LINK_CHARACTERS_MAX:
-            raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-        return await self._keep(GivenLink(key, text, note, now_s, now_s + days * DAY_S))
+        key = self._service.keyring.for_invite(seed).id
+        return await self._keep(GivenLink(key, text, note, now_s, now_s + days * DAY_S, None, uses))
 
     def find(self, beginning: str) -> GivenLink:
         """Return a link by the beginning of its id."""
@@ -123,7 +137,7 @@ class FriendLinks:
                 raise ApiError("refused", REFUSALS["revoked"])
             follow: JsonValue = {"type": "contact", "contact": feed, "following": True}
             try:
-                await self._keep(msgspec.structs.replace(given, link="", used_by=feed))
+                await self._keep(given if is_again else given.after_use(feed))
                 if relation != FOLLOWS:
                     await service.publish([follow])
             except (ApiError, StoreError) as error:  # their texts are for the owner

@@ -62,7 +62,7 @@ async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
     if name is None:
         name = (await service.peer_for("").faces(()))[own].name or ""
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
-    _check(service, options.days, name + note)
+    check_link(service, options.days, name + note)
     place, invite = None, ""
     if options.room or (service.rooms.joined and not options.local and not options.address):
         room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
@@ -76,7 +76,8 @@ async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
     )
 
 
-def _check(service: "Service", days: int, text: str) -> None:
+def check_link(service: "Service", days: int, text: str) -> None:
+    """Raise ApiError if no link can be made now, or not with this lifetime and text."""
     if not 1 <= days <= DAYS_MAX:
         raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
     if len(text.encode()) > TEXT_BYTES_MAX:

@@ -185,7 +185,7 @@ def _text(call: OwnCall, at: int = 0) -> str:
 
 
 METHODS: dict[str, Method] = {
-    "invite.accept": answer(join),
+    "lichen.join": answer(join),
     "invite.friend": answer(invite_friend),
     "invite.list": answer(list_links, reads="always"),
     "invite.revoke": answer(revoke_link),

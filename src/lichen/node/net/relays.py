@@ -93,7 +93,7 @@ class Relays:
 
     async def ask(self, peer: FeedId, name: tuple[str, ...], *args: JsonValue) -> JsonValue:
         """Call a connected peer. Raises ``RefusalError``, ``ConnectionError``, ``TimeoutError``."""
-        call = self._open(peer, name, CallKind.ASYNC, *args)
+        call = self.open(peer, name, CallKind.ASYNC, *args)
         heard: asyncio.Queue[MuxrpcEvent | None] = asyncio.Queue()
         call.hear = heard.put_nowait
         try:
@@ -106,11 +106,12 @@ class Relays:
 
     def open_tunnel(self, room: FeedId, peer: FeedId) -> RelayedCall:
         """Ask a room for a tunnel. Raises ``ConnectionError`` if it is not connected."""
-        return self._open(room, TUNNEL_CONNECT, CallKind.DUPLEX, {"portal": room, "target": peer})
+        return self.open(room, TUNNEL_CONNECT, CallKind.DUPLEX, {"portal": room, "target": peer})
 
-    def _open(
+    def open(
         self, peer: FeedId, name: tuple[str, ...], kind: CallKind, *args: JsonValue
     ) -> RelayedCall:
+        """Open a call to a peer. Raises ``ConnectionError`` if it is not connected."""
         # This runs in a task, never within an effect, so the brain has answered on return.
         self._shell.deliver(events.CallRequested(peer, name, orjson.dumps(args), kind))
         if not self._opened:

@@ -10,6 +10,7 @@ is left undone is found again by the next audit.
 from collections.abc import Callable
 from concurrent.futures import Future
 
+from lichen.feed.message import FeedId
 from lichen.store.audit.auditor import Audited, AuditFailed, AuditNews, Piece
 from lichen.store.local import Local, LogEnd
 from lichen.store.log import Log, LogWriter
@@ -45,6 +46,10 @@ class AuditRegister:
         """End a feed before a message whose signature does not hold."""
         return self._submit(lambda: self._cut(piece, sequence))
 
+    def delete(self, feed: FeedId, sequence: int) -> Future[None]:
+        """End a feed before a message because the owner asks for it. Nobody is blamed."""
+        return self._submit(lambda: self._delete(feed, sequence, None))
+
     def is_folding(self) -> bool:
         """Tell whether views are behind the log, and being brought up to it."""
         return self._engine.is_behind()
@@ -61,7 +66,12 @@ class AuditRegister:
     def _cut(self, piece: Piece, sequence: int) -> None:
         if piece.cuts != self._log.cuts:
             return
-        feed = piece.feed
+        self._delete(piece.feed, sequence, piece.source)
+        self._on_audit(AuditFailed(piece.feed, sequence, piece.source))
+
+    def _delete(self, feed: FeedId, sequence: int, source: FeedId | None) -> None:
+        if sequence > self._log.received(feed):
+            return
         # Views and this machine will say of messages and numbers that they were in the log. If a
         # power cut could still take them, others would get their numbers.
         self._writer.flush()
@@ -69,7 +79,6 @@ class AuditRegister:
         newest = self._writer.newest_but(feed, sequence)
         self._local.note_cut(
             LogEnd(0, "") if newest is None else LogEnd(*newest),
-            () if piece.source is None else (piece.source,),
+            () if source is None else (source,),
         )
         self._writer.cut(feed, sequence)
-        self._on_audit(AuditFailed(feed, sequence, piece.source))

@@ -48,7 +48,7 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
         session.out.words(_("Note: {note}").format(note=clean_line(invite.note, 600)))
     session.out.words(_("Connecting…"))
     async with session.client() as client:
-        answer = await client.call("invite.accept", text)
+        answer = await client.call("lichen.join", text)
         peer, names = text_member(answer, "peer"), Names(client)
         await names.learn([peer])
     name = clean_line(text_member(answer, "name"), 80) or names.name(peer)

@@ -1,0 +1,72 @@
+"""The methods of ssb-server, apart from streams and queries. Each is imported on first use."""
+
+from typing import Any
+
+from lichen.node.app import Method, answer, duplex, sink, source
+from lichen.node.later import later
+
+
+def _in(place: str) -> Any:
+    return later(f"{__package__}.{place}")
+
+
+def _help(group: str) -> Method:
+    return answer(lambda call: _in("help:describe")(group, call), reads="always")
+
+
+METHODS: dict[str, Method] = {
+    "address": answer(_in("server:address"), reads="always"),
+    "multiserver.address": answer(_in("server:address"), reads="always"),
+    "multiserver.parse": answer(_in("server:parse_address"), reads="always"),
+    "auth": answer(_in("server:auth"), reads="always"),
+    "version": answer(_in("server:version"), reads="always"),
+    "progress": answer(_in("server:progress"), reads="always"),
+    "add": answer(_in("messages:add")),
+    "createWriteStream": sink(_in("messages:create_write_stream")),
+    "del": answer(_in("messages:delete")),
+    "rebuild": answer(_in("messages:rebuild")),
+    "getLatest": answer(_in("messages:get_latest"), reads="always"),
+    "getFeedState": answer(_in("messages:get_feed_state"), reads="always"),
+    "getVectorClock": answer(_in("messages:get_vector_clock"), reads="always"),
+    "latest": source(_in("messages:latest"), reads="always"),
+    "latestSequence": answer(_in("messages:latest_sequence"), reads="always"),
+    "blobs.add": sink(_in("blobs:add")),
+    "blobs.changes": source(_in("blobs:changes")),
+    "blobs.createWants": source(_in("blobs:create_wants")),
+    "blobs.ls": source(_in("blobs:ls"), reads="always"),
+    "blobs.meta": answer(_in("blobs:meta"), reads="always"),
+    "blobs.push": answer(_in("blobs:push")),
+    "friends.createFriendStream": source(_in("friends:create_friend_stream"), reads="always"),
+    "friends.get": answer(_in("friends:get"), reads="always"),
+    "friends.hopStream": source(_in("friends:hop_stream"), reads="always"),
+    "friends.hops": answer(_in("friends:hops"), reads="always"),
+    "friends.stream": source(_in("friends:stream")),
+    "gossip.add": answer(_in("gossip:add")),
+    "gossip.changes": source(_in("gossip:changes")),
+    "gossip.connect": answer(_in("gossip:connect")),
+    "gossip.disable": answer(_in("gossip:disable")),
+    "gossip.disconnect": answer(_in("gossip:disconnect")),
+    "gossip.enable": answer(_in("gossip:enable")),
+    "gossip.get": answer(_in("gossip:get"), reads="always"),
+    "gossip.peers": answer(_in("gossip:peers"), reads="always"),
+    "gossip.ping": duplex(_in("gossip:ping")),
+    "gossip.reconnect": answer(_in("gossip:reconnect")),
+    "gossip.remove": answer(_in("gossip:remove")),
+    "replicate.block": answer(_in("replicate:block")),
+    "replicate.changes": source(_in("replicate:changes")),
+    "replicate.request": answer(_in("replicate:request")),
+    "replicate.upto": source(_in("replicate:upto"), reads="always"),
+    "ebt.block": answer(_in("replicate:block")),
+    "ebt.peerStatus": answer(_in("replicate:peer_status"), reads="always"),
+    "ebt.request": answer(_in("replicate:request")),
+    "invite.accept": answer(_in("invites:accept")),
+    "invite.create": answer(_in("invites:create")),
+    "ooo.get": answer(_in("ooo:get"), reads="always"),
+    "help": _help(""),
+    "blobs.help": _help("blobs"),
+    "friends.help": _help("friends"),
+    "gossip.help": _help("gossip"),
+    "links2.help": _help("links2"),
+    "ooo.help": _help("ooo"),
+    "query.help": _help("query"),
+}
