@@ -17,14 +17,30 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
         yield started
 
 
+@pytest.fixture(scope="module")
+def answers(servers: Servers, request: pytest.FixtureRequest) -> dict[str, Any]:
+    """Make the selected calls in the order of the tables, since tests run in any order."""
+    selected = {item.name for item in request.session.items}
+    found: dict[str, Any] = {}
+    for row, call in CALLS.items():
+        if f"test_answer[{row}]" in selected:
+            try:
+                found[row] = servers.answers(call)
+            except AssertionError as failure:
+                found[row] = failure
+    return found
+
+
 def result_of(answer: dict[str, Any]) -> Any:
     return answer if "error" in answer else answer.get("items", answer.get("value"))
 
 
 @pytest.mark.parametrize("row", CALLS)
-def test_answer(servers: Servers, row: str) -> None:
+def test_answer(answers: dict[str, Any], row: str) -> None:
     call = CALLS[row]
-    theirs, ours = servers.answers(call)
+    if isinstance(answers[row], AssertionError):
+        raise answers[row]
+    theirs, ours = answers[row]
     for label, value in (("asked", call.asked), ("ssb-server", theirs), ("Lichen", ours)):
         print(f"{label}: {json.dumps(value)}")
     if "error" in ours:
