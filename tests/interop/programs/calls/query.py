@@ -31,7 +31,7 @@ def without(*names: str) -> dict[str, Any]:
     return {
         "view": lambda items: [{k: v for k, v in each.items() if k not in names} for each in items],
         "why": "Items of `query.read` always have `rts`, and items of `backlinks.read` `rts` and"
-        " `dest`. In ssb-server it depends on the index and on earlier calls which items have them.",
+        " `dest`. In ssb-server it depends on the index and on earlier calls.",
     }
 
 
@@ -118,7 +118,7 @@ CALLS = [
     Call("query.read", json.dumps([POSTS, KEY])),
     Call("query.read", {"query": json.dumps([POSTS, KEY]), "limit": 0, "unknown": 1}),
     Call("query.explain", asked(POSTS, old=False, sync=False)),
-    *(Call("query.read", bad, error=()) for bad in ("[{", asked({"$do": 1}), asked({"$map": 0.5}))),
+    Call("query.read", "[{", error=()),  # an unknown rule ends ssb-server
     Call(
         "query.read",
         asked(content(type="queried"), {"$map": CONTENT}, live=True, limit=3),
@@ -161,7 +161,7 @@ CALLS = [
         asked({"$map": "source"}, limit=3),
         ours=lambda items: items == [ME] * 3,
         why="Where no index fits, ssb-server ignores the query of `links2.read`, `backlinks.read`"
-        " and `private.read`, and counts messages for `limit`. Lichen applies both, as with an index.",
+        " and `private.read`, and counts messages for `limit`. Lichen always applies both.",
     ),
     Call("private.read", {}, **without("dest", "rts")),
     Call("private.read", asked(where(value={"author": FRIEND}), {"$map": TEXT})),
