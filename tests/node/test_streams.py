@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.node import limits
+from lichen.node.api.sessions import OUTBOUND_BYTES
 from lichen.node.errors import ApiError
 from lichen.wire.connection import Connection
 from lichen.wire.events import CallKind, EndCall, ItemsReceived, OpenCall
@@ -40,7 +41,7 @@ def test_live_stream_goes_on_where_the_old_part_ends(
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             await peer.publish(posts(1, 150))
-            stream = calls.source(name, {"id": peer.keyring.id, "live": True})
+            stream = calls.source(f"lichen.{name}", {"id": peer.keyring.id, "live": True})
             assert sequences(await take(stream, 150)) == list(range(1, 151))
             for first in (151, 152, 153):
                 await peer.publish(posts(first, first))
@@ -84,7 +85,7 @@ def test_nothing_is_lost_or_doubled_between_old_and_live(
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             streams = [
-                calls.source(name, {"id": peer.keyring.id, "live": True, **more})
+                calls.source(name, {"id": peer.keyring.id, "live": True, "sync": False, **more})
                 for name in ("createLogStream", "createHistoryStream")
                 for more in ({}, {"author": peer.keyring.id}, {"type": "post"})
             ]
@@ -106,7 +107,8 @@ def test_live_without_old_and_with_a_limit(open_peer: OpenPeer, open_calls: Open
             await peer.publish(posts(1, 10))
             options = {"id": peer.keyring.id, "live": True, "old": False, "limit": 2}
             streams = [
-                calls.source(name, options) for name in ("createLogStream", "createHistoryStream")
+                calls.source(f"lichen.{name}", options)
+                for name in ("createLogStream", "createHistoryStream")
             ]
             readers = [asyncio.create_task(anext(stream)) for stream in streams]
             await calls.call("whoami")
@@ -207,7 +209,7 @@ def test_program_that_does_not_read_costs_a_bounded_queue(
             for _ in range(20):
                 held.append(link.queued_bytes)
                 await asyncio.sleep(0.005)
-            assert max(held) <= limits.WRITE_BYTES_HIGH + 10_000
+            assert max(held) <= limits.WRITE_BYTES_HIGH + OUTBOUND_BYTES + 10_000
             assert held[0] == held[-1], "it waits for the program"
             count = 0
             while count < 600:

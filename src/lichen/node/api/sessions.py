@@ -60,6 +60,9 @@ class LocalSession:
         self._methods = methods
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._inbound: dict[int, Inbound] = {}
+        self._sinks: set[asyncio.Task[None]] = set()
+        # JavaScript takes a sink for done once it has sent the end. It then exits, or goes on.
+        self._finishing: set[asyncio.Task[None]] = set()
         self._room = asyncio.Event()
         self._room.set()
         self._turn = asyncio.Lock()
@@ -78,9 +81,10 @@ class LocalSession:
         self._room.set()
 
     def lost(self, link: Link, reason: str) -> None:
-        """Stop every method of this program."""
+        """Stop every method of this program, except a sink that has got everything."""
         for task in self._tasks.values():
-            task.cancel()
+            if task not in self._finishing:
+                task.cancel()
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
         """Start a call, feed it, or end it."""
@@ -94,6 +98,7 @@ class LocalSession:
                 inbound = self._inbound[event.call]
                 if event.error is None and inbound.is_taken:
                     inbound.end()
+                    self._finishing |= self._sinks & {self._tasks[event.call]}
                 else:
                     self._tasks[event.call].cancel()
 
@@ -106,11 +111,15 @@ class LocalSession:
         inbound = self._inbound[event.call] = Inbound(
             lambda: self._pace(link), is_taken=kind in {CallKind.SINK, CallKind.DUPLEX}
         )
-        task = asyncio.get_running_loop().create_task(self._run(link, event, method, inbound))
-        self._tasks[event.call] = task
+        run = self._run(link, event, method, inbound, [*self._finishing])
+        task = self._tasks[event.call] = asyncio.get_running_loop().create_task(run)
+        if kind is CallKind.SINK:
+            self._sinks.add(task)
         task.add_done_callback(lambda done: self._forget(link, event.call, done))
 
     def _forget(self, link: Link, call: int, task: asyncio.Task[None]) -> None:
+        self._sinks.discard(task)
+        self._finishing.discard(task)
         # Not in the task: one that is cancelled before its first step runs nothing of itself. The
         # number may be in use again.
         if self._tasks.get(call) is task:
@@ -137,12 +146,19 @@ class LocalSession:
                 await self._room.wait()
 
     async def _run(
-        self, link: Link, event: CallReceived, method: Method, inbound: "Inbound"
+        self,
+        link: Link,
+        event: CallReceived,
+        method: Method,
+        inbound: "Inbound",
+        sinks_before: list[asyncio.Task[None]],
     ) -> None:
         outbound = Outbound(link, event)
         end = EndCall(event.call)
         mistake: Exception | None = None
         try:
+            if sinks_before:
+                await asyncio.wait(sinks_before)
             args = parse_json(event.args)
             if not isinstance(args, list):
                 raise ApiError("usage", N_("The arguments of a call must be a list."))  # noqa: TRY301

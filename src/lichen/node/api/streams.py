@@ -1,6 +1,6 @@
-"""The streams of messages that local programs ask for, old and live.
+"""Lichen's own streams of messages, under ``lichen.``: every item is a message or a link.
 
-Options are those of ``ssb-db`` (createLogStream, createUserStream, createHistoryStream,
+Options are named as in ``ssb-db`` (createLogStream, createUserStream, createHistoryStream,
 messagesByType, links): ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``, ``gt``,
 ``gte``, ``lt``, ``lte``. Bounds of the log are receive times (ms), those of a feed are sequences.
 ``createLogStream`` also takes ``type`` and ``author``. With ``private`` the messages that the owner
