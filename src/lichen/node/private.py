@@ -215,7 +215,8 @@ def open_stored(keyring: Keyring, stored: Stored) -> Stored:
 
 def open_with(key: bytes, stored: Stored) -> Stored | None:
     """Do the same with the key of this one message, a box of the first kind; None if it fails."""
-    boxed = parse_boxed(b'"%b"' % stored.data.partition(BOXED_MARK)[2].partition(b'"')[0])
+    text = decode_value(stored.data).get("content")
+    boxed = parse_boxed(f'"{text}"'.encode("utf-8", "replace")) if isinstance(text, str) else None
     plain = unbox1_with(boxed.data, key) if boxed else None
     content = read_content(plain) if plain else None
     return _with_content(stored, Unsealed(content, key)) if content else None

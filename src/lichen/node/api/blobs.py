@@ -1,7 +1,7 @@
 """The calls about blobs, with the names of ssb-blobs where they do what it does.
 
-``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the brain and
-never reach these.
+``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the brain
+and never reach these.
 """
 
 import asyncio

@@ -6,7 +6,6 @@ Each method takes a call and returns a value or yields items; the table at the e
 from collections import ChainMap
 from collections.abc import AsyncGenerator, AsyncIterator, MutableMapping, Sequence
 from functools import partial
-from pathlib import Path
 
 import msgspec
 
@@ -17,7 +16,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
-from lichen.node.api import nearby, people, streams
+from lichen.node.api import nearby, people
 from lichen.node.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.node.app import (
     App,
@@ -34,7 +33,6 @@ from lichen.node.errors import ApiError, ServerError
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored, open_with
-from lichen.node.ssb_server.methods import METHODS as SSB_SERVER_METHODS
 from lichen.node.ssb_server.server import status_members
 from lichen.store.log import Stored
 from lichen.words import N_, phrase_of
@@ -246,11 +244,6 @@ METHODS: dict[str, Method] = {
     "get": answer(get, reads="always"),
     "status": answer(status, reads="always"),
     "getAddress": answer(get_address, reads="always"),
-    "createLogStream": source(streams.create_log_stream, reads="always"),
-    "createUserStream": source(streams.create_user_stream, reads="always"),
-    "createHistoryStream": source(streams.create_history_stream, reads="always"),
-    "messagesByType": source(streams.messages_by_type, reads="always"),
-    "links": source(streams.links, reads="always"),
     "friends.isFollowing": answer(people.is_following, reads="always"),
     "friends.isBlocking": answer(people.is_blocking, reads="always"),
     "friends.graph": answer(people.graph, reads="always"),
@@ -281,13 +274,11 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
     A table is imported when a name is looked up that no table before it has.
     """
     return ChainMap(
-        dict(SSB_SERVER_METHODS),
-        *(
-            later(f"lichen.node.ssb_server.{part}.methods:METHODS")
-            for part in ("streams", "query")
-            if (Path(__file__).parents[1] / "ssb_server" / part / "methods.py").exists()
-        ),
         dict(METHODS),
+        *(
+            later(f"lichen.node.ssb_server{part}.methods:METHODS")
+            for part in ("", ".streams", ".query")
+        ),
         *(later(f"lichen.node.api.{part}:METHODS") for part in ("blobs", "keeping", "private")),
         *(later(partial(_methods_for, app)) for app in apps),
         later("lichen.node.meeting.methods:METHODS"),
