@@ -1,4 +1,4 @@
-"""What all commands share: ``--json``, help that begins with examples, documented exit codes.
+"""What all commands share: ``--json``, ``--quiet``, help that begins with examples, exit codes.
 
 ``@command`` turns a function into a command. The function gets a ``Session`` and its parameters;
 it may be a coroutine. It returns an exit code, or None for 0, and raises ``ApiError`` for faults.
@@ -104,6 +104,9 @@ def command(
             help=_(inspect.getdoc(function) or name),
             context_settings=dict(CONTEXT),
         )
+        taken = {flag for param in own for flag in param.opts}
+        if free := [flag for flag in settings.QUIET_FLAGS if flag not in taken]:
+            made.params.append(settings.quiet_option(free))
         made.examples = examples
         made.exits = sorted({*ALWAYS, *exits})
         return made
@@ -126,14 +129,16 @@ def limit_option(default: int) -> Callable[[Callable[..., object]], Callable[...
 def _runner(
     function: Callable[..., object], sets: Sequence[settings.Setting]
 ) -> Callable[..., int]:
-    def run(is_json: bool, **parameters: object) -> int:
+    def run(is_json: bool, says_less: bool = False, **parameters: object) -> int:
         group = click.get_current_context().find_root().obj or {}
         own = {setting.name: parameters.pop(setting.name) for setting in sets}
         session = Session(
             Output(
-                is_json=is_json or bool(group.get("is_json")), colour=group.get("color", "auto")
+                is_json=is_json or bool(group.get("is_json")),
+                colour=group.get("color", "auto"),
+                is_quiet=says_less or bool(group.get("says_less")),
             ),
-            settings.chosen(settings.ALL, own, group),
+            settings.chosen(settings.START, own, group),
         )
         try:
             code = finish(function(session, **parameters))
@@ -142,8 +147,13 @@ def _runner(
             if closed.fault is not None:
                 raise closed.fault from closed
             return Exit.DONE
+        except ApiError:
+            session.out.end_quiet()
+            raise
         finally:
             session.out.end_progress()
+        if code != Exit.DONE:
+            session.out.end_quiet()
         return code
 
     return run

@@ -85,8 +85,9 @@ def build_group() -> LichenGroup:
             "central server."
         ),
         params=[
-            *(setting.option() for setting in settings.ALL),
+            *(setting.option() for setting in settings.START),
             settings.json_option(),
+            settings.quiet_option(),
             click.Option(
                 ["--color"],
                 type=click.Choice(["auto", "always", "never"]),

@@ -10,6 +10,7 @@ import asyncio
 import os
 import sys
 import time
+from collections import deque
 from collections.abc import Sequence
 
 from lichen.cli.exits import Exit
@@ -24,6 +25,8 @@ PIECE_BYTES = 4096
 """Written at once to a slow reader: a pipe that has room at all has room for this."""
 PROGRESS_S_TERMINAL = 0.2
 PROGRESS_S_PLAIN = 5.0
+UNSAID_MAX = 50
+"""The last sentences that ``--quiet`` holds back: they may be the reason for a failure."""
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
 
 
@@ -46,8 +49,10 @@ class OutputClosed(Exception):  # noqa: N818 (a state of the world, not a fault)
 class Output:
     """The two streams of one command. All texts given to it may come from strangers."""
 
-    def __init__(self, *, is_json: bool, colour: str = "auto") -> None:
+    def __init__(self, *, is_json: bool, colour: str = "auto", is_quiet: bool = False) -> None:
         self.is_json = is_json
+        self.is_quiet = is_quiet
+        self._unsaid: deque[str] = deque(maxlen=UNSAID_MAX)
         self._has_colour = wants_colour(colour, is_tty=sys.stdout.isatty())
         self.is_error_tty = sys.stderr.isatty()
         """Whether words go to a terminal, where a line can be drawn anew."""
@@ -83,14 +88,26 @@ class Output:
         self._write(data)
 
     def words(self, text: str) -> None:
-        """Say something to the person who watches; silent with ``--json``."""
+        """Say something to the person who watches; silent with ``--json`` or ``--quiet``."""
+        if self.is_quiet:
+            self._unsaid.append(text)
+        else:
+            self.warning(text)
+
+    def end_quiet(self) -> None:
+        """Say what ``--quiet`` has held back, because the command failed."""
+        while self._unsaid:
+            self.warning(self._unsaid.popleft())
+
+    def warning(self, text: str) -> None:
+        """Say something that the person must see, also with ``--quiet``."""
         if not self.is_json:
             self.end_progress()
             _say(text)
 
     def progress(self, text: str) -> None:
         """Draw the progress line anew on a terminal; elsewhere write it as a line of its own."""
-        if self.is_json:
+        if self.is_json or self.is_quiet:
             return
         if not self.is_error_tty:
             _say(text)

@@ -11,6 +11,7 @@ from string import Formatter
 from typing import TYPE_CHECKING
 
 from lichen.cli.output import Output
+from lichen.cli.settings import LAN_MODES, Plain
 from lichen.cli.words import WORDS
 from lichen.feed.canonical import JsonValue
 from lichen.node.logs import log
@@ -24,11 +25,12 @@ if TYPE_CHECKING:
 class Session:
     """One run of one command."""
 
-    __slots__ = ("_values", "out")
+    __slots__ = ("_files", "_values", "out")
 
     def __init__(self, out: Output, values: Mapping[str, object]) -> None:
         self.out = out
         self._values = values
+        self._files: dict[Home, dict[str, object]] = {}
 
     @property
     def home(self) -> "Home":
@@ -47,12 +49,41 @@ class Session:
     @property
     def settings(self) -> "Settings":
         """Return what is set for this run; what is not set is left to the peer."""
+        return self.settings_in(self.home)
+
+    def configured(self, home: "Home") -> Mapping[str, object]:
+        """Return what the config file of a data directory sets. Raises ApiError."""
+        from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
+
+        if home not in self._files:
+            self._files[home] = read_config(home.directory, self.out.warning)
+        return self._files[home]
+
+    def given(self, home: "Home | None" = None) -> dict[str, object]:
+        """Return by name what flags, variables and the config file set. Raises ApiError."""
+        values = {name: value for name, value in self._values.items() if value is not None}
+        return {**self.configured(home or self.home), **values}
+
+    def reconfigure(self, name: str, value: Plain) -> None:
+        """Change a setting in the config file if it is there, so that no start undoes a choice."""
+        from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
+
+        if value is not None and self.configured(self.home).get(name, value) != value:
+            change_config(self.home.directory, {name: value})
+
+    def settings_in(self, home: "Home") -> "Settings":
+        """Return what is set for a run in a data directory. Raises ApiError."""
         import msgspec  # noqa: PLC0415 (slow, and not for --help)
 
         from lichen.node.home import Settings  # noqa: PLC0415
 
         known = set(Settings.__struct_fields__)
-        given = {key: value for key, value in self._values.items() if value is not None}
+        given = self.given(home)
+        given |= {
+            "lan": LAN_MODES.get(str(given.get("lan"))),
+            "is_metered": given.get("metered"),
+            "uses_pubs": given.get("pubs"),
+        }
         return msgspec.convert({key: given[key] for key in given.keys() & known}, Settings)
 
     @asynccontextmanager

@@ -1,7 +1,7 @@
-"""What can be set for a command, in three forms with this precedence: flag, variable, default.
+"""What can be set for a command, with this precedence: flag, variable, config file, default.
 
 A flag may stand before or after the name of the command. Each setting is described once, in
-``COMMON`` or ``SERVING``; flag, ``LICHEN_`` variable and help come from there.
+``START``; flag, ``LICHEN_`` variable, name in the file and help come from there.
 """
 
 import base64
@@ -12,7 +12,12 @@ from typing import Any
 
 import click
 
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
+
+Plain = str | int | bool | None
+"""A value as the config file and ``--json`` write it."""
+LAN_MODES = {"on": "announce", "quiet": "listen", "off": "off"}
+"""What the peer calls each value of the setting ``lan``."""
 
 
 def parse_key(text: str) -> bytes:
@@ -26,8 +31,24 @@ def parse_key(text: str) -> bytes:
     return key
 
 
+def _parse_lan(text: str) -> str:
+    word = {"true": "on", "1": "on", "false": "off", "0": "off"}.get(text.lower(), text.lower())
+    return click.Choice(LAN_MODES).convert(word, None, None)
+
+
+def _check_proxy(text: str) -> str:
+    from lichen.node.errors import ApiError  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.net.transports.socks import parse_proxy  # noqa: PLC0415
+
+    try:
+        parse_proxy(text)
+    except ApiError as error:
+        raise click.BadParameter(" ".join(error.told(WORDS))) from error
+    return text
+
+
 class Setting:
-    """One thing that can be set: its option and its variable."""
+    """One thing that can be set. Without ``metavar``, its flags are --NAME and --no-NAME."""
 
     __slots__ = ("help", "metavar", "name", "type")
 
@@ -49,6 +70,13 @@ class Setting:
 
     def option(self) -> click.Option:
         """Return the option for a command."""
+        if not self.metavar:
+            return click.Option(
+                [f"{self.flag}/--no-{self.flag[2:]}"],
+                default=None,
+                callback=lambda _ctx, _param, on: None if on is None else self.parse(str(on)),
+                help=f"{self.help} [{self.variable}]",
+            )
         return click.Option(
             [self.flag],
             type=self.type,
@@ -56,13 +84,17 @@ class Setting:
             help=f"{self.help} [{self.variable}]",
         )
 
+    def parse(self, text: str) -> object:
+        """Return the value that a text stands for. Raises ``click.BadParameter``."""
+        return self.type.convert(text, None, None)
+
     def from_environment(self) -> object:
         """Return what the variable says; None when it is unset or empty."""
         text = os.environ.get(self.variable)
         if not text:
             return None
         try:
-            return self.type.convert(text, None, None)
+            return self.parse(text)
         except click.BadParameter as error:
             raise click.UsageError(f"{self.variable}: {error.message}") from error
 
@@ -102,6 +134,53 @@ SERVING: tuple[Setting, ...] = (
     VERIFY,
 )
 ALL = COMMON + SERVING
+"""What peers, rooms and pubs have in common."""
+START: tuple[Setting, ...] = (
+    *ALL,
+    Setting(
+        "lan",
+        click.types.FuncParamType(_parse_lan),
+        "",
+        _(
+            "Be visible on the local network, or turn local discovery off; the choice is saved. By "
+            "default, you see peers there, but they cannot see you."
+        ),
+    ),
+    Setting(
+        "proxy",
+        click.types.FuncParamType(_check_proxy),
+        "PROXY",
+        _("SOCKS5 proxy for all outgoing connections: HOST:PORT, tor or off; the choice is saved."),
+    ),
+    Setting(
+        "metered",
+        click.BOOL,
+        "",
+        _("Keep fewer neighbours to save data, or the usual number; the choice is saved."),
+    ),
+    Setting(
+        "pubs",
+        click.BOOL,
+        "",
+        _("Connect to pubs that people announce (the default), or not; the choice is saved."),
+    ),
+    Setting("web", click.BOOL, "", _("Run the web app (the default), or not.")),
+    Setting(
+        "web_port",
+        click.IntRange(0, 65535),
+        "PORT",
+        _("Port of the web app on this computer; default: 8990, or a free one."),
+    ),
+)
+"""Every setting."""
+QUIET_FLAGS = ("-q", "--quiet")
+
+
+def quiet_option(flags: Sequence[str] = QUIET_FLAGS) -> click.Option:
+    """Return the option that turns off progress and advice."""
+    return click.Option(
+        [*flags, "says_less"], is_flag=True, help=_("Print only results, warnings and errors.")
+    )
 
 
 def json_option() -> click.Option:

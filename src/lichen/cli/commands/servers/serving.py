@@ -89,7 +89,7 @@ def start_command(
         run_server(
             kind_meant(),
             home_of(session),
-            session.settings,
+            session.settings_in(home_of(session)),
             Options(**options),
             _given(name=name, mode=mode),
             partial(_introduce, session),

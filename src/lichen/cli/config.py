@@ -1,0 +1,170 @@
+"""The config file of a data directory: TOML, with one line for each setting.
+
+A change touches only its own line, so comments stay. The file is replaced whole or not at all.
+"""
+
+import fcntl
+import json
+import os
+import re
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import click
+import platformdirs
+
+from lichen.cli import settings
+from lichen.cli.settings import Plain, Setting
+from lichen.cli.words import WORDS, _
+from lichen.feed.texts import TextError, decode_text
+from lichen.node.errors import ApiError
+from lichen.store.disk import flush_folder, make_folder, new_file
+from lichen.store.errors import DISK_FULL, reason_of
+from lichen.words import phrase_of
+
+CONFIG_FILE = "config.toml"
+BY_NAME = {each.name: each for each in settings.START if each.name != "home"}
+"""What a file can set. The data directory decides which file is read."""
+
+_match_line = re.compile(
+    r"""(?P<head>\s*["']?(?P<key>[\w-]+)["']?\s*=\s*)"""
+    r"""(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^#]*?)(?P<tail>\s*(?:#.*)?)"""
+).fullmatch
+
+
+def config_path(directory: Path) -> Path:
+    """Return the file of a data directory: inside it, unless it is the usual directory."""
+    is_usual = os.path.realpath(directory) == os.path.realpath(platformdirs.user_data_dir("lichen"))
+    return (platformdirs.user_config_path("lichen") if is_usual else directory) / CONFIG_FILE
+
+
+def name_of(key: str) -> str:
+    """Return the name of a setting, also if it is spelt like its flag."""
+    return key.lower().replace("-", "_")
+
+
+def unknown_words(key: str) -> str:
+    """Say that a file cannot set something, and what may be meant."""
+    import difflib  # noqa: PLC0415 (slow, and only for a slip)
+
+    if name_of(key) == "home":
+        return _("Choose the folder with --home.")
+    names = difflib.get_close_matches(name_of(key), BY_NAME, 1) or BY_NAME
+    return _("There is no setting {name}. Try: {names}").format(name=key, names=", ".join(names))
+
+
+def read_config(directory: Path, warn: Callable[[str], None]) -> dict[str, object]:
+    """Return what the file sets. Unknown names are told to ``warn``. Raises ApiError."""
+    path = config_path(directory)
+    text = _read(path)
+    values = {}
+    for key, value in _parse(path, text).items():
+        setting = BY_NAME.get(name_of(key))
+        if setting is None:
+            warn(f"{_place(path, text, key)}: {unknown_words(key)}")
+            continue
+        try:
+            values[setting.name] = _convert(setting, value)
+        except click.BadParameter as error:
+            raise _unusable(_place(path, text, key), f"{key}: {error.message}") from error
+    return values
+
+
+def change_config(directory: Path, changes: Mapping[str, Plain]) -> None:
+    """Set values by name; None removes one. Raises ApiError."""
+    path = Path(os.path.realpath(config_path(directory)))  # a link to the file stays a link
+    try:
+        if not path.exists() and all(value is None for value in changes.values()):
+            return
+        make_folder(path.parent)
+        with _locked(path.parent):
+            text = _read(path)
+            for name, value in changes.items():
+                text = _with_value(text, name, value)
+            _parse(path, text)
+            scratch = path.with_name(f"{path.name}.new")
+            scratch.unlink(missing_ok=True)
+            with new_file(scratch) as file:
+                file.write(text.encode(errors="replace"))
+            scratch.replace(path)
+            flush_folder(path.parent)
+    except OSError as error:
+        raise _disk_fault(path, error) from error
+
+
+def _convert(setting: Setting, value: object) -> object:
+    if not isinstance(value, str | int):
+        raise click.BadParameter(_("expected a text, a whole number, true or false"))
+    return setting.parse(str(value))
+
+
+def _with_value(text: str, name: str, value: Plain) -> str:
+    lines = text.removesuffix("\n").split("\n") if text else []
+    # What follows the heading of a table belongs to that table.
+    end = next((no for no, line in enumerate(lines) if line.lstrip().startswith("[")), len(lines))
+    written = "" if value is None else json.dumps(value, ensure_ascii=False)
+    kept = []
+    for line in lines[:end]:
+        found = _match_line(line)
+        if found is None or name_of(found["key"]) != name:
+            kept.append(line)
+        elif written:
+            kept.append(found["head"] + written + found["tail"])
+            written = ""
+    if written:
+        kept.append(f"{name} = {written}")
+    return "".join(f"{line}\n" for line in (*kept, *lines[end:]))
+
+
+def _read(path: Path) -> str:
+    if not os.path.exists(path):  # noqa: PTH110 (a closed folder is reported when it is opened)
+        return ""
+    try:
+        return decode_text(path.read_bytes())
+    except TextError as error:
+        raise _unusable(path, _("it is not UTF-8 text")) from error
+    except OSError as error:
+        raise _disk_fault(path, error) from error
+
+
+def _parse(path: Path, text: str) -> dict[str, object]:
+    if not text:
+        return {}
+    import tomllib  # noqa: PLC0415 (slow, and only if there is a file)
+
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        hint = _("Write one setting on each line, and texts in straight quotes: {example}")
+        raise _unusable(path, str(error), hint.format(example='host = "127.0.0.1"')) from error
+
+
+def _place(path: Path, text: str, key: str) -> str:
+    for number, found in enumerate(map(_match_line, text.split("\n")), start=1):
+        if found and found["key"] == key:
+            return f"{path}:{number}"
+    return str(path)
+
+
+def _unusable(place: Path | str, reason: str, hint: str = "", slug: str = "usage") -> ApiError:
+    words = _("The config file {path} cannot be used: {reason}")
+    return ApiError(slug, words.format(path=place, reason=reason), hint)
+
+
+def _disk_fault(path: Path, error: OSError) -> ApiError:
+    reason = reason_of(error)
+    slug = "limit" if reason == DISK_FULL else "refused"
+    return _unusable(path, WORDS.tell(phrase_of(reason)), slug=slug)
+
+
+@contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    """Let two changes at the same time follow each other."""
+    descriptor = os.open(folder, os.O_RDONLY)
+    try:
+        with suppress(OSError):  # network disks do not lock folders
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
