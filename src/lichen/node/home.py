@@ -75,6 +75,8 @@ class Settings(msgspec.Struct, frozen=True):
     """Read ``pub`` messages for addresses; only a peer that a person starts does."""
     uses_pubs: bool | None = None
     """Dial those addresses; remembered."""
+    ssb_folder: str | None = None
+    """The folder in which programs find this peer as their ssb-server."""
 
 
 class Home(msgspec.Struct, frozen=True):

@@ -10,6 +10,7 @@ import signal
 import time
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
+from pathlib import Path
 
 import msgspec
 
@@ -20,6 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.hub import Notice
 from lichen.node.logs import log
+from lichen.node.moving.folder import is_ssb_folder
 from lichen.node.service import Service
 from lichen.node.sharing import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
 from lichen.node.work import at_work
@@ -74,10 +76,11 @@ class Run(msgspec.Struct):
                 return service
             await service.listen()
             log.info("started", version=__version__, id=service.keyring.id[:9])
-            if self.on_ready is not None:
-                self.on_ready(service)
-            async with at_work(service), self.face(service):
-                await service.run_until_stopped()
+            async with _found_by_programs(service):
+                if self.on_ready is not None:
+                    self.on_ready(service)
+                async with at_work(service), self.face(service):
+                    await service.run_until_stopped()
         finally:
             await service.close()
         return service
@@ -125,6 +128,16 @@ class Run(msgspec.Struct):
         self._ended.set()
         if self._service is not None:
             self._service.stop()
+
+
+def _found_by_programs(service: Service) -> AbstractAsyncContextManager[None]:
+    """Leave the manifest only where programs look for it: it needs every table of methods."""
+    folder = service.settings.ssb_folder
+    if folder is None and not is_ssb_folder(service.home.directory):
+        return nullcontext()
+    from lichen.node.moving.serving import serving  # noqa: PLC0415 (rarely needed)
+
+    return serving(service, None if folder is None else Path(folder))
 
 
 def run_service(

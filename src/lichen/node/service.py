@@ -38,6 +38,7 @@ from lichen.node.meeting.friend_links import FriendLinks
 from lichen.node.meeting.guests import Guests
 from lichen.node.meeting.outward import Outward
 from lichen.node.meeting.rooms import Rooms
+from lichen.node.moving.predecessor import Predecessor, catch_up, find_predecessor
 from lichen.node.neighbours.candidates import Candidates
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.doors import Doors
@@ -53,6 +54,7 @@ from lichen.node.secret_contacts import all_contacts
 from lichen.node.shell import Shell
 from lichen.node.store_news import StoreNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
+from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.store import Store
@@ -80,6 +82,7 @@ class Service:
         self.is_new_identity = False
         self.is_stepping_aside = False
         self.doors: Doors | None = None
+        self.predecessor: Predecessor | None = None
         self.store: Store
         self.keyring: Keyring
         self.shell: Shell
@@ -129,6 +132,7 @@ class Service:
         with store_faults(), ExitStack() as opened:
             self.store = self._open_store()
             opened.callback(self._close_store)
+            self.predecessor = find_predecessor(self)
             self.groups.memberships.begin()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
@@ -205,6 +209,8 @@ class Service:
                     "Publishing."
                 ),
             )
+        if self.predecessor is not None:
+            await catch_up(self, self.predecessor)
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[bytes | Letter]) -> list[Message]:
@@ -220,6 +226,9 @@ class Service:
             raise fault from error
         if messages:
             self.shell.ingested(self._own_progress(messages), None)
+            if self.predecessor is not None and not self.predecessor.has_published:
+                self.predecessor.has_published = True
+                await self.predecessor.save(self)
         return messages
 
     def _own_progress(self, messages: list[Message]) -> IngestResult:
@@ -262,6 +271,10 @@ class Service:
             bound = read_binding(self.home.directory)
         except Unreadable:
             bound = None  # opening the store says why, or that another process is just making it
+        if bound is None and has_javascript_log(self.home.directory):
+            from lichen.node.moving.config import read_config  # noqa: PLC0415 (rarely needed)
+
+            bound = read_config(self.home.directory).binding
         network_key = self.settings.network_key or (
             bound.network_key if bound is not None else network_key_default()
         )

@@ -9,12 +9,14 @@ A file is not believed because of its name: the first time in a run that it is r
 its size or its time has changed, all of it is hashed. One that does not hold is thrown away and
 counts as missing, so that it can be fetched again. Refused: bytes above the caller's limit, and
 bytes with another hash than the one they were announced by.
+
+Beside the log of a JavaScript peer, ``blobs`` is that peer's and is only read. Lichen then writes
+to ``lichen-blobs``, where an empty file says that the other folder's blob counts as removed.
 """
 
 import hashlib
 import os
 import shutil
-import stat
 import threading
 from binascii import a2b_hex
 from collections.abc import Iterable
@@ -24,11 +26,12 @@ from typing import Self
 
 from lichen.feed.message import BlobId
 from lichen.feed.refs import blob_id_from_bytes, blob_key_bytes
-from lichen.store.disk import flush, flush_folder
+from lichen.store.disk import flush, flush_folder, flush_folders, link_or_copy
 from lichen.store.errors import BlobMissing, BlobRefused, StoreReadFailed, reason_of, writing
 from lichen.words import N_
 
 BLOBS_FOLDER = "blobs"
+BESIDE_FOLDER = "lichen-blobs"
 EMPTY_BLOB = blob_id_from_bytes(hashlib.sha256(b"").digest())
 """The blob of no bytes is always here, without a file."""
 
@@ -40,12 +43,14 @@ class Blobs:
     """The blobs of one data directory; for any thread. What touches files may take its time."""
 
     __slots__ = (
-        "_checked", "_directory", "_draft_last", "_flushed", "_lock", "_sizes", "_total_bytes",
+        "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_sizes",
+        "_total_bytes",
     )  # fmt: skip
 
     def __init__(self, directory: Path) -> None:
         """Made by ``open``."""
-        self._directory = directory
+        self._given = directory
+        self._directory = written_folder(directory)
         self._lock = threading.Lock()
         self._sizes: dict[BlobId, int] = {}
         self._checked: dict[BlobId, tuple[int, int]] = {}
@@ -59,6 +64,7 @@ class Blobs:
     def open(cls, directory: Path) -> "Blobs":
         """Open or make the folder, remove what a crash left, and see what is there."""
         blobs = cls(directory)
+        directory = blobs._directory
         shutil.rmtree(directory / _TEMPORARY, ignore_errors=True)
         for folder in (directory, directory / _TEMPORARY, directory / _ALGORITHM):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -68,7 +74,7 @@ class Blobs:
         for folder in (directory.parent, directory, directory / _ALGORITHM):
             flush_folder(folder)
         blobs._flushed.update(entry.name for entry in os.scandir(directory / _ALGORITHM))
-        for blob, _, size in find_blobs(directory):
+        for blob, _, size in find_blobs(blobs._given):
             blobs._sizes[blob] = size
             blobs._total_bytes += size
         return blobs
@@ -95,7 +101,7 @@ class Blobs:
     def arrivals(self) -> dict[BlobId, tuple[int, float]]:
         """Return size and time of arrival, in seconds, of every blob; looks at all files."""
         found = {}
-        for blob, path, size in find_blobs(self._directory):
+        for blob, path, size in find_blobs(self._given):
             with suppress(FileNotFoundError):  # thrown away meanwhile
                 found[blob] = (size, path.stat().st_mtime)
         return found
@@ -108,10 +114,35 @@ class Blobs:
 
     def begin(self, bytes_max: int) -> "Draft":
         """Begin a blob that comes piece by piece, of ``bytes_max`` bytes at most."""
+        return Draft(self, self._scratch(), bytes_max)
+
+    def _scratch(self) -> Path:
         with self._lock:
             self._draft_last += 1
-            number = self._draft_last
-        return Draft(self, self._directory / _TEMPORARY / str(number), bytes_max)
+            return self._directory / _TEMPORARY / str(self._draft_last)
+
+    def adopt(self, blob: BlobId, source: Path) -> bool:
+        """Link or copy a file; False if it is not that blob. ``flush_names`` makes it durable.
+
+        Raises ``StoreWriteFailed``.
+        """
+        try:
+            with source.open("rb") as file:
+                if hashlib.file_digest(file, _ALGORITHM).digest() != blob_key_bytes(blob):
+                    return False
+        except OSError:
+            return False
+        scratch, path = self._scratch(), _file_in(self._directory, blob)
+        with writing():
+            link_or_copy(source.resolve(), scratch)
+            path.parent.mkdir(mode=0o700, exist_ok=True)
+            self._count(blob, scratch.replace(path))
+        return True
+
+    def flush_names(self) -> None:
+        """Return once the names of all blobs are on the disk. Raises ``StoreWriteFailed``."""
+        with writing():
+            flush_folders(self._directory)
 
     def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes:
         """Return the bytes from ``start`` up to ``end``, without it to the last.
@@ -145,7 +176,7 @@ class Blobs:
             return b""
         try:
             with self._path(blob).open("rb") as file:
-                return file.read(size)
+                return None if self.size(blob) is None else file.read(size)
         except OSError:
             return None
 
@@ -156,16 +187,17 @@ class Blobs:
             self._total_bytes -= size or 0
             self._checked.pop(blob, None)
         with writing():
-            self._path(blob).unlink(missing_ok=True)
+            remove_file(self._given, blob, self._directory)
         return size is not None
 
     def _path(self, blob: BlobId) -> Path:
-        digits = blob_key_bytes(blob).hex()
-        return self._directory / _ALGORITHM / digits[:2] / digits[2:]
+        path = _file_in(self._directory, blob)
+        is_own = self._directory is self._given or path.exists()
+        return path if is_own else _file_in(self._given, blob)
 
-    def _place(self, draft: Path, blob: BlobId, size: int) -> None:
+    def _place(self, draft: Path, blob: BlobId) -> None:
         """Give a flushed file its name, durably."""
-        path = self._path(blob)
+        path = _file_in(self._directory, blob)
         folder = path.parent
         if folder.name not in self._flushed or not folder.exists():
             # It may be there, made by another thread that has not flushed its name yet.
@@ -174,7 +206,11 @@ class Blobs:
             self._flushed.add(folder.name)
         draft.replace(path)
         flush_folder(folder)
+        self._count(blob, path)
+
+    def _count(self, blob: BlobId, path: Path) -> None:
         status = path.stat()
+        size = status.st_size
         with self._lock:
             self._total_bytes += size - self._sizes.get(blob, 0)
             self._sizes[blob] = size
@@ -230,7 +266,7 @@ class Draft:
             return blob
         with writing():
             flush(self._file.fileno())
-            self._blobs._place(self._path, blob, self.size)
+            self._blobs._place(self._path, blob)
         return blob
 
     def discard(self) -> None:
@@ -240,17 +276,48 @@ class Draft:
             self._path.unlink(missing_ok=True)
 
 
+def has_javascript_log(folder: Path) -> bool:
+    """Tell whether ssb-db or ssb-db2 keeps its data in a folder."""
+    return any(map(os.path.isdir, (folder / "flume", folder / "db2")))
+
+
+def written_folder(directory: Path) -> Path:
+    """Return where the new blobs of a blobs folder go: there, unless it is another program's."""
+    beside = directory.parent / BESIDE_FOLDER
+    return beside if has_javascript_log(directory.parent) or beside.is_dir() else directory
+
+
+def remove_file(directory: Path, blob: BlobId, written: Path | None = None) -> None:
+    """Take a blob out of a blobs folder, whose ``written_folder`` may be known."""
+    path = _file_in(written or written_folder(directory), blob)
+    path.unlink(missing_ok=True)
+    if _file_in(directory, blob).exists():
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        path.touch(0o600)
+
+
+def _file_in(directory: Path, blob: BlobId) -> Path:
+    digits = blob_key_bytes(blob).hex()
+    return directory / _ALGORITHM / digits[:2] / digits[2:]
+
+
 def find_blobs(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:
     """Yield every blob of a blobs folder by its name alone: id, file, size."""
+    written = written_folder(directory)
+    own = {} if written is directory else {each[0]: each for each in _files(written)}
+    yield from (each for each in own.values() if each[2])
+    yield from (each for each in _files(directory) if each[0] not in own)
+
+
+def _files(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:
     folder = directory / _ALGORITHM
     for branch in os.scandir(folder) if folder.is_dir() else ():
         if not branch.is_dir():
             continue
         for entry in os.scandir(branch):
             blob = _blob_at(branch.name + entry.name)
-            status = entry.stat()
-            if blob is not None and stat.S_ISREG(status.st_mode):
-                yield blob, Path(entry.path), status.st_size
+            if blob is not None and entry.is_file():
+                yield blob, Path(entry.path), entry.stat().st_size
 
 
 def _blob_at(digits: str) -> BlobId | None:

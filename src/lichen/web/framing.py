@@ -11,6 +11,7 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
+from lichen.node.moving.predecessor import fork_warning
 from lichen.node.page import OwnVisit, Shown, Upload, Watch
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
@@ -79,6 +80,8 @@ class Framing:
         ``known``: the faces that the page has read.
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
+        warning = fork_warning(self._service) if path else None
+        notices = {"is_demo": is_demo, "fork_warning": warning and visit.words.tell(warning)}
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
@@ -89,7 +92,7 @@ class Framing:
             theme=self._choice(THEME_SETTING),
             contrast=self._choice(CONTRAST_SETTING),
             text_size=self._choice(TEXT_SIZE_SETTING),
-            state=line_state(self._service, visit.words) | {"is_demo": is_demo},
+            state=line_state(self._service, visit.words) | notices,
             message_parts=partial(message_parts, self._service),
             find_message=self._service.store.log.get,
             is_checked=self._service.store.log.is_checked,

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import gzip
 import os
+import shlex
 import shutil
 import sys
 import tempfile
@@ -18,12 +19,14 @@ from lichen.cli import settings
 from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
-from lichen.cli.session import Session, list_member, number_member, text_member, with_counts
+from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import cannot_write
+from lichen.node.logs import log
 from lichen.store.disk import flush, flush_folder
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
@@ -34,12 +37,13 @@ REFUSALS_SHOWN_MAX = 10
 @command(
     "import",
     examples=(
+        "lichen import ~/.ssb",
         "lichen import messages.jsonl.gz",
         "lichen import --no-views --wait-audit backup-*.jsonl",
         "ssb-server log | lichen import -",
         "ssh pub lichen export | lichen import -",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID, Exit.WRONG_KEY),
     sets=(*settings.COMMON, settings.VERIFY),
 )
 @click.argument("files", type=click.Path(path_type=Path), nargs=-1, required=True)
@@ -54,8 +58,19 @@ async def import_command(
     log prints them, or in one list. Gzip is recognised, and - is standard input. Messages that you
     already have are counted as duplicates. With --json, each line of output is a progress record;
     the last one of each file has "done": true.
+
+    The folder of ssb-server or another SSB app is imported whole: secret, messages, blobs,
+    addresses and settings. It is only read. After an interruption, the same command continues.
     """
-    found = [path if path == _STDIN else Path(whole_path(path, must_exist=True)) for path in files]
+    found = [
+        path if path == _STDIN else Path(whole_path(path, must_exist=not path.is_dir()))
+        for path in files
+    ]
+    named_home = session.named_home
+    for folder in filter(Path.is_dir, found):
+        from lichen.cli.commands.carrying.moving import prepare_import  # noqa: PLC0415 (slow)
+
+        session = await prepare_import(session, folder)
     request: dict[str, JsonValue] = {"noViews": no_views, "verify": session.settings.verify}
     total = _Total()
     async with session.client() as client:
@@ -69,7 +84,41 @@ async def import_command(
                     meter.show(record, str(path), total.counts["read"])
                     last = record
             total.add(last, str(path) if len(found) > 1 else "")
-    return _report_import(session.out, total, meter)
+    code = _report_import(session.out, total, meter)
+    if any(map(Path.is_dir, found)):
+        start = shlex.join(["lichen", "start", *named_home])
+        session.out.words(_("Run: {command}").format(command=start))
+    return code
+
+
+async def import_news(session: Session, folder: Path) -> None:
+    """Import what is new in the folder of a JavaScript peer; standard output stays empty."""
+    out, total, meter = session.out, _Total(), _Meter(session.out)
+    last: JsonValue = None
+    asked: JsonValue = {
+        "path": str(folder),
+        "onlyNew": True,
+        "noViews": True,
+        "verify": session.settings.verify,
+    }
+    async with session.client() as client:
+        log.to_stderr("warning", is_json=out.is_json)
+        async for last in client.source("lichen.importFile", asked):
+            if not out.is_json and not member(last, "done"):
+                meter.show(last, str(folder), 0)
+    total.add(last, "")
+    if total.counts["read"]:
+        out.words(total.summary)
+    for words in (*total.told[:REFUSALS_SHOWN_MAX], *total.notes):
+        warn_or_log(out, words)
+
+
+def warn_or_log(out: Output, words: str) -> None:
+    """Give a warning that has no record of its own: with ``--json``, in the log output."""
+    if out.is_json:
+        log.warning("moving", words=words)
+    else:
+        out.warning(words)
 
 
 _STDIN = Path("-")
@@ -91,9 +140,26 @@ class _Total:
     """What several files came to."""
 
     def __init__(self) -> None:
-        self.counts = dict.fromkeys(("read", "accepted", "duplicates", "refused", "cut"), 0)
+        names = ("read", "accepted", "duplicates", "refused", "cut")
+        self.counts = dict.fromkeys((*names, "blobs", "damagedBlobs", "addresses", "skipped"), 0)
         self.unaudited = 0
         self.told: list[str] = []
+        self.notes: list[str] = []
+        self.is_damaged = False
+
+    @property
+    def summary(self) -> str:
+        """Return the counts in words."""
+        words = _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected")
+        for name, more in {
+            "skipped": _("Messages in other formats or without their feed, left out: {skipped}"),
+            "blobs": _("Blobs: {blobs}"),
+            "damagedBlobs": _("Damaged blobs, left out: {damagedBlobs}"),
+            "addresses": _("New addresses: {addresses}"),
+        }.items():
+            if self.counts[name]:
+                words += f"\n{more}"
+        return with_counts(words, {**self.counts})
 
     def add(self, last: JsonValue, file: str) -> None:
         """Add what one file came to; ``file`` names it where there are several."""
@@ -102,6 +168,13 @@ class _Total:
         self.unaudited = int(number_member(last, "unaudited"))
         place = f"{file}: " if file else ""
         self.told += [place + _refusal_words(each) for each in list_member(last, "rejected")]
+        unreadable = list_member(last, "unreadable")
+        self.is_damaged |= bool(unreadable or self.counts["damagedBlobs"])
+        for each in unreadable[:REFUSALS_SHOWN_MAX]:
+            words = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
+            self.notes.append(with_counts(words, each, path=text_member(each, "file")))
+        for each in list_member(last, "notes"):
+            self.notes.append(WORDS.tell(parse_phrase(member(each, "phrase")) or ""))
 
 
 class _Meter:
@@ -127,10 +200,14 @@ class _Meter:
             unaudited = int(number_member(record, "unaudited"))
             if unaudited:
                 self._out.progress(_unaudited_words(unaudited))
-            else:
-                words = _("{count} messages read, {rate}/s")
-                rate = WORDS.number(round(read / self.elapsed_s))
-                self._out.progress(words.format(count=WORDS.number(read), rate=rate))
+                return
+            words = _("{count} messages read, {rate}/s")
+            if member(record, "step") == "blobs":
+                words = _("Blobs: {blobs}")
+            if member(record, "step"):
+                words += " ({percent}%)"
+            rate = WORDS.number(round(read / self.elapsed_s))
+            self._out.progress(with_counts(words, record, count=WORDS.number(read), rate=rate))
 
 
 def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
@@ -144,8 +221,7 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
                 _("and {count} more rejected").format(count=WORDS.number(refused - len(told)))
             )
         out.end_progress()
-        words = _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected")
-        out.text(with_counts(words, {**total.counts}))
+        out.text(total.summary)
         out.words(
             _("{rate} messages per second").format(rate=WORDS.number(round(read / meter.elapsed_s)))
         )
@@ -158,7 +234,9 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
             out.words(words.format(count=WORDS.number(cut)))
         elif total.unaudited:
             out.words(_unaudited_words(total.unaudited))
-    if not refused and not cut:
+        for note in total.notes:
+            out.warning(note)
+    if not refused and not cut and not total.is_damaged:
         return Exit.DONE
     is_partly = total.counts["accepted"] or total.counts["duplicates"]
     return Exit.PARTLY_DONE if is_partly else Exit.INVALID
@@ -177,7 +255,12 @@ def _refusal_words(refusal: JsonValue) -> str:
     line = int(number_member(refusal, "line"))
     author = text_member(refusal, "author")
     key = text_member(refusal, "key")
-    if line:
+    if member(refusal, "last"):
+        words = _("{author}: messages {sequence} to {last} are left to other peers to send")
+        place = with_counts(words, refusal, author=short_id(author))
+    elif member(refusal, "byte"):
+        place = with_counts(_("before byte {byte}"), refusal)
+    elif line:
         place = _("line {line}").format(line=line)
     elif author:
         sequence = int(number_member(refusal, "sequence"))

@@ -40,21 +40,8 @@ async def import_command(session: Session, secret_file: Path) -> None:
     have been asked what this key has published before. An identity that was created here and has
     published nothing is replaced; the messages stay.
     """
-    from lichen.node.home import make_private_directory, write_secret  # noqa: PLC0415 (slow)
-
-    identity = _read_secret(secret_file)
-    unused = await _set_aside(session) if session.home.secret.exists() else None
-    make_private_directory(session.home.directory)
-    write_secret(session.home, identity)
-    secret = session.home.secret
-    try:
-        status = await session.call("status")
-    except ApiError:
-        secret.unlink()
-        if unused is not None:
-            unused.replace(secret)
-        raise
-    is_guarded = bool(member(status, "isGuarded"))
+    identity, secret = read_secret(secret_file), session.home.secret
+    is_guarded = await take_identity(session, identity)
     session.out.value(
         {"id": identity.id, "secret": str(secret), "isGuarded": is_guarded}, identity.id
     )
@@ -62,6 +49,24 @@ async def import_command(session: Session, secret_file: Path) -> None:
     if is_guarded:
         session.out.words(_("Publishing waits until two peers have been asked for this feed."))
     session.out.words(_("Next: lichen start, then lichen connect ADDRESS"))
+
+
+async def take_identity(session: Session, identity: "Identity") -> bool:
+    """Make an identity that of the data directory; tell whether publishing waits."""
+    from lichen.node.home import make_private_directory, write_secret  # noqa: PLC0415 (slow)
+
+    secret = session.home.secret
+    unused = await _set_aside(session) if secret.exists() else None
+    make_private_directory(session.home.directory)
+    write_secret(session.home, identity)
+    try:
+        status = await session.call("status")
+    except ApiError:
+        secret.unlink()
+        if unused is not None:
+            unused.replace(secret)
+        raise
+    return bool(member(status, "isGuarded"))
 
 
 async def _set_aside(session: Session) -> Path:
@@ -110,7 +115,8 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     session.out.value({"isGuarded": False}, _("Publishing is allowed."))
 
 
-def _read_secret(path: Path) -> "Identity":
+def read_secret(path: Path) -> "Identity":
+    """Read the secret file of another program. Raises ApiError."""
     from lichen.feed.identity import SecretError, parse_secret_file  # noqa: PLC0415 (slow)
     from lichen.node.home import keeps_permissions  # noqa: PLC0415
 

@@ -6,9 +6,8 @@ may have been altered on its way here, and so it is audited like everything else
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator
-from contextlib import suppress
-from io import BufferedIOBase
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator
+from contextlib import aclosing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -31,6 +30,7 @@ if TYPE_CHECKING:
 REJECTED_TOLD_MAX = 100
 AUDIT_TOLD_EVERY_S = 0.5
 VERIFY = ("chain", "all")
+OLD_LOGS = (".offset", ".bipf")
 OTHER_ID = N_("the id in the file does not match the text")
 NOT_UTF_8 = N_("the text is not UTF-8; save the file as UTF-8")
 CODE_PAGE = N_(
@@ -88,25 +88,33 @@ class _Sent(msgspec.Struct):
 
 
 async def import_file(call: OwnCall) -> AsyncIterator[Item]:
-    """Import a file of messages in JSON, also gzip. Streams its progress.
+    """Import a file of messages in JSON, also gzip, or the folder or log of a JavaScript peer.
 
-    ``{path, noViews, verify: "chain" | "all", waitAudit}``
+    ``{path, noViews, verify: "chain" | "all", waitAudit, onlyNew}``. Streams its progress.
     """
     options = call.options()
     path, verify = options.get("path"), options.get("verify") or "chain"
     if not isinstance(path, str) or verify not in VERIFY:
         raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
     service = call.service
-    tally = Tally()
+    if Path(path).is_dir() or path.endswith(OLD_LOGS):  # noqa: ASYNC240 (one look)
+        from lichen.node.moving.importing import Move  # noqa: PLC0415 (it imports this module)
+
+        move = Move(service, Path(path), options)
+        tally: Tally = move.report
+        steps = move.run()
+    else:
+        tally = Tally()
+        steps = _read_and_ingest(service, Path(path), tally, verify == "all")
     fault: Exception | None = None
     cuts = service.store.log.cuts
     if options.get("noViews"):
         service.store.hold_folding(is_held=True)
-    service.store.chainer.start()
     try:
         try:
-            async for _ in _read_and_ingest(service, Path(path), tally, verify == "all"):
-                yield to_json(tally)
+            async with aclosing(steps):
+                async for _ in steps:
+                    yield to_json(tally)
         except READ_FAULTS as error:
             fault = error
         if options.get("waitAudit"):
@@ -129,40 +137,49 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
 
 async def _read_and_ingest(
     service: "Service", path: Path, tally: Tally, verifies_all: bool
-) -> AsyncIterator[None]:
-    """Read a file and have all of it decided; yields whenever the tally has grown.
+) -> AsyncGenerator[None, None]:
+    service.store.chainer.start()
+    with open_lines(path) as file:
+        batches = chain_blocks(service, read_blocks(file), tally)
+        async for _ in ingest_batches(service, batches, tally, verifies_all):
+            yield
+
+
+async def ingest_batches(
+    service: "Service", batches: AsyncIterator[Batch], tally: Tally, verifies_all: bool
+) -> AsyncIterator[Batch]:
+    """Have batches decided, and yield each one when the tally has grown by it.
 
     What was read before a fault (``READ_FAULTS``) is decided before it is raised.
     """
     loop = asyncio.get_running_loop()
     waiting: list[_Sent] = []
     fault: Exception | None = None
-    with open_lines(path) as file:
-        batches = _chain(service, file, tally)
-        while True:
-            try:
-                batch = await anext(batches, None)
-            except READ_FAULTS as error:
-                batch, fault = None, error
-            while waiting and (batch is None or len(waiting) > 1):
-                await _settle(service, waiting.pop(0), tally)
-                yield
-            if batch is None:
-                break
-            tally.read += batch.read
-            work = finish(_ingest(service, batch, verifies_all))
-            waiting.append(_Sent(loop.create_task(work), batch, service.store.log.last_no))
+    while True:
+        try:
+            batch = await anext(batches, None)
+        except READ_FAULTS as error:
+            batch, fault = None, error
+        while waiting and (batch is None or len(waiting) > 1):
+            await _settle(service, waiting[0], tally)
+            yield waiting.pop(0).batch
+        if batch is None:
+            break
+        tally.read += batch.read
+        work = finish(_ingest(service, batch, verifies_all))
+        waiting.append(_Sent(loop.create_task(work), batch, service.store.log.last_no))
     if fault is not None:
         raise fault
 
 
-async def _chain(service: "Service", file: BufferedIOBase, tally: Tally) -> AsyncIterator[Batch]:
-    """Read a file and yield what stands in it, chained, in batches.
+async def chain_blocks(
+    service: "Service", blocks: Iterator[Block], tally: Tally
+) -> AsyncIterator[Batch]:
+    """Read blocks and yield what stands in them, chained, in batches.
 
     What was read before a fault (``READ_FAULTS``) is yielded before it is raised.
     """
     loop = asyncio.get_running_loop()
-    blocks = read_blocks(file)
     under_way: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
     batch, line = Batch(), 0
     fault: Exception | None = None

@@ -174,7 +174,7 @@ class Backup:
             return hash_file(path, db.pragma("user_version"))
 
     def _copy_blob(self, path: Path) -> bool:
-        to = self._to / BLOBS_FOLDER / path.relative_to(self._directory / BLOBS_FOLDER)
+        to = self._to / BLOBS_FOLDER / path.relative_to(path.parents[2])
         to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
             link_or_copy(path, to)

@@ -22,7 +22,7 @@ import msgspec
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
-from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs, remove_file
 from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.disk import flush_folder, flush_folders, flush_wholly, link_or_copy
 from lichen.store.errors import DISK_FULL, StoreError, StoreWriteFailed, writing
@@ -180,12 +180,11 @@ class Heal:
     def _drop_blobs(self, damages: Sequence[Damage]) -> int:
         """Throw damaged blobs away: whoever has them gives them again."""
         damaged = {damage.blob for damage in damages if damage.blob is not None}
-        files = [
-            path for blob, path, _ in find_blobs(self._directory / BLOBS_FOLDER) if blob in damaged
-        ]
-        for path in files:
-            path.unlink(missing_ok=True)
-        return len(files)
+        folder = self._directory / BLOBS_FOLDER
+        found = [blob for blob, _, _ in find_blobs(folder) if blob in damaged]
+        for blob in found:
+            remove_file(folder, blob)
+        return len(found)
 
 
 def note_changed_log(path: Path, *, is_guarded: bool, is_renumbered: bool) -> None:

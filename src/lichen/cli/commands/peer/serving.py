@@ -3,9 +3,9 @@
 import asyncio
 import importlib
 import sys
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import click
 
@@ -30,56 +30,19 @@ if TYPE_CHECKING:
         "lichen start --home /tmp/second --port 8010",
         "lichen start --port 0 --json        # any free port; the first line says which",
         "lichen start --lan                  # let peers on the local network see you",
+        "lichen start --as-ssb-server        # for the programs that use ~/.ssb",
     ),
     exits=OPENS_DATA,
-    sets=settings.ALL,
+    sets=settings.START,
 )
 @click.option(
-    "--lan/--no-lan",
-    default=None,
-    help=_(
-        "Be visible on the local network, or turn local discovery off; the choice is saved. By "
-        "default, you see peers there, but they cannot see you."
-    ),
+    "--as-ssb-server",
+    is_flag=True,
+    help=_("Take the place of ssb-server: import ~/.ssb and serve the programs that use it."),
 )
-@click.option(
-    "--proxy",
-    metavar="PROXY",
-    help=_(
-        "SOCKS5 proxy for all outgoing connections: HOST:PORT, tor or off; the choice is saved."
-    ),
-)
-@click.option(
-    "--metered/--no-metered",
-    default=None,
-    help=_("Keep fewer neighbours to save data, or the usual number; the choice is saved."),
-)
-@click.option(
-    "--pubs/--no-pubs",
-    default=None,
-    help=_("Connect to pubs that people announce (the default), or not; the choice is saved."),
-)
-@click.option(
-    "--web-port",
-    type=click.IntRange(0, 65535),
-    metavar="PORT",
-    help=_("Port of the web app on this computer; default: 8990, or a free one."),
-)
-@click.option("--no-web", is_flag=True, help=_("Run without the web app."))
 @click.option("--open", "is_opened", is_flag=True, help=_("Open the web app in the browser."))
 @click.option("--verbose", "-v", is_flag=True, help=_("Also print the log output of the program."))
-def start_command(
-    session: Session,
-    *,
-    lan: bool | None,
-    proxy: str | None,
-    metered: bool | None,
-    pubs: bool | None,
-    web_port: int | None,
-    no_web: bool,
-    is_opened: bool,
-    verbose: bool,
-) -> int:
+def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, verbose: bool) -> int:
     """Run the peer: accept and keep connections and exchange messages, until Ctrl-C.
 
     Creates a data directory and an identity if there are none. Other lichen commands talk to the
@@ -88,23 +51,21 @@ def start_command(
     import msgspec  # noqa: PLC0415 (slow, and not for --help)
 
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.node.net.transports.socks import parse_proxy  # noqa: PLC0415
     from lichen.node.running import run_service  # noqa: PLC0415
+    from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
 
-    if proxy is not None:
-        parse_proxy(proxy)  # before a data directory is made
-    run = _Run(session.out, web_port, is_opened=is_opened)
+    folder = None
+    if as_ssb_server or has_javascript_log(session.home.directory):
+        from lichen.cli.commands.carrying.moving import move_in  # noqa: PLC0415
+
+        session, folder = asyncio.run(move_in(session, as_ssb_server))
+    given = session.given()
+    run = _Run(session.out, cast("int | None", given.get("web_port")), is_opened=is_opened)
     apps = all_apps()
     for missing in apps.left_out:
-        session.out.words(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
+        session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
     chosen = msgspec.structs.replace(
-        session.settings,
-        has_lan=True,
-        lan=_LAN_MODES[lan],
-        proxy=proxy,
-        is_metered=metered,
-        has_pubs=True,
-        uses_pubs=pubs,
+        session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )
     with redirect_stderr(Unhurried(sys.stderr)):
         log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
@@ -114,12 +75,9 @@ def start_command(
             apps,
             announce=run.hearing.announce,
             on_ready=run.ready,
-            face=nullcontext if no_web else run.face,
+            face=run.face if given.get("web", True) else nullcontext,
             tell=lambda words: session.out.words(WORDS.tell(words)),
         )
-
-
-_LAN_MODES: Mapping[bool | None, str | None] = {None: None, True: "announce", False: "off"}
 
 
 class _Run:
@@ -166,8 +124,10 @@ class _Run:
                 self._is_opened = False
                 link = server.open_link()
                 if not await asyncio.to_thread(open_file, link.file):
-                    out.words(_("No browser could be opened. This link works once, for a minute:"))
-                    out.words(link.url)
+                    out.warning(
+                        _("No browser could be opened. This link works once, for a minute:")
+                    )
+                    out.warning(link.url)
             yield
 
 
@@ -177,6 +137,10 @@ async def _pour(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
+    if service.predecessor or service.settings.ssb_folder:
+        from lichen.cli.commands.carrying.moving import warn_at_start  # noqa: PLC0415 (slow)
+
+        warn_at_start(out, service)
     addresses = service.doors.addresses() if service.doors is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {
@@ -187,6 +151,7 @@ async def _introduce(out: Output, service: "Service") -> None:
             "isNewIdentity": service.is_new_identity,
             "lan": service.lan.mode,
             "proxy": service.route.shown,
+            "ssbFolder": service.settings.ssb_folder,
         }
         await out.pour(json_line(started))
         return
@@ -198,6 +163,8 @@ async def _introduce(out: Output, service: "Service") -> None:
     if service.route.shown:
         rows.append((_("Proxy"), service.route.shown))
     rows.append((_("Data in"), str(service.home.directory)))
+    if service.settings.ssb_folder:
+        rows.append(("ssb-server", service.settings.ssb_folder))
     for name, value in rows:
         await out.pour(text_line(f"{name:<14} {value}"))
     if not service.is_clean_start:

@@ -1,0 +1,76 @@
+"""The folder of a JavaScript peer, usually ``~/.ssb``: where it is, and whether a server uses it.
+
+Such a server has no lock of its own, but LevelDB locks each of its indexes. Whoever holds these
+locks knows that no server runs, and keeps one from starting.
+"""
+
+import errno
+import fcntl
+import os
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+from lichen.node.errors import ApiError
+from lichen.store.blobs import has_javascript_log
+from lichen.words import N_
+
+LOGS = ("flume/log.offset", "db2/log.bipf")
+"""In this order: ssb-db2 begins with a copy of the older log, and the copy can differ."""
+CONFIG_FILE = "config"
+_LOCKS = ("flume/*/LOCK", "db2/indexes/*/LOCK", "blobs_push/LOCK")
+
+_held: set[Path] = set()
+"""Such a lock belongs to the process and ends when any descriptor of its file is closed. So the
+files of these folders must not be opened again."""
+
+
+def usual_folder() -> Path:
+    """Return the folder that programs read, by the rules of ssb-config (npm)."""
+    name = os.environ.get("ssb_appname") or "ssb"  # noqa: SIM112 (it is spelt so)
+    path = os.environ.get(f"{name}_path")
+    return Path(path).absolute() if path else Path.home() / f".{name}"
+
+
+def is_ssb_folder(folder: Path) -> bool:
+    """Tell whether JavaScript programs use a folder, or would."""
+    has_config = os.path.isfile(folder / CONFIG_FILE)  # noqa: PTH113 (False if it is closed to us)
+    is_usual = folder.name.startswith(".ssb") or folder == usual_folder()
+    return has_config or is_usual or has_javascript_log(folder)
+
+
+def log_stamps(folder: Path) -> dict[str, str]:
+    """Return for each log in a folder a text that changes whenever the log does."""
+    stamps = {}
+    for name in LOGS:
+        with suppress(OSError):
+            status = (folder / name).stat()
+            stamps[name] = f"{status.st_size} {status.st_mtime_ns}"
+    return stamps
+
+
+def in_use(folder: Path) -> ApiError:
+    """Return the fault of a folder that has a server already."""
+    return ApiError(
+        "locked",
+        N_("Another server is running on {path}.", path=folder),
+        N_("Stop it first: two programs that publish with one key split its feed for good."),
+    )
+
+
+@contextmanager
+def without_server(folder: Path) -> Iterator[None]:
+    """Keep JavaScript servers off a folder, without changing it. Raises ApiError if one runs."""
+    real = folder.resolve()
+    with ExitStack() as stack:
+        if real not in _held:
+            _held.add(real)
+            stack.callback(_held.discard, real)
+            for path in (each for pattern in _LOCKS for each in folder.glob(pattern)):
+                try:
+                    file = stack.enter_context(path.open("rb", buffering=0))
+                    fcntl.lockf(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                except OSError as error:
+                    if error.errno == errno.EAGAIN:  # else the disk has no locks
+                        raise in_use(folder) from error
+        yield
