@@ -150,6 +150,10 @@ bench-rooms: setup js ## measure rooms and invites, ssb-room in the same run
 bench-search: setup js ## measure full-text search, ssb-search2 in the same run
 	$(BIN)/python bench/search.py
 
+.PHONY: bench-api
+bench-api: setup js $(INSTALLED)/ready ## measure streams, publishing and import, ssb-server and ssb-db2 in the same run
+	$(BIN)/python bench/api.py $(PARTS)
+
 .PHONY: bench-market
 bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
 	$(BIN)/python bench/market.py
