@@ -110,7 +110,11 @@ def _start(stack: ExitStack, corpus: Path, folder: Path) -> tuple[Server, Server
         log.parent.mkdir()
         subprocess.run([install.NODE, moving.SCRIPT, corpus, log], env=environment, check=True)
     servers = (
-        Server("Lichen", ours.start_lichen("--as-ssb-server", "--home", ours.folder).popen.pid, ours.port),
+        Server(
+            "Lichen",
+            ours.start_lichen("--as-ssb-server", "--home", ours.folder).popen.pid,
+            ours.port,
+        ),
         Server("ssb-server", rival.start_ssb_server().popen.pid, rival.port),
     )
     for server in servers:

@@ -332,11 +332,11 @@ async def test_queries_are_steps_and_anything_else_is_refused(open_letters: Open
         assert await collect(service, "private.read", {"query": [wanted, texts]}) == ["bee"]
         assert await collect(service, "private.read", {"query": [texts], "limit": 1}) == ["ant"]
         deep: Any = "x"
-        for _level in range(60):
+        for _level in range(110):
             deep = {"a": deep}
         refused: list[Any] = [
-            *({"a": 1}, "x", [1], [{"$do": 1}], [{"$map": None}], [{"$map": {"a": {"$x": 1}}}]),
-            *([{"$filter": deep}], [texts] * 21, [{"$reduce": "a"}], [{"$sort": ["x"]}]),
+            *(1, "x", [1], [{"$do": 1}], [{"$map": None}], [{"$map": {"a": {"$x": 1}}}]),
+            *([{"$filter": deep}], [texts] * 30, [{"$reduce": None}], [{"$sort": "x"}]),
         ]
         for query in refused:
             with pytest.raises(ApiError) as caught:

@@ -148,7 +148,12 @@ CALLS = [
         arriving=[{"type": "linking", "deep": {"in": [TARGETS[0]]}}],
     ),
     *(Call("links2.read", asked(each, **way)) for each in LINKS for way in BOTH_WAYS),
-    Call("links2.read"),
+    Call(
+        "links2.read",
+        view=lambda items: [each for each in items if each["rel"][0] not in {"author", "previous"}],
+        why="ssb-server takes `author` and `previous` of a message that it cannot decrypt for"
+        " links. Lichen finds links only in a content.",
+    ),
     Call(
         "links2.read",
         asked(where(dest=TARGETS[1]), live=True),

@@ -14,7 +14,7 @@ from lichen.node.app import OwnCall
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored
 from lichen.node.ssb_server.query.planning import Plan
-from lichen.node.ssb_server.query.steps import Pages, Row
+from lichen.node.ssb_server.query.steps import Pages, Row, paged
 from lichen.node.ssb_server.query.tables import (
     BACKLINKS,
     LINKS,
@@ -79,31 +79,31 @@ class Reader:
             return
         low, high = order.place(self._plan.low), order.place(self._plan.high)
         for page in pages:
-            yield [
+            yield from paged(
                 self._row(message, text, added)
                 for message, text in self._decoded(page).values()
                 for place, added in order.listed(message)
                 if low <= place <= high
-            ]
+            )
 
     def _all_records(self, pages: Iterable[list[Stored]]) -> Pages:
         for page in pages:
-            yield [
+            yield from paged(
                 self._row(message, text, added)
                 for message, text in self._decoded(page).values()
                 for added in self._plan.table.additions(message)
-            ]
+            )
 
     def _from_index(self, order: Order, after: int, last: int) -> Pages:
         span = Span("", order.place(self._plan.low), order.place(self._plan.high), self._reverse)
         for hits in order.index.pages(self._store, span, after, last):
             messages = self._decoded(self._store.log.at_numbers([*{no for _, no in hits}]))
-            yield [
+            yield from paged(
                 self._row(*messages[number], added)
                 for place, number in hits
                 if number in messages  # the audit may have removed it since
                 for added in self._listed_at(order, place, messages[number][0])
-            ]
+            )
 
     def _listed_at(self, order: Order, place: object, message: Record) -> list[Record]:
         if self._plan.table is MESSAGES:

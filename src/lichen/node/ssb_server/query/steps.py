@@ -29,6 +29,7 @@ from lichen.node.ssb_server.query.values import (
     is_truthy,
     order_key,
 )
+from lichen.node.ssb_server.streams.engine import PAGE_ITEMS_MAX
 from lichen.words import N_
 
 Row = tuple[object, bytes | None]
@@ -36,8 +37,6 @@ Row = tuple[object, bytes | None]
 Pages = Iterator[list[Row]]
 Step = Callable[[Pages], Pages]
 
-PAGE_ROWS_MAX = 200
-"""Rows that are worked on at once: about two milliseconds, which other callers wait."""
 HELD_BYTES_MAX = 128 << 20
 """Estimated memory of the ``$sort`` and ``$reduce`` steps of a query; 100,000 messages fit."""
 ROW_BYTES = 200
@@ -120,7 +119,7 @@ def _reduce(reduce: Reducer, pages: Pages) -> Pages:
     if isinstance(total := finished(total), dict):
         total = [*total.values()]
     if total is not None:
-        yield from _paged((each, None) for each in (total if isinstance(total, list) else [total]))
+        yield from paged((each, None) for each in (total if isinstance(total, list) else [total]))
 
 
 def _compile_order(paths: list[JsonValue]) -> Callable[[object], bytes]:
@@ -147,11 +146,13 @@ def _sort(key_of: Callable[[object], bytes], budget: _Budget, pages: Pages) -> P
             budget.spend(sum(map(len, held[-1])))
         yield []
     held.sort(key=itemgetter(0))
-    yield from _paged((decode_text(text), text) for _, text in held)
+    yield from paged((decode_text(text), text) for _, text in held)
 
 
-def _paged(rows: Iterator[Row]) -> Pages:
-    while page := list(islice(rows, PAGE_ROWS_MAX)):
+def paged(rows: Iterator[Row]) -> Pages:
+    """Cut rows into pages, of which there is at least one."""
+    yield list(islice(rows, PAGE_ITEMS_MAX))
+    while page := list(islice(rows, PAGE_ITEMS_MAX)):
         yield page
 
 
