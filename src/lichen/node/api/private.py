@@ -1,15 +1,9 @@
 """Private messages for local programs, as the plug-in ssb-private offers them."""
 
-import asyncio
-import math
-from collections.abc import AsyncIterator, Sequence
-
-from lichen.feed.canonical import JsonValue, parse_json
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.api.queries import run_query, sort_key, take_order
-from lichen.node.api.streams import read_private
-from lichen.node.app import Encoded, Item, Method, OwnCall, answer, source
+from lichen.node.app import Encoded, Item, Method, OwnCall, answer
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_key_value
 from lichen.words import N_
@@ -45,56 +39,6 @@ async def unbox(call: OwnCall) -> Item:
     return {"key": asked.get("key"), "value": opened, "timestamp": asked.get("timestamp")}
 
 
-async def read(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the private messages that the owner can read, opened, or the answer to a ``query``.
-
-    A query is a list of steps: ``{$filter: …}``, ``{$map: …}``, ``{$reduce: …}``, and at the end
-    ``{$sort: …}``. ``limit`` is that of the answer.
-    """
-    options = call.options()
-    query, limit = options.get("query"), options.get("limit")
-    if not query:
-        async for item in read_private(call):
-            yield item
-        return
-    if not isinstance(query, list) or not isinstance(limit, int | None):
-        raise ApiError("usage", N_("query is a list of steps, and limit a whole number."))
-    steps = [*query]
-    order = take_order(steps)
-    run_query(steps, ())  # refused before anything is read
-    most = limit if limit and limit > 0 else None
-    asked: dict[str, JsonValue] = {"reverse": options.get("reverse")}
-    if order or any(isinstance(step, dict) and "$reduce" in step for step in steps):
-        found = [_plain(item) async for item in read_private(OwnCall(call.service, [asked]))]
-        answers = await asyncio.to_thread(_answer, steps, order, found, bool(asked["reverse"]))
-        for answer in answers[:most]:
-            yield answer
-        return
-    left = most or math.inf
-    asked |= {"live": options.get("live"), "old": options.get("old", True)}
-    async for item in read_private(OwnCall(call.service, [asked])):
-        for answer in run_query(steps, [_plain(item)]):
-            yield answer
-            left -= 1
-            if left <= 0:
-                return
-
-
-def _answer(
-    steps: Sequence[JsonValue],
-    order: Sequence[Sequence[str]],
-    found: list[JsonValue],
-    is_back: bool,
-) -> list[JsonValue]:
-    if order:
-        found.sort(key=sort_key(order), reverse=is_back)
-    return list(run_query(steps, found))
-
-
-def _plain(item: Item) -> JsonValue:
-    return parse_json(item) if isinstance(item, bytes) else item
-
-
 def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
     """Return what is in a private text; None if it is for others."""
     author, previous = value.get("author"), value.get("previous")
@@ -109,5 +53,4 @@ def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
 METHODS: dict[str, Method] = {
     "private.publish": answer(publish),
     "private.unbox": answer(unbox, reads="always"),
-    "private.read": source(read),
 }

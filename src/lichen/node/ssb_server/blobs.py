@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections import deque
 from collections.abc import AsyncIterator
+from concurrent.futures import ThreadPoolExecutor
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
@@ -27,17 +28,23 @@ ARRIVALS_MAX = 10_000
 async def add(call: OwnCall) -> None:
     """Store a stream of bytes, which must have the id if one is given. Nothing is pushed."""
     expected = one_id(call) if arguments(call, "id")[0] else None
-    with call.service.store.blobs.begin(ADDED_BYTES_MAX) as draft:
-        waiting = bytearray()
+    draft, waiting = call.service.store.blobs.begin(ADDED_BYTES_MAX), bytearray()
+    # One thread, so that a cancelled call does not close the file in the middle of a write.
+    thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="blob")
+    try:
         async for item in call.items:
             if not isinstance(item, bytes | str):
                 raise ApiError("usage", N_("{method} takes bytes.", method="blobs.add"))
             waiting += item.encode("utf-8", "replace") if isinstance(item, str) else item
             if len(waiting) >= WRITE_BYTES:
-                await asyncio.to_thread(draft.write, bytes(waiting))
+                await asyncio.wrap_future(thread.submit(draft.write, bytes(waiting)))
                 waiting.clear()
-        await asyncio.to_thread(draft.write, bytes(waiting))
-        blob = await asyncio.to_thread(draft.finish, expected)
+        await asyncio.wrap_future(thread.submit(draft.write, bytes(waiting)))
+        blob = await asyncio.wrap_future(thread.submit(draft.finish, expected))
+    finally:
+        discarded = thread.submit(draft.discard)
+        thread.shutdown(wait=False)
+        await asyncio.shield(asyncio.wrap_future(discarded))
     if draft.size:
         call.service.blobs.set_mark(blob, ADDED)
         call.service.blobs.report(events.BlobStored(blob, draft.size))

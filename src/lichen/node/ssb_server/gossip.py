@@ -49,7 +49,7 @@ def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
 
 
 def known_peers(service: "Service") -> dict[FeedId, Entry]:
-    """Describe every peer that has an address here or is connected, except those of messages."""
+    """Describe the peers that are saved, nearby or connected."""
     state = service.shell.brain.snapshot()
     found = {each.peer: _entry(each.peer, each.address, events.FROM_LAN) for each in state.staged}
     for saved in service.store.local.addresses():

@@ -1,0 +1,193 @@
+"""The methods of ssb-server have their effect on log, blobs and real connections."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator
+from contextlib import aclosing
+from hashlib import sha256
+from typing import Any
+
+import pytest
+
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.lab.world.peers import lab_feed_id
+from lichen.node.app import Binary, OwnCall
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.service import Service
+from lichen.node.ssb_server import gossip
+from lichen.node.ssb_server.help import COMMANDS
+from lichen.node.ssb_server.ooo import parse_answer
+from lichen.store.errors import BlobRefused
+
+POST = {"type": "post", "text": "hello"}
+
+
+async def call(service: Service, name: str, *args: Any) -> Any:
+    return await OfflineClient(service).call(name, *args)
+
+
+def stream(service: Service, name: str, *args: Any, items: Any = None) -> Any:
+    return aclosing(service.methods[name].run(OwnCall(service, args, items)))
+
+
+async def pour(service: Service, name: str, items: list[Any], *args: Any) -> None:
+    async def sent() -> AsyncIterator[Any]:
+        for item in items:
+            yield item
+
+    async with stream(service, name, *args, items=sent()) as answers:
+        await anext(answers, None)
+
+
+async def refused(words: str, service: Service, name: str, *args: Any) -> None:
+    with pytest.raises(ApiError, match=words):
+        await call(service, name, *args)
+
+
+def values(messages: list[Any]) -> list[Any]:
+    return [json.loads(each.data) for each in messages]
+
+
+def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> None:
+    async def scene() -> None:
+        own, other = author(1), author(2)
+        written = values(other.write(5))
+        async with open_peer(identity=own.identity, listens=False) as peer:
+            log = peer.store.log
+            await call(peer, "lichen.liftGuard")
+            await refused("signature", peer, "add", written[0] | {"timestamp": 5})
+            await call(peer, "add", written[0])
+            await refused("sequence", peer, "add", *values(author(2).write(1, POST)))
+            await refused("own feed", peer, "add", *values(own.write(1)))
+            with pytest.raises(ApiError, match="own feed"):
+                await pour(peer, "createWriteStream", [7, *values(own.messages), *written])
+            assert (log.clock(), log.forked()) == ({other.id: 5}, set())
+            keys = [each.key for each in other.messages]
+            assert (await call(peer, "get", 2))["key"] == keys[1]
+            contact = {"type": "contact", "contact": other.id}
+            await call(peer, "publish", contact | {"following": True})
+            await refused("Block it first", peer, "del", other.id)
+            await call(peer, "publish", contact | {"blocking": True})
+            await asyncio.wrap_future(peer.store.wait_folded())
+            await refused("own feed", peer, "del", own.id)
+            await refused("newest", peer, "del", keys[0])
+            await call(peer, "del", keys[4])
+            assert await call(peer, "del", other.id) == keys[:4]
+        async with open_peer(listens=False) as peer:
+            assert (await call(peer, "publish", POST))["value"]["sequence"] == 3
+            assert peer.store.log.clock() == {own.id: 3}
+            async with stream(peer, "messagesByType", "post") as posts:
+                assert len([each async for each in posts]) == 1
+
+    asyncio.run(scene())
+
+
+def test_blobs_are_stored_whole_or_not_at_all(open_peer: Any) -> None:
+    async def scene() -> None:
+        piece = Binary(b"x" * 100_000)
+        blob = blob_id_from_bytes(sha256(piece * 60).digest())
+        async with open_peer() as peer, stream(peer, "blobs.ls", {"live": True}) as listed:
+            assert await anext(listed) == {"sync": True}
+            with pytest.raises(BlobRefused, match="belongs to"):
+                await pour(peer, "blobs.add", [piece], blob)
+            with pytest.raises(ApiError, match="takes bytes"):
+                await pour(peer, "blobs.add", [piece, {}])
+            assert not [*peer.home.directory.glob("blobs/*/*")]
+            await pour(peer, "blobs.add", [piece] * 60, None)
+            assert await anext(listed) == blob
+            assert await peer.blobs.read(blob) == piece * 60
+            assert not peer.store.local.pushes()
+        assert not peer.shell.blob_listeners
+
+    asyncio.run(scene())
+
+
+def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with open_peer("a") as one, open_peer("b") as other:
+            feed, log = other.keyring.id, one.store.log
+            made = await call(other, "publish", {**POST, "recps": [feed]})
+            await call(other, "replicate.block", feed, one.keyring.id, True)
+            await call(one, "replicate.request", feed)
+            await call(one, "gossip.connect", f"127.0.0.1:{other.doors.port}:{feed}")
+            sessions = one.shell.brain.ebt_sessions
+            await until(lambda: any(each.claims.get(feed) == -1 for each in sessions()))
+            assert log.received(feed) == 0
+            await call(other, "replicate.block", feed, one.keyring.id, False)
+            await until(lambda: log.received(feed))
+            assert (await call(one, "ebt.peerStatus", feed))["peers"][feed]["seq"] == 1
+            assert (await call(one, "status"))["gossip"][feed]["state"] == "connected"
+
+            key = (await call(other, "get", {"id": made["key"], "private": True}))["unbox"]
+            assert await call(one, "get", {"id": made["key"], "private": True}) == made["value"]
+            assert (await call(one, "get", f"{made['key']}?unbox={key}"))["content"]["text"]
+
+            first = sessions()[0].connection
+            await call(one, "gossip.reconnect")
+            await until(lambda: any(each.connection != first for each in sessions()))
+            await call(one, "gossip.disconnect", feed)
+            assert "state" not in await call(one, "gossip.get", feed)
+            assert await call(one, "gossip.connect", feed) == {"id": feed}
+            await call(one, "gossip.remove", feed)
+            assert not one.store.local.addresses()
+            await call(one, "replicate.request", feed, False)
+            assert feed not in one.shell.brain.wanted()
+
+    asyncio.run(scene())
+
+
+def test_an_invite_works_as_often_as_it_says(open_peer: Any) -> None:
+    async def scene() -> None:
+        async with open_peer("host") as host, open_peer("guest", allows_loopback=True) as guest:
+            code = await call(host, "invite.create", {"uses": 2})
+            published = await call(guest, "invite.accept", code)
+            assert [each["value"]["content"]["type"] for each in published] == ["contact", "pub"]
+            (given,) = await call(host, "invite.list")
+            await host.friend_links.use(given["id"], guest.keyring.id)
+            await host.friend_links.use(given["id"], lab_feed_id(1))
+            with pytest.raises(ApiError, match="has been used"):
+                await host.friend_links.use(given["id"], lab_feed_id(2))
+            followed = await call(host, "friends.get", {"source": host.keyring.id})
+            assert followed == {guest.keyring.id: True, lab_feed_id(1): True}
+            assert not COMMANDS.keys() - host.methods.keys()
+
+    asyncio.run(scene())
+
+
+def test_only_the_true_message_is_taken_out_of_order(open_peer: Any, author: Any) -> None:
+    async def scene() -> None:
+        other = author(2)
+        first, second = values(other.write(2, {"type": "post", "text": "A"}))
+        key = other.messages[1].key
+        same_id = second | {"content": {"type": "post", "text": "Ł"}}
+        async with open_peer(listens=False) as peer:
+            for wrong in ({key: first}, {key: same_id}, {key: -2}, {}, [], None):
+                assert parse_answer(peer, key, json.dumps(wrong).encode()) is None
+            assert parse_answer(peer, key, json.dumps({key: second}).encode())
+            await call(peer, "publish", {"type": "contact", "contact": other.id, "blocking": True})
+            assert parse_answer(peer, key, json.dumps({key: second}).encode()) is None
+
+    asyncio.run(scene())
+
+
+def test_pings_take_turns(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(gossip, "PING_S", 0.001)
+
+    async def scene() -> None:
+        is_pinged = asyncio.Event()
+
+        async def program() -> AsyncIterator[int]:
+            yield 1
+            await is_pinged.wait()
+            yield 2
+
+        async with (
+            open_peer(listens=False) as peer,
+            stream(peer, "gossip.ping", items=program()) as times,
+        ):
+            assert [type(await anext(times)) for _ in range(2)] == [int, int]
+            is_pinged.set()
+            assert [each async for each in times] == []
+
+    asyncio.run(scene())
