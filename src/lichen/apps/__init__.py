@@ -17,6 +17,7 @@ PACKAGES: Sequence[str] = (
     "lichen.apps.moderation",
     "lichen.apps.git",
     "lichen.apps.market",
+    "lichen.apps.mirror",
     # One line for each app that comes with Lichen.
 )
 

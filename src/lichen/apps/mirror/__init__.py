@@ -1,0 +1,1 @@
+"""A mirror: feeds and their blobs are kept available beyond the own follows."""

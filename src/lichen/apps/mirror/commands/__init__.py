@@ -1,0 +1,9 @@
+"""The mirror in a terminal."""
+
+from lichen.cli.app import Commands
+from lichen.cli.words import _
+
+SUMMARY = _("Keep feeds and their files available for others.")
+COMMANDS = Commands(
+    {_("Peer and connections"): {"mirror": ("mirror", SUMMARY)}}, lines={"mirror": "mirror"}
+)

@@ -1,0 +1,149 @@
+"""``mirror``: add, remove, list, publish, copies and quota."""
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+import click
+
+from lichen.apps.mirror import telling
+from lichen.apps.mirror.commands import SUMMARY
+from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX
+from lichen.cli.app import Content, Naming
+from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.exits import Exit
+from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.rendering import indented, local_time
+from lichen.cli.session import Session, member
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+
+EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
+MEGABYTE = 10**6
+MEGABYTES = click.IntRange(0, BYTES_MAX // MEGABYTE)
+people_argument = click.argument("who", metavar="ID...", nargs=-1, required=True)
+list_option = click.option(
+    "--list", "is_list", is_flag=True, help=_("The list that they publish, with its later changes.")
+)
+
+
+@command(
+    "add", examples=("lichen mirror add @anna @bo", "lichen mirror add --list @anna"), exits=EXITS
+)
+@people_argument
+@list_option
+async def add_command(session: Session, who: Sequence[str], is_list: bool) -> None:
+    """Fetch and serve feeds while the peer runs. Nothing is published."""
+    await _change(session, "mirror.add", who, is_list=is_list)
+
+
+@command("remove", examples=("lichen mirror remove @bo",), exits=EXITS)
+@people_argument
+@list_option
+async def remove_command(session: Session, who: Sequence[str], is_list: bool) -> None:
+    """Stop mirroring feeds. Their messages stay on the disk."""
+    await _change(session, "mirror.remove", who, is_list=is_list)
+
+
+async def _change(session: Session, method: str, who: Sequence[str], *, is_list: bool) -> None:
+    async with session.client() as client:
+        ids: list[JsonValue] = [await resolve(client, each, FEED) for each in who]
+        answer = await client.call(method, {"ids": ids, "list": is_list})
+    same = _("Nothing to change; nothing was published.")
+    session.out.value(answer, _("Your choice is saved.") if member(answer, "changed") else same)
+
+
+@command("list", examples=("lichen mirror list", "lichen mirror list @anna"), exits=EXITS)
+@click.argument("who", metavar="[ID]", required=False)
+async def list_command(session: Session, who: str | None) -> None:
+    """Show what is mirrored here, or somebody's published list."""
+    async with session.client() as client:
+        owner, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        entries: list[Any] = [each async for each in client.source("mirror.list", {"id": owner})]
+        status: Any = {"lists": []} if owner else await client.call("mirror.quota")
+        await names.learn(entry["id"] for entry in entries)
+    for entry in entries:
+        feed, source, lines = entry["id"], entry["listedBy"], telling.entry_lines(WORDS, entry)
+        lines[0] += f" · {telling.copies_text(WORDS, entry['copies'])}"
+        if feed in status["lists"]:
+            lines.append(_("You follow their list."))
+        elif source in status["lists"]:
+            lines.append(_("From the list of {name}").format(name=names.name(source)))
+        # The beginning of an id finds only feeds that have messages here.
+        title = names.name(feed) if entry["size"] else feed
+        session.out.value(entry, "\n".join([title, *map(indented, lines)]))
+    session.out.flush()
+    if not entries:
+        session.out.words(_("No feeds are listed."))
+    if not owner:
+        session.out.words("\n".join(telling.status_lines(WORDS, status)))
+
+
+@command(
+    "publish",
+    examples=("lichen mirror publish --dry-run", "lichen mirror publish --daily"),
+    exits=EXITS,
+)
+@click.option(
+    "--daily/--no-daily", default=None, help=_("Also publish changes once a day, or only end that.")
+)
+@click.option("--dry-run", is_flag=True, help=_("Show what would be published."))
+async def publish_command(session: Session, daily: bool | None, dry_run: bool) -> None:
+    """Tell everybody which feeds you mirror, and how much of each."""
+    async with session.client() as client:
+        done: Any = await client.call("mirror.publish", {"daily": daily, "dryRun": dry_run})
+    if dry_run:
+        lines = [json.dumps(content, indent=2) for content in done["contents"]]
+    elif daily is False:
+        lines = [_("Your choice is saved.")]
+    else:
+        lines = [*done["keys"], _("The published list is up to date.")]
+        lines += [_("Changes are published once a day.")] if done["daily"] else []
+    session.out.value(done, "\n".join(lines) or _("Nothing to change; nothing was published."))
+
+
+@command("copies", examples=("lichen mirror copies", "lichen mirror copies @anna"), exits=EXITS)
+@click.argument("who", metavar="[ID]", required=False)
+async def copies_command(session: Session, who: str | None) -> None:
+    """Show who holds a copy of your feed, or of another one."""
+    async with session.client() as client:
+        feed, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        copies: Any = await client.call("mirror.copies", {"id": feed})
+        await names.learn(holder["id"] for holder in copies["holders"])
+    lines = [telling.copies_text(WORDS, copies)]
+    for each in copies["holders"]:
+        parts = names.name(each["id"]), telling.messages_text(WORDS, each), local_time(each["time"])
+        lines.append(indented("  ".join(parts)))
+    session.out.value(copies, "\n".join(lines))
+    session.out.flush()
+    session.out.words(_("Copies elsewhere are claims from published lists. They are not verified."))
+
+
+@command("quota", examples=("lichen mirror quota --total 20000 --per-feed 500",), exits=EXITS)
+@click.option("--total", type=MEGABYTES, metavar="MB", help=_("Megabytes in total"))
+@click.option("--per-feed", type=MEGABYTES, metavar="MB", help=_("Megabytes per feed"))
+@click.option("--feeds", type=click.IntRange(0, FEEDS_MAX), metavar="N", help=_("Number of feeds"))
+async def quota_command(
+    session: Session, total: int | None, per_feed: int | None, feeds: int | None
+) -> None:
+    """Show or set how much the mirror may store."""
+    sizes = {"total": total and total * MEGABYTE, "perFeed": per_feed and per_feed * MEGABYTE}
+    async with session.client() as client:
+        status: Any = await client.call("mirror.quota", {**sizes, "feeds": feeds})
+    session.out.value(status, "\n".join(telling.status_lines(WORDS, status)))
+
+
+def mirror_line(_content: Content, _author: str, _names: Naming) -> str:
+    """Tell that somebody has changed their list."""
+    return _("updates their list of mirrored feeds")
+
+
+_COMMANDS = (
+    add_command,
+    remove_command,
+    list_command,
+    publish_command,
+    copies_command,
+    quota_command,
+)
+mirror_command = section("mirror", SUMMARY, *_COMMANDS)

@@ -1,0 +1,66 @@
+"""What each author last said about keeping a feed.
+
+``{type: "mirror", feeds: {ID: N}, copies: {ID: N}}`` changes the author's list: N messages of that
+feed are held, and null takes it off. ``copies`` are held for the lists of others; who follows this
+list does not take them over. swarmbot's ``{type: "bot.mirror", id}`` and ``bot.unmirror`` list a
+feed without claiming a copy.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+import apsw
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.people.rules import believable_ms
+from lichen.store.views import FoldRow
+from lichen.words import N_
+
+TYPE = "mirror"
+HELD_MAX = 2**30 - 1
+"""Messages: the longest feed that peers can tell each other of."""
+_SWARMBOT = {"bot.mirror": 0, "bot.unmirror": None}
+_SET = """
+INSERT INTO mirror_lists VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
+SET held = excluded.held, is_listed = excluded.is_listed, sequence = excluded.sequence,
+    said_ms = excluded.said_ms
+WHERE excluded.sequence > sequence
+"""
+
+
+def changes_in(content: Mapping[str, JsonValue]) -> Iterator[tuple[FeedId, int | None, bool]]:
+    """Yield feed, messages held and whether it is listed; malformed entries are left out."""
+    kind = str(content.get("type"))
+    if kind in _SWARMBOT:
+        content = {"feeds": {str(content.get("id")): _SWARMBOT[kind]}}
+    for member in ("feeds", "copies"):
+        entries = content.get(member)
+        for feed, held in entries.items() if isinstance(entries, dict) else ():
+            if is_feed_id(feed) and held is None:
+                yield feed, None, False
+            elif is_feed_id(feed) and type(held) is int and 0 <= held <= HELD_MAX:
+                yield feed, held, member == "feeds"
+
+
+class ListsView:
+    """One row for each author and feed; ``held`` is null once the feed was taken off."""
+
+    name = "mirror_lists"
+    title = N_("Mirror")
+    version = 1
+    types = frozenset({TYPE, *_SWARMBOT})
+    schema = """
+    CREATE TABLE mirror_lists(
+        owner TEXT NOT NULL, feed TEXT NOT NULL, held INTEGER, is_listed INTEGER NOT NULL,
+        sequence INTEGER NOT NULL, said_ms REAL NOT NULL,
+        PRIMARY KEY (owner, feed)) STRICT, WITHOUT ROWID;
+    CREATE INDEX mirror_lists_by_feed ON mirror_lists(feed);
+    """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Take over what authors say later than what is there."""
+        for row in rows:
+            said_ms = believable_ms(row.timestamp, row.received_ms)
+            for change in changes_in(row.content) if isinstance(row.content, dict) else ():
+                db.execute(_SET, (row.feed, *change, row.sequence, said_ms))

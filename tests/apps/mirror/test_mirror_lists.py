@@ -1,0 +1,172 @@
+"""Lists, copies, pages and commands of a mirror without a network."""
+
+import asyncio
+import json
+import time
+from pathlib import Path
+from typing import Any
+
+import apsw
+import pytest
+from commanding import run_command
+
+from lichen.apps.mirror import lists
+from lichen.apps.mirror.app import APP, mirroring
+from lichen.apps.mirror.keeper import Keeper
+from lichen.apps.mirror.view import HELD_MAX, ListsView
+from lichen.feed.message import MsgId
+from lichen.lab.world.peers import lab_feed_id
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+from lichen.store.log import Log
+from lichen.store.views import FoldRow
+
+A, B, C = sorted(map(lab_feed_id, range(3)))
+
+
+async def states(house: Any) -> dict[str, str]:
+    entries: Any = OfflineClient(house.service).source("mirror.list")
+    found = {each["id"]: each["state"] async for each in entries}
+    kept = {feed for feed, state in found.items() if state not in {"blocked", "no-place"}}
+    assert set(house.service.shell.brain.wanted()) == {house.own, *kept}
+    return found
+
+
+def test_lists_fold_alike_in_any_order() -> None:
+    contents: list[Any] = [
+        {"feeds": {A: 1, B: 2, "@no": 3}, "copies": [C]},
+        {"type": "bot.unmirror", "id": B},
+        {"type": "bot.mirror", "id": C},
+        {"copies": {A: 4}},
+        {"feeds": {A: True, B: -1, C: 2**70}},
+    ]
+    rows = [FoldRow(n, MsgId(""), A, n, 0, 0, each, "mirror") for n, each in enumerate(contents)]
+    for order in (rows, rows[::-1] * 2):
+        db = apsw.Connection("")
+        db.execute(ListsView.schema)
+        ListsView().fold(db, order)
+        found = db.execute("SELECT feed, held, is_listed FROM mirror_lists ORDER BY 1").fetchall()
+        assert found == [(A, 4, 0), (B, None, 0), (C, 0, 1)]
+
+
+def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bo = writer(1), writer(2)
+        anna.write(type="mirror", feeds={B: 0, bo.id: 1, house.own: 0}, copies={C: 1})
+        bo.write(type="mirror", feeds={C: 0})
+        await house.receive(anna, bo)
+        await house.call("mirror.quota", {"feeds": 3})
+        await house.call("mirror.add", {"ids": [anna.id], "list": True})
+        anna.write(type="mirror", feeds={A: 0})
+        await house.receive(anna)
+        assert await states(house) == {anna.id: "kept", bo.id: "kept", B: "waiting", A: "no-place"}
+        await house.call("moderation.block", {"id": B, "private": True})
+        bo.write(type="contact", contact=house.own, blocking=True)
+        await house.receive(bo)
+        assert await states(house) == {
+            anna.id: "kept",
+            bo.id: "blocked",
+            B: "blocked",
+            A: "waiting",
+        }
+        for method, feed in (("add", B), ("remove", A)):
+            with pytest.raises(ApiError) as refused:
+                await house.call(f"mirror.{method}", {"ids": [feed]})
+            assert refused.value.slug == "refused"
+        anna.write(type="mirror", feeds=dict.fromkeys([A, B, bo.id]))
+        await house.receive(anna)
+        former = sum(len(message.data) for message in bo.messages)
+        await house.call("mirror.quota", {"total": former, "feeds": 1})
+        assert await states(house) == {anna.id: "full"}
+        restarted = Keeper(house.service.peer_for(APP.name))
+        await restarted.look()
+        assert restarted.former_bytes() == former
+
+    visit(scene)
+
+
+@pytest.mark.usefixtures("paused_audit")
+def test_an_unchecked_message_lists_nothing(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        anna.write(type="mirror", feeds={A: 0})
+        for _ in range(40):
+            anna.write(type="post", text="later")
+        await house.receive_unfolded(anna, verifies_all=False)
+        await house.receive()
+        await house.call("mirror.add", {"ids": [anna.id], "list": True})
+        assert await states(house) == {anna.id: "kept"}
+
+    visit(scene)
+
+
+def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        author, whole, behind, empty, old, blocked, stranger = people = [*map(writer, range(1, 8))]
+        author.write(type="post", text="one")
+        claims = {author: 1, whole: 2, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
+        for each, held in claims.items():
+            said_ms = int(time.time()) * 1000 - (each is old) * 91 * lists.DAY_MS
+            each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
+        await house.call("mirror.add", {"ids": [each.id for each in people[:-1]]})
+        await house.call("moderation.block", {"id": blocked.id})
+        await house.receive(*people)
+        copies = await house.call("mirror.copies", {"id": author.id})
+        assert {each["id"] for each in copies["holders"]} == {house.own, whole.id, behind.id}
+        page = await house.get(f"/mirror/{segment_of(author.id)}")
+        assert "Copies: 3, up to date: 2" in page.text
+        thread = await house.get(f"/thread/{segment_of(whole.messages[0].key)}")
+        assert f'href="/mirror/{segment_of(whole.id)}"' in thread.text
+
+    visit(scene)
+
+
+def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scene(house: Any) -> None:
+        feeds, audited = [*map(lab_feed_id, range(100))], Log.audited
+        monkeypatch.setattr(Log, "audited", lambda log, feed: audited(log, feed) or HELD_MAX)
+        await house.call("mirror.add", {"ids": feeds})
+        for options, count in (({"dryRun": True}, 0), ({"daily": False}, 0), ({}, 2), ({}, 0)):
+            assert len((await house.call("mirror.publish", options))["keys"]) == count
+        assert (await house.get("/mirror?after=80")).text.count('value="remove"') == 20
+        await house.call("mirror.publish", {"daily": True})
+        await house.call("mirror.remove", {"ids": [A]})
+        peer, growth = house.service.peer_for(APP.name), house.service.hub.growth()
+        peer.set_note("published", 1)
+        async with mirroring(peer), asyncio.timeout(60):
+            await growth.wait()
+        assert house.own_messages()[2:] == [{"type": "mirror", "feeds": {A: None}}]
+        monkeypatch.setattr(lists, "RENEW_MS", -60_000)
+        assert len((await house.call("mirror.publish"))["keys"]) == 2
+
+    visit(scene)
+
+
+def test_forms_keep_what_was_refused(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        assert (await house.post("/mirror", {"act": "add", "who": f" “{A}” "})).status_code == 303
+        assert (await house.post("/mirror", {"act": "quota", "feeds": "1"})).status_code == 303
+        for act, field, value in (
+            *(("add", "who", who) for who in ("nobody", house.own, B)),
+            *(("quota", "total", size) for size in ("-1", "1.5", "9" * 15)),
+        ):
+            refused = await house.post("/mirror", {"act": act, field: value})
+            assert (refused.status_code, f'value="{value}"' in refused.text) == (400, True)
+        assert await states(house) == {A: "waiting"}
+
+    visit(scene)
+
+
+def test_commands_work_without_a_running_peer(tmp_path: Path) -> None:
+    def mirror(*arguments: str) -> str:
+        done = run_command(tmp_path, "mirror", *arguments)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    mirror("add", A, B)
+    mirror("remove", B)
+    assert "of 5 MB" in mirror("quota", "--total", "5")
+    assert json.loads(mirror("publish", "--dry-run")) == {"type": "mirror", "feeds": {A: 0}}
+    assert "No peer has sent this feed yet." in mirror("list")
+    assert json.loads(mirror("copies", A, "--json"))["count"] == 0
