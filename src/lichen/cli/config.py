@@ -71,11 +71,17 @@ def read_config(directory: Path, warn: Callable[[str], None]) -> dict[str, objec
     return values
 
 
-def change_config(directory: Path, changes: Mapping[str, Plain]) -> None:
-    """Set values by name; None removes one. Raises ApiError."""
+def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool = True) -> None:
+    """Set values by name; None removes one. Not ``adds``: only if it is there. Raises ApiError."""
     path = Path(os.path.realpath(config_path(directory)))  # a link to the file stays a link
     try:
-        if not path.exists() and all(value is None for value in changes.values()):
+        there = set(map(name_of, _parse(path, _read(path))))
+        changes = {
+            name: value
+            for name, value in changes.items()
+            if name in there or (adds and value is not None)
+        }
+        if not changes:
             return
         make_folder(path.parent)
         with _locked(path.parent):

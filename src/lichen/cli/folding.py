@@ -15,7 +15,7 @@ async def tell_missing(out: Output, client: "Client") -> None:
     """Say what the answer of a command does not hold yet; nothing where it holds all."""
     behind = await client.call("lichen.folding")
     if behind is not None:
-        out.words(_("Still indexing: {progress}").format(progress=progress_words(behind)))
+        out.warning(_("Still indexing: {progress}").format(progress=progress_words(behind)))
 
 
 def progress_words(behind: JsonValue) -> str:

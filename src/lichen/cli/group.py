@@ -10,6 +10,12 @@ from lichen.cli.tree import find_command, whole_tree
 from lichen.cli.words import _
 
 START = "start"
+EXAMPLES = (
+    "lichen                          # be a peer: the same as lichen start",
+    'lichen post "Hello, neighbours"',
+    "lichen connect net:192.0.2.7:8008~shs:KEY",
+    "lichen log --follow",
+)
 
 
 class LichenGroup(click.Group):
@@ -46,12 +52,7 @@ class LichenGroup(click.Group):
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples first."""
         with formatter.section(_("Examples")):
-            for example in (
-                "lichen                          # be a peer: the same as lichen start",
-                'lichen post "Hello, neighbours"',
-                "lichen connect net:192.0.2.7:8008~shs:KEY",
-                "lichen log --follow",
-            ):
+            for example in EXAMPLES:
                 formatter.write(f"{'':{formatter.current_indent}}{example}\n")
         formatter.write_paragraph()
         super().format_help(ctx, formatter)

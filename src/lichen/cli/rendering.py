@@ -88,10 +88,14 @@ def render_head(item: JsonValue, names: Names, out: Output) -> str:
     return _render_head(item, what_words(item, names), names, out)
 
 
-def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
-    written_ms = believable_ms(
+def written_ms(item: JsonValue) -> float:
+    """Return the time that is shown for a ``{key, value, timestamp}``."""
+    return believable_ms(
         number_member(item, "value", "timestamp"), number_member(item, "timestamp")
     )
+
+
+def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
     notes = {
         _("not checked yet"): member(item, "audited") is False,
         _("edited"): member(item, "edited"),
@@ -100,7 +104,7 @@ def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
     }
     return "  ".join(
         [
-            out.style(local_time(written_ms), "dim"),
+            out.style(local_time(written_ms(item)), "dim"),
             *(out.style(note, "dim") for note, is_so in notes.items() if is_so),
             out.style(names.name(text_member(item, "value", "author")), "bold"),
             clean_line(words),

@@ -68,8 +68,8 @@ class Session:
         """Change a setting in the config file if it is there, so that no start undoes a choice."""
         from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
 
-        if value is not None and self.configured(self.home).get(name, value) != value:
-            change_config(self.home.directory, {name: value})
+        if value is not None:
+            change_config(self.home.directory, {name: value}, adds=False)
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return what is set for a run in a data directory. Raises ApiError."""

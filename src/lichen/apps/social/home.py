@@ -1,6 +1,10 @@
 """Home and channels for local programs, and subscribing as Patchwork and Manyverse do."""
 
 import asyncio
+from collections.abc import Callable
+from functools import partial
+
+import msgspec
 
 from lichen.apps.social.publishing import Options, Published, acting, folded, publish
 from lichen.apps.social.reading import cards, channels, timeline
@@ -19,22 +23,25 @@ LIMIT_DEFAULT = 12
 
 
 async def home(call: Call) -> JsonValue:
-    """Return a page of Home: ``{show, hidden, limit, before}``; see docs/using.md."""
+    """Return a page of Home: ``{show, hidden, limit, before, since}``; see docs/using.md."""
     peer, options = call.peer, call.options()
     show = options.get("show") or ALL
     if show not in FILTERS:
         raise ApiError("usage", N_("The kind is one of: {kinds}.", kinds=", ".join(FILTERS)))
     await folded(peer, "contacts")
     circle = await asyncio.to_thread(circle_of, peer, peer.id)
-    page = await asyncio.to_thread(
+    before, limit = _number(options, "before"), _number(options, "limit") or LIMIT_DEFAULT
+    read = partial(
         timeline.home_page,
         peer,
         peer.id,
-        before=_number(options, "before"),
-        limit=_number(options, "limit") or LIMIT_DEFAULT,
         circle=circle.showing_all() if options.get("hidden") else circle,
         show=str(show),
     )
+    if isinstance(since_ms := options.get("since"), int | float):
+        page = await _page_since(peer, read, since_ms, before, limit)
+    else:
+        page = await asyncio.to_thread(read, before=before, limit=limit)
     causes = cards.causes_on(circle, page)
     threads: list[JsonValue] = [
         {
@@ -49,6 +56,24 @@ async def home(call: Call) -> JsonValue:
         for card in page.cards
     ]
     return {"threads": threads, "olderBefore": page.older_before}
+
+
+async def _page_since(
+    peer: Peer, read: Callable[..., cards.Timeline], since_ms: float, before: int | None, limit: int
+) -> cards.Timeline:
+    """Return the threads with a post from a time on. What was received earlier is not read."""
+    last_old_no = peer.log.last_no_at(since_ms - 1)
+    found: list[cards.Card] = []
+    while True:
+        page = await asyncio.to_thread(read, before=before, limit=max(limit, LIMIT_DEFAULT))
+        for card in page.cards:
+            posts = (each for each in (card.root, *card.replies) if isinstance(each, Entry))
+            if card.newest_no > last_old_no and any(each.shown_ms >= since_ms for each in posts):
+                found.append(card)
+        before = page.older_before
+        if len(found) > limit or before is None or before <= last_old_no:
+            older = found[limit - 1].newest_no if len(found) > limit else None
+            return msgspec.structs.replace(page, cards=tuple(found[:limit]), older_before=older)
 
 
 async def list_channels(call: Call) -> JsonValue:

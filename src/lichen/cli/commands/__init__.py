@@ -54,6 +54,13 @@ COMMANDS = Commands(
         },
         _("More"): {
             "help": ("topics", _("Explain a command or a topic.")),
+            "config": ("scripting.configuring", _("Show or change settings.")),
+            "paths": ("scripting.configuring", _("Print where the files of Lichen are.")),
+            "completion": (
+                "scripting.completing",
+                _("Print the script for tab completion in a shell."),
+            ),
+            "man": ("scripting.manual", _("Print or install manual pages.")),
             "demo": ("peer.demo", _("Try Lichen among simulated neighbours.")),
             "lab": ("laboratory", _("Experiments, published tables, test data.")),
         },

@@ -150,7 +150,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
         if member(last, "isPeerBack") is True:
             session.out.words(_("The peer is running again."))
         elif member(last, "isPeerBack") is False:
-            session.out.words(_("The peer has not resumed. Start it: lichen start"))
+            session.out.warning(_("The peer has not resumed. Start it: lichen start"))
     if not list_member(report, "damages"):
         return Exit.DONE
     if healed is None:
@@ -201,9 +201,9 @@ def _show_healed(out: Output, healed: JsonValue) -> None:
     if member(healed, "are_views_dropped"):
         out.words(_("The peer rebuilds the views."))
     if text_member(healed, "kept"):
-        out.words(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
+        out.warning(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
     if member(healed, "is_guarded"):
-        out.words(
+        out.warning(
             _("Publishing waits until two peers have been asked for newer messages of yours.")
         )
 
@@ -265,9 +265,9 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
     out.text(with_counts(words, member(last, "manifest"), path=dest))
     if with_secret:
-        out.words(_("Your key is in it: whoever can read this backup can write as you."))
+        out.warning(_("Your key is in it: whoever can read this backup can write as you."))
     else:
-        out.words(
+        out.warning(
             _("Your key is not in it. Keep a copy elsewhere: {path}").format(
                 path=session.home.secret
             )
@@ -301,7 +301,7 @@ async def restore_command(session: Session, src: Path) -> int:
         words = _("Restored to {path}: messages {messages}, feeds {feeds}")
         out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
         if damaged:
-            out.words(
+            out.warning(
                 ngettext(
                     "{n} damaged picture was left out; it will be fetched again.",
                     "{n} damaged pictures were left out; they will be fetched again.",
@@ -309,26 +309,26 @@ async def restore_command(session: Session, src: Path) -> int:
                 ).format(n=WORDS.number(damaged))
             )
         if missing:
-            out.words(
+            out.warning(
                 ngettext(
                     "{n} picture is missing from the backup; it will be fetched again.",
                     "{n} pictures are missing from the backup; they will be fetched again.",
                     missing,
                 ).format(n=WORDS.number(missing))
             )
-            out.words(
+            out.warning(
                 _(
                     "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
                 ).format(path=src / "blobs")
             )
         if not member(last, "manifest", "has_secret"):
-            out.words(
+            out.warning(
                 _("Your key was not in it. Put your copy here: {path}").format(
                     path=text_member(last, "secret")
                 )
             )
-        out.words(
+        out.warning(
             _("Publishing waits until two peers have been asked for newer messages of yours.")
         )
-        out.words(_("Never start the old peer again: one identity on one device."))
+        out.warning(_("Never start the old peer again: one identity on one device."))
     return Exit.PARTLY_DONE if damaged or missing else Exit.DONE

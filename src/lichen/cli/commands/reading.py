@@ -10,8 +10,9 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
-from lichen.cli.rendering import show_messages
+from lichen.cli.rendering import show_messages, written_ms
 from lichen.cli.session import Session, member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
@@ -26,7 +27,7 @@ ARRIVALS_WAITING_MAX = 1000
 @command(
     "log",
     examples=(
-        "lichen log --limit 100",
+        "lichen log --since 2d --limit 100",
         "lichen log --type post --before 1764136800000",
         "lichen log --follow --type post",
         "lichen log --author @anna --json | jq -r .value.content.text",
@@ -57,8 +58,10 @@ ARRIVALS_WAITING_MAX = 1000
     metavar="TIME",
     help=_("Only messages received before this timestamp."),
 )
+@since_option
 async def log_command(
     session: Session,
+    since: Since,
     is_following: bool,
     limit: int,
     type_name: str | None,
@@ -86,12 +89,12 @@ async def log_command(
             selection["type"] = type_name
         names = Names(client)
         if is_following:
-            await _follow(session.out, client, names, selection, limit)
+            await _follow(session.out, client, names, selection, limit, since)
         else:
             if before_ms is not None:
                 selection["lt"] = before_ms
             # One more than is shown tells whether there are more.
-            found = await _newest(client, selection, limit + 1)
+            found = await _newest(client, selection, limit + 1, since)
             shown = found[1:] if len(found) > limit else found
             await show_messages(session.out, names, shown)
             if shown and len(found) > limit:
@@ -103,29 +106,49 @@ async def log_command(
 
 
 async def _follow(
-    out: Output, client: "Client", names: Names, selection: dict[str, JsonValue], limit: int
+    out: Output,
+    client: "Client",
+    names: Names,
+    selection: dict[str, JsonValue],
+    limit: int,
+    since: Since,
 ) -> None:
     # Listening begins before the log is read, so that nothing falls between the two.
     arrivals: asyncio.Queue[JsonValue] = asyncio.Queue(ARRIVALS_WAITING_MAX)
     listening = asyncio.create_task(_listen(client, selection, arrivals))
     try:
         await asyncio.sleep(0)
-        old = await _newest(client, selection, limit)
+        old = await _newest(client, selection, limit, since)
         await show_messages(out, names, old)
         shown = {text_member(item, "key") for item in old}
         while not (listening.done() and arrivals.empty()):
             item = await _next(arrivals, listening)
-            if item is not None and text_member(item, "key") not in shown:
+            if (
+                item is not None
+                and text_member(item, "key") not in shown
+                and since.holds(written_ms(item))
+            ):
                 await show_messages(out, names, [item])
         await listening
     finally:
         listening.cancel()
 
 
-async def _newest(client: "Client", selection: dict[str, JsonValue], limit: int) -> list[JsonValue]:
+async def _newest(
+    client: "Client", selection: dict[str, JsonValue], limit: int, since: Since
+) -> list[JsonValue]:
     """Return the newest messages, oldest first."""
     options = {**selection, "reverse": True, "limit": limit}
-    return [item async for item in client.source("createLogStream", options)][::-1]
+    if since.ms is not None and limit:
+        # No message is shown with a time after its receipt.
+        options = {**selection, "reverse": True, "gte": since.ms}
+    found = []
+    async for item in client.source("createLogStream", options):
+        if since.holds(written_ms(item)):
+            found.append(item)
+            if since.ms is not None and len(found) == limit:
+                break
+    return found[::-1]
 
 
 async def _listen(

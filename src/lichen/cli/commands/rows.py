@@ -17,13 +17,14 @@ async def list_rows(
     empty: str,
     who: str = "peer",
     needs_peer: bool = False,
+    is_shown: Callable[[JsonValue], bool] = lambda _row: True,
 ) -> bool:
     """Print the answer of a method; tell whether it has rows.
 
     ``who`` is the member whose name the rows need. ``needs_peer``: only a running peer has any.
     """
     async with session.client() as client:
-        found = list_member(await client.call(method, *args))
+        found = list(filter(is_shown, list_member(await client.call(method, *args))))
         if session.out.is_json:
             for each in found:
                 session.out.line_of_json(each)

@@ -46,9 +46,12 @@ def _settings(out: Output) -> None:
                 "command."
             )
             + "\n"
+            + _("Both take precedence over the config file. See: lichen config list --origin")
+            + "\n"
         )
-    for setting in settings.ALL:
+    for setting in settings.START:
         value: JsonValue = {
+            "name": setting.name,
             "flag": setting.flag,
             "variable": setting.variable,
             "words": setting.help,

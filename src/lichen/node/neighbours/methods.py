@@ -13,6 +13,7 @@ from lichen.node.neighbours.reasons import (
     met_words,
     places_words,
 )
+from lichen.node.neighbours.saved import save_setting
 from lichen.words import N_
 
 
@@ -63,7 +64,19 @@ async def metered(call: OwnCall) -> JsonValue:
     return {"is_metered": choices.is_metered, "dialled_max": choices.dialled_max}
 
 
+async def pubs(call: OwnCall) -> JsonValue:
+    """Return whether announced pubs are dialled; with true or false set it."""
+    candidates, chosen = call.service.candidates, call.args[0] if call.args else None
+    if isinstance(chosen, bool):
+        candidates.set_pubs(chosen)
+    elif chosen is not None:
+        raise ApiError("usage", N_("{method} takes true or false.", method="lichen.pubs"))
+    return candidates.uses_pubs
+
+
 METHODS: dict[str, Method] = {
     "lichen.why": answer(why, reads="always"),
     "lichen.metered": answer(metered, reads="without arguments"),
+    "lichen.pubs": answer(pubs, reads="without arguments"),
+    "lichen.saveSetting": answer(save_setting),
 }

@@ -13,6 +13,7 @@ from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -50,8 +51,9 @@ LIMIT_DEFAULT = 30
 @click.option(
     "--threads", "lists_threads", is_flag=True, help=_("List followed and muted threads.")
 )
+@since_option
 async def activity_command(
-    session: Session, is_marking: bool, lists_threads: bool, **options: JsonValue
+    session: Session, since: Since, is_marking: bool, lists_threads: bool, **options: JsonValue
 ) -> None:
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
@@ -61,7 +63,7 @@ async def activity_command(
     given = {state: options.pop(state) for state in (FOLLOWED, MUTED, DEFAULT)}
     chosen = [(state, str(text)) for state, text in given.items() if text is not None]
     is_listing = is_marking or any(options[name] for name in ("kind", "unread", "before"))
-    if len(chosen) + lists_threads + is_listing > 1:
+    if len(chosen) + lists_threads + (is_listing or since.ms is not None) > 1:
         raise usage_error(_("Use an option for threads on its own."))
     async with session.client() as client:
         if chosen:
@@ -72,14 +74,21 @@ async def activity_command(
         elif lists_threads:
             await _show_threads(session.out, client)
         else:
-            await _show_items(session.out, client, options, is_marking=is_marking)
+            await _show_items(session.out, client, options, since, is_marking=is_marking)
 
 
 async def _show_items(
-    out: Output, client: "Client", options: dict[str, JsonValue], *, is_marking: bool
+    out: Output, client: "Client", options: dict[str, JsonValue], since: Since, *, is_marking: bool
 ) -> None:
-    answer = await client.call("activity.list", options)
-    items, names = _listed(member(answer, "items")), Names(client)
+    answer: JsonValue = None
+
+    async def read(asked: dict[str, JsonValue]) -> list[JsonValue]:
+        nonlocal answer
+        page = await client.call("activity.list", asked)
+        answer = answer or page
+        return _listed(member(page, "items"))
+
+    items, names = await since.fill(read, options, "timestamp"), Names(client)
     await names.learn(text_member(each, "author") for each in items)
     for each in items:
         out.value(each, _item_lines(each, names, out))

@@ -21,6 +21,7 @@ from lichen.cli.publishing import (
 )
 from lichen.cli.rendering import local_time
 from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -35,16 +36,18 @@ _FAULTS = {
 
 
 @command("list", examples=("lichen article list", "lichen article list --json"), exits=OPENS_DATA)
-async def list_command(session: Session) -> None:
+@since_option
+async def list_command(session: Session, since: Since) -> None:
     """List articles, last received first."""
     async with session.client() as client:
-        found, names = [each async for each in client.source("articles.list")], Names(client)
+        found = since.keep([each async for each in client.source("articles.list")], "timestamp")
+        names = Names(client)
         await names.learn(text_member(each, "author") for each in found)
         await tell_missing(session.out, client)
     for article in found:
         session.out.value(article, _head(article, names))
     if not found:
-        session.out.words(_("No articles yet. Publish one: lichen article publish"))
+        session.out.words(since.if_empty(_("No articles yet. Publish one: lichen article publish")))
 
 
 @command(

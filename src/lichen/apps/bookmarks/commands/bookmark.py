@@ -7,15 +7,17 @@ from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, resolve
 from lichen.cli.session import Session, member
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 
 FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 
 
 @command("list", examples=("lichen bookmark list",), exits=OPENS_DATA)
-async def list_command(session: Session) -> None:
+@since_option
+async def list_command(session: Session, since: Since) -> None:
     """List your bookmarks, the one added last first."""
-    await show_lines(session, "bookmarks.list", {})
+    await show_lines(session, "bookmarks.list", {}, since)
 
 
 @command("add", examples=("lichen bookmark add %Kwa6Ey",), exits=FINDS)

@@ -4,6 +4,7 @@ from lichen.cli.app import Content, Naming
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import Names
 from lichen.cli.session import Session, text_member
+from lichen.cli.since import Since
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -19,12 +20,13 @@ def tag_line(content: Content, _author: str, _names: Naming) -> str:
     return words.format(message=short_id(key))
 
 
-async def show_lines(session: Session, method: str, options: JsonValue) -> None:
+async def show_lines(session: Session, method: str, options: JsonValue, since: Since) -> None:
     """Write the messages that a method lists, one line each."""
     from lichen.apps.bookmarks.listing import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
     async with session.client() as client:
-        lines, names = [each async for each in client.source(method, options)], Names(client)
+        lines = since.keep([each async for each in client.source(method, options)], "timestamp")
+        names = Names(client)
         await names.learn(filter(None, (text_member(line, "author") for line in lines)))
         await tell_missing(session.out, client)
     for line in lines:

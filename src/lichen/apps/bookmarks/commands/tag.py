@@ -9,6 +9,7 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, resolve
 from lichen.cli.publishing import report_published
 from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
 
@@ -32,9 +33,10 @@ async def list_command(session: Session, message: str | None) -> None:
 
 @command("show", examples=("lichen tag show recipes",), exits=FINDS)
 @click.argument("tag")
-async def show_command(session: Session, tag: str) -> None:
+@since_option
+async def show_command(session: Session, since: Since, tag: str) -> None:
     """List the messages with a tag, given by its name or its whole id."""
-    await show_lines(session, "tags.messages", {"tag": tag})
+    await show_lines(session, "tags.messages", {"tag": tag}, since)
 
 
 @command("add", examples=("lichen tag add %Kwa6Ey recipes",), exits=FINDS)

@@ -9,6 +9,7 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
 from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -28,21 +29,26 @@ FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 )
 @click.option("--after", metavar="ID", help=_("Continue the list after this gathering."))
 @limit_option(50)
-async def list_command(session: Session, which: str, after: str | None, limit: int) -> None:
+@since_option
+async def list_command(
+    session: Session, since: Since, which: str, after: str | None, limit: int
+) -> None:
     """List gatherings, by default the upcoming ones.
 
     Times are in the time zone of this computer. Gatherings without a date are only in "newest".
     """
     async with session.client() as client:
         key = None if after is None else await resolve(client, after, MESSAGE)
-        asked: JsonValue = {"list": which, "limit": limit, "after": key}
-        found = [each async for each in client.source("gatherings.list", asked)]
+        asked: dict[str, JsonValue] = {"list": which, "limit": limit, "after": key}
+        found = await since.page(client, "gatherings.list", asked, "startMs")
         await tell_missing(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.words(_("No gatherings in this list. Announce one: lichen gathering new"))
     elif len(found) == limit:
         more = _("There may be more: lichen gathering list {list} --after {id}")
+        if since.ms is not None:
+            more = _("There may be more. Add: --after {id}")
         session.out.words(more.format(list=which, id=text_member(found[-1], "id")))
 
 

@@ -11,6 +11,7 @@ from lichen.apps.git.commands.shared import EXITS, repo_meant
 from lichen.cli.command import LichenCommand, command, limit_option, section
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.session import Session, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 from lichen.text.lines import split_commas
 
@@ -91,14 +92,17 @@ async def new_command(session: Session, repo: str | None, **asked: object) -> No
 @click.option("--search", help=_("Only those with these words in title or description."))
 @limit_option(50)
 @click.option("--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page."))
-async def list_command(session: Session, repo: str | None, **asked: str | int | None) -> None:
+@since_option
+async def list_command(
+    session: Session, since: Since, repo: str | None, **asked: str | int | None
+) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
     asked |= {"repo": repo_meant(repo), "pulls": above is not None and above.info_name == "pr"}
     async with session.client() as client:
         if asked["assignee"]:
             asked["assignee"] = await resolve(client, str(asked["assignee"]), FEED)
-        found: list[Any] = [each async for each in client.source("git.issues.list", {**asked})]
+        found: list[Any] = await since.page(client, "git.issues.list", asked, "createdMs")
         names = Names(client)
         await names.learn(each["author"] for each in found)
     if out.is_json:

@@ -8,6 +8,7 @@ from lichen.apps.git.commands.shared import EXITS, repo_meant, tell
 from lichen.cli.command import command, limit_option
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -18,13 +19,18 @@ _before = click.option(
 
 
 async def _read(
-    session: Session, method: str, asked: dict[str, JsonValue], person: str
+    session: Session,
+    method: str,
+    asked: dict[str, JsonValue],
+    person: str,
+    since: Since,
+    field: str = "createdMs",
 ) -> tuple[list[Any], Names]:
     """Return the items of a method and the names of their people; with ``--json`` print them."""
     async with session.client() as client:
         if asked.get("owner"):
             asked["owner"] = await resolve(client, str(asked["owner"]), FEED)
-        items: list[Any] = [item async for item in client.source(method, asked)]
+        items: list[Any] = await since.page(client, method, asked, field)
         names = Names(client)
         await names.learn(item[person] for item in items)
     if not session.out.is_json:
@@ -48,9 +54,10 @@ def _end_page(session: Session, items: list[Any], limit: int, if_empty: str) -> 
 @click.option("--kept", is_flag=True, help=_("Only those that you made, cloned or starred."))
 @limit_option(50)
 @_before
-async def list_command(session: Session, limit: int, **asked: JsonValue) -> None:
+@since_option
+async def list_command(session: Session, since: Since, limit: int, **asked: JsonValue) -> None:
     """List repositories, last received first."""
-    repos, names = await _read(session, "git.list", {**asked, "limit": limit}, "owner")
+    repos, names = await _read(session, "git.list", {**asked, "limit": limit}, "owner", since)
     rows = [
         (
             clean_line(repo["name"], 40),
@@ -62,14 +69,16 @@ async def list_command(session: Session, limit: int, **asked: JsonValue) -> None
     ]
     if rows:
         session.out.table((_("Name"), _("Owner"), "", "URL"), rows)
-    _end_page(session, repos, limit, _("No repositories. Make one: lichen git create"))
+    _end_page(
+        session, repos, limit, since.if_empty(_("No repositories. Make one: lichen git create"))
+    )
 
 
 @command("forks", examples=("lichen git forks",), exits=EXITS)
 @click.argument("repo", required=False)
 async def forks_command(session: Session, repo: str | None) -> None:
     """Show a repository and the tree of its forks."""
-    forks, names = await _read(session, "git.forks", {"repo": repo_meant(repo)}, "owner")
+    forks, names = await _read(session, "git.forks", {"repo": repo_meant(repo)}, "owner", Since())
     for fork in forks:
         cells = (fork["url"], clean_line(fork["name"], 40), names.name(fork["owner"]))
         session.out.text("  " * fork["depth"] + "  ".join(cells))
@@ -80,13 +89,19 @@ async def forks_command(session: Session, repo: str | None) -> None:
 @click.option("--all", "is_all", is_flag=True, help=_("Pushes to all repositories."))
 @limit_option(20)
 @_before
+@since_option
 async def log_command(
-    session: Session, repo: str | None, is_all: bool, limit: int, before: int | None
+    session: Session, since: Since, repo: str | None, is_all: bool, limit: int, before: int | None
 ) -> None:
     """List pushes, last received first, as their authors describe them."""
     meant, out = None if is_all else repo_meant(repo), session.out
     pushes, names = await _read(
-        session, "git.log", {"repo": meant, "limit": limit, "before": before}, "author"
+        session,
+        "git.log",
+        {"repo": meant, "limit": limit, "before": before},
+        "author",
+        since,
+        "pushedMs",
     )
     for push in pushes:
         cells = [
@@ -103,7 +118,7 @@ async def log_command(
             out.text(f"    {commit['sha1'][:8]} {clean_line(commit['title'], 100)}")
         if push["commitsMore"]:
             out.text("    " + _("and {count} more").format(count=WORDS.number(push["commitsMore"])))
-    _end_page(session, pushes, limit, _("Nothing was pushed yet."))
+    _end_page(session, pushes, limit, since.if_empty(_("Nothing was pushed yet.")))
 
 
 @command(

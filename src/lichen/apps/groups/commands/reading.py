@@ -11,6 +11,7 @@ from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.private_groups import called, find_group
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -88,7 +89,10 @@ def _summary(group: JsonValue, names: Names) -> str:
 @click.argument("group", metavar="GROUP")
 @click.argument("thread", metavar="[ID]", required=False)
 @limit_option(LIMIT_DEFAULT)
-async def show_command(session: Session, group: str, thread: str | None, limit: int) -> int:
+@since_option
+async def show_command(
+    session: Session, since: Since, group: str, thread: str | None, limit: int
+) -> int:
     """Show a private group, or one thread of it.
 
     Shows the members and the newest threads. GROUP is its name, or the beginning of its id. With
@@ -102,14 +106,15 @@ async def show_command(session: Session, group: str, thread: str | None, limit: 
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "limit": limit}
         if thread is None:
             await _show_members(session, client, found, names)
-            is_empty = await _show_threads(session, client, request, names)
+            is_empty = await _show_threads(session, client, request, names, since)
         else:
             request["root"] = await resolve(client, thread, MESSAGE)
             is_empty = True
             async for message in client.source("groups.messages", request):
                 is_empty = False
                 await names.learn([text_member(message, "author")])
-                session.out.value(message, _message(message, names, session))
+                if since.holds(number_member(message, "timestamp")):
+                    session.out.value(message, _message(message, names, session))
         if is_empty:
             session.out.words(_("Nothing is written there yet."))
         await tell_missing(session.out, client)
@@ -130,13 +135,15 @@ async def _show_members(session: Session, client: "Client", group: JsonValue, na
 
 
 async def _show_threads(
-    session: Session, client: "Client", request: JsonValue, names: Names
+    session: Session, client: "Client", request: JsonValue, names: Names, since: Since
 ) -> bool:
     """Show threads, each with its first and its newest messages; tell whether there are none."""
     is_empty = True
     async for thread in client.source("groups.threads", request):
         is_empty = False
         messages = list_member(thread, "messages")
+        if since.ms is not None and not since.keep(messages, "timestamp"):
+            continue
         await names.learn(text_member(each, "author") for each in messages)
         left_out = int(number_member(thread, "count")) - len(messages)
         parts = [_message(each, names, session) for each in messages]

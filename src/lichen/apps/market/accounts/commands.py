@@ -13,6 +13,7 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
 from lichen.cli.private_groups import find_group
 from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -65,7 +66,10 @@ async def list_command(session: Session) -> None:
 @_account
 @click.option("--after", metavar="ENTRY", help=_("Continue the list after this entry."))
 @limit_option(30)
-async def show_command(session: Session, key: str, after: str | None, limit: int) -> None:
+@since_option
+async def show_command(
+    session: Session, since: Since, key: str, after: str | None, limit: int
+) -> None:
     """Show the balances and the statement of an account."""
     async with session.client() as client:
         asked: JsonValue = {
@@ -74,6 +78,8 @@ async def show_command(session: Session, key: str, after: str | None, limit: int
             "limit": limit,
         }
         plain = await client.call("market.accounts.statement", asked)
+        assert isinstance(plain, dict), "a statement is an object"
+        plain["entries"] = since.keep(list_member(plain, "entries"), "atMs")
         statement, names, out = msgspec.convert(plain, Statement), Names(client), session.out
         account = statement.account
         await names.learn(account.balances)

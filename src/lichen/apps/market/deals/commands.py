@@ -8,6 +8,7 @@ from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
 from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -107,10 +108,12 @@ async def pay_command(session: Session, deal: str, account: str | None) -> None:
 
 @command("mine", examples=("lichen market mine", "lichen market mine --all --json"))
 @click.option("--all", "has_past", is_flag=True, help=_("Also list earlier deals."))
-async def mine_command(session: Session, has_past: bool) -> None:
+@since_option
+async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     """List your requests, promises and loans."""
     async with session.client() as client:
         cases = [each async for each in client.source("market.mine", {"all": has_past})]
+        cases = [each for each in cases if since.keep(list_member(each, "deal", "steps"), "atMs")]
         names = Names(client)
         await names.learn(feed for case in cases for feed in _people(case))
     for case in cases:
@@ -125,11 +128,14 @@ async def mine_command(session: Session, has_past: bool) -> None:
 
 @command("history", examples=("lichen market history %Kwa6Ey",), exits=FINDS)
 @click.argument("offer", metavar="ID")
-async def history_command(session: Session, offer: str) -> None:
+@since_option
+async def history_command(session: Session, since: Since, offer: str) -> None:
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
         thing = await client.call("market.thing", {"offer": await resolve(client, offer, MESSAGE)})
-        moves, names = list_member(thing, "moves"), Names(client)
+        moves, names = since.keep(list_member(thing, "moves"), "atMs"), Names(client)
+        assert isinstance(thing, dict), "a thing is an object"
+        thing["moves"] = moves
         await names.learn(text_member(move, role) for move in moves for role in ("giver", "taker"))
     lines = []
     for move in moves:

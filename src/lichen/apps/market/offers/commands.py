@@ -15,6 +15,7 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.publishing import check_files, dry_run_option
 from lichen.cli.session import Session, list_member, member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
@@ -77,15 +78,16 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 @_AREA
 @click.option("--after", metavar="ID", help=_("Continue the list after this one."))
 @limit_option(50)
+@since_option
 async def nearby_command(
-    session: Session, words: Sequence[str], after: str | None, **options: JsonValue
+    session: Session, since: Since, words: Sequence[str], after: str | None, **options: JsonValue
 ) -> None:
     """List what people in your circles have and need, the newest first."""
     out = session.out
     async with session.client() as client:
         key = None if after is None else await resolve(client, after, MESSAGE)
         asked = {**options, "words": " ".join(words), "after": key}
-        found = [each async for each in client.source("market.nearby", asked)]
+        found = await since.page(client, "market.nearby", asked, "createdMs")
         due = [each async for each in client.source("market.expiring")]
         names = Names(client)
         await names.learn([text_member(each, "author") for each in found])

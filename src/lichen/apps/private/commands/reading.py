@@ -5,12 +5,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -41,8 +42,9 @@ LIMIT_DEFAULT = 30
     is_flag=True,
     help=_("Count what is new there as read, also in the web app."),
 )
+@since_option
 async def private_command(
-    session: Session, people: tuple[str, ...], limit: int, is_marking: bool
+    session: Session, since: Since, people: tuple[str, ...], limit: int, is_marking: bool
 ) -> int:
     """List private conversations, or show the one with these people.
 
@@ -55,9 +57,9 @@ async def private_command(
     """
     async with session.client() as client:
         if people:
-            found = await _show_one(session, client, people, limit)
+            found = await _show_one(session, client, people, limit, since)
         else:
-            found = await _show_all(session, client, limit)
+            found = await _show_all(session, client, limit, since)
         if found and is_marking:
             feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
             await client.call("private.markRead", {"people": feeds} if feeds else {})
@@ -65,24 +67,30 @@ async def private_command(
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
-async def _show_all(session: Session, client: "Client", limit: int) -> bool:
-    listed = list_member(await client.call("private.conversations", {"limit": limit}))
+async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
+    most = limit if since.ms is None else max(limit, PAGE_MAX)  # old unread ones come first
+    listed = list_member(await client.call("private.conversations", {"limit": most}))
+    listed = [each for each in listed if since.holds(_written_ms(member(each, "last")))][:limit]
     names = Names(client)
     await names.learn(ref for each in listed for ref in _refs(each))
     for each in listed:
         session.out.value(each, _summary(each, names))
     if not listed:
-        session.out.words(_("You have no private conversations yet."))
+        session.out.words(since.if_empty(_("You have no private conversations yet.")))
         session.out.words(_("Next: lichen post --to NAME TEXT"))
     return True
 
 
-async def _show_one(session: Session, client: "Client", people: Sequence[str], limit: int) -> bool:
+async def _show_one(
+    session: Session, client: "Client", people: Sequence[str], limit: int, since: Since
+) -> bool:
     feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
     request: JsonValue = {"people": feeds, "limit": limit}
     names, is_empty = Names(client), True
     async for message in client.source("private.messages", request):
         is_empty = False
+        if not since.holds(_written_ms(message)):
+            continue
         author = text_member(message, "author")
         await names.learn([author])
         head = "  ".join(
@@ -115,5 +123,9 @@ def _summary(conversation: JsonValue, names: Names) -> str:
 
 
 def _written(message: JsonValue) -> str:
+    return local_time(_written_ms(message))
+
+
+def _written_ms(message: JsonValue) -> float:
     claimed_ms, received_ms = (number_member(message, each) for each in ("timestamp", "received"))
-    return local_time(believable_ms(claimed_ms, received_ms))
+    return believable_ms(claimed_ms, received_ms)

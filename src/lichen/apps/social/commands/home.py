@@ -12,6 +12,7 @@ from lichen.cli.output import Output
 from lichen.cli.publishing import report_published
 from lichen.cli.rendering import show_messages
 from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -35,9 +36,10 @@ before_option = click.option(
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
 @limit_option(12)
 @before_option
-async def home_command(session: Session, **options: JsonValue) -> None:
+@since_option
+async def home_command(session: Session, since: Since, **options: JsonValue) -> None:
     """Show the threads of the people you follow and of your channels, each with its reason."""
-    out = session.out
+    out, options["since"] = session.out, since.ms
     async with session.client() as client:
         answer, names = await client.call("social.home", options), Names(client)
         own = text_member(await client.call("whoami"), "id")

@@ -10,6 +10,7 @@ from lichen.cli.naming import Way, mention_option, parse_mentions, say
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -68,11 +69,14 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
 
 @command("history", examples=("lichen history %Kwa6Ey",), exits=(*OPENS_DATA, Exit.NOT_FOUND))
 @click.argument("message", metavar="ID")
-async def history_command(session: Session, message: str) -> None:
+@since_option
+async def history_command(session: Session, since: Since, message: str) -> None:
     """Show the texts that a post has had, newest first."""
     async with session.client() as client:
         key, version = await resolve(client, message, MESSAGE), None
         async for version in client.source("social.history", {"id": key}):
+            if not since.holds(number_member(version, "timestamp")):
+                continue
             time, by = local_time(number_member(version, "timestamp")), text_member(version, "key")
             head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
             text = indented(clean_block(text_member(version, "text")))

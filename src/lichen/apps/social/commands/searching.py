@@ -1,5 +1,7 @@
 """``search``: what people have written, found by its words."""
 
+import datetime as dt
+
 import click
 
 from lichen.cli.command import OPENS_DATA, command, limit_option
@@ -8,6 +10,7 @@ from lichen.cli.ids import Names
 from lichen.cli.output import Output
 from lichen.cli.rendering import INDENT, refs_shown, render_head
 from lichen.cli.session import Session, member, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -31,8 +34,9 @@ LIMIT_DEFAULT = 20
 @click.argument("words", nargs=-1, required=True)
 @limit_option(LIMIT_DEFAULT)
 @click.option("--after", metavar="CURSOR", help=_("Continue where the previous results ended."))
+@since_option
 async def search_command(
-    session: Session, words: tuple[str, ...], limit: int, after: str | None
+    session: Session, since: Since, words: tuple[str, ...], limit: int, after: str | None
 ) -> int:
     """Search public messages, or with is:private your private ones, the newest first.
 
@@ -43,6 +47,10 @@ async def search_command(
     With --json, the output is one object, as returned by social.search. Exit code 4: no results.
     """
     question = " ".join(words)
+    if since.ms:
+        question = (
+            f"after:{dt.datetime.fromtimestamp(since.ms / 1000, dt.UTC).isoformat()} {question}"
+        )
     options: dict[str, JsonValue] = {"query": question, "limit": limit}
     if after is not None:
         options["after"] = after

@@ -7,8 +7,9 @@ from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.rendering import INDENT, show_messages
+from lichen.cli.rendering import INDENT, show_messages, written_ms
 from lichen.cli.session import Session, member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import short_id
 from lichen.cli.words import _
 
@@ -20,7 +21,8 @@ from lichen.cli.words import _
 )
 @click.argument("message", metavar="ID")
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
-async def thread_command(session: Session, message: str, hidden: bool) -> None:
+@since_option
+async def thread_command(session: Session, since: Since, message: str, hidden: bool) -> None:
     """Show the thread a message belongs to: each message after those it replies to.
 
     Missing messages that others refer to are shown as gaps.
@@ -31,6 +33,8 @@ async def thread_command(session: Session, message: str, hidden: bool) -> None:
         async for item in client.source(
             "social.thread", {"id": key, "hidden": True} if hidden else key
         ):
+            if not since.holds(written_ms(item)):
+                continue
             if member(item, "isMissing"):
                 gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))
                 session.out.value(item, INDENT + gap + "\n")

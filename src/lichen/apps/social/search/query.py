@@ -357,6 +357,9 @@ def _moment(value: str, now: dt.datetime, operator: str) -> dt.datetime:
         if date is not None and YEAR_MIN <= int(date[1]) <= YEAR_MAX:
             year, month, day = (int(part or 1) for part in date.groups())
             return today.replace(year=year, month=month, day=day)
+        if "t" in value:
+            moment = dt.datetime.fromisoformat(value.upper())
+            return moment.replace(tzinfo=moment.tzinfo or now.tzinfo).astimezone(dt.UTC)
     except (ValueError, OverflowError):
         pass
     raise _Unclear(N_("{value} is not a date.", value=value), EXAMPLES[operator])

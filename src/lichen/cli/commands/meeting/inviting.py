@@ -12,6 +12,7 @@ from lichen.cli.commands.rows import list_rows
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -78,7 +79,8 @@ def _write(file: Path, text: str) -> None:
 
 
 @command("list", examples=("lichen invite list",))
-async def list_command(session: Session) -> None:
+@since_option
+async def list_command(session: Session, since: Since) -> None:
     """List your friend links and what became of them. With --json, one per line."""
 
     def row(link: JsonValue, names: Names) -> list[str]:
@@ -90,7 +92,15 @@ async def list_command(session: Session) -> None:
 
     header = [_("ID"), _("STATE"), _("NOTE")]
     empty = _("No links yet. Make one: lichen invite friend")
-    await list_rows(session, "invite.list", header=header, row=row, empty=empty, who="used_by")
+    await list_rows(
+        session,
+        "invite.list",
+        header=header,
+        row=row,
+        empty=since.if_empty(empty),
+        who="used_by",
+        is_shown=lambda link: since.holds(1000 * number_member(link, "created_s")),
+    )
 
 
 @command("revoke", examples=("lichen invite revoke @8UlX9W",), exits=(*OPENS_DATA, Exit.NOT_FOUND))

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 WAITING_MAX = 1000
 SUM_S = 1.0
+WARNINGS = {"lan-failed", "fork", "taken-back", "store-failed", "store-works", "aside", "damaged"}
+"""The topics that are told with ``--quiet``."""
 
 
 class Hearing:
@@ -37,7 +39,7 @@ class Hearing:
 
     def announce(self, notice: "Notice") -> None:
         """Take a notice. Never waits: what a slow terminal cannot take is only counted."""
-        if self._is_closed:
+        if self._is_closed or (self._out.is_quiet and notice.topic not in WARNINGS):
             return
         try:
             self._waiting.put_nowait(msgspec.to_builtins(notice))

@@ -9,10 +9,10 @@ from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.rendering import failure_words
 from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.settings import LAN_MODES
 from lichen.cli.words import _, ngettext
 from lichen.feed.canonical import JsonValue
 
-_MODES = {"on": "announce", "quiet": "listen", "off": "off"}
 _MODE_WORDS = {
     "announce": _("You can see peers on the local network, and they can see you."),
     "listen": _(
@@ -52,7 +52,9 @@ def _seconds_ago(seconds: float) -> str:
 
 
 @command("lan", examples=("lichen lan", "lichen lan on", "lichen lan quiet", "lichen lan off"))
-@click.argument("mode", metavar="[on|quiet|off]", type=click.Choice(list(_MODES)), required=False)
+@click.argument(
+    "mode", metavar="[on|quiet|off]", type=click.Choice(list(LAN_MODES)), required=False
+)
 async def lan_command(session: Session, mode: str | None) -> None:
     """Show or set discovery on the local network; the setting is saved.
 
@@ -60,12 +62,13 @@ async def lan_command(session: Session, mode: str | None) -> None:
     neither.
     """
     async with session.client() as client:
-        answer = await client.call("lichen.lan", *([] if mode is None else [_MODES[mode]]))
+        answer = await client.call("lichen.lan", *([] if mode is None else [LAN_MODES[mode]]))
+    session.reconfigure("lan", mode)
     session.out.value(answer, str(_MODE_WORDS.get(text_member(answer, "mode"), "")))
     if not client.is_live:
         session.out.words(_("No peer is running here; this takes effect at the next start."))
     for problem in list_member(answer, "problems"):
-        session.out.words(str(problem))
+        session.out.warning(str(problem))
 
 
 @command("addresses", examples=("lichen addresses", "lichen addresses --json | jq -r .address"))

@@ -72,6 +72,7 @@ async def metered_command(session: Session, mode: str | None) -> None:
     a little longer.
     """
     answer = await session.call("lichen.metered", *([] if mode is None else [mode == "on"]))
+    session.reconfigure("metered", None if mode is None else mode == "on")
     session.out.value(answer, "on" if member(answer, "is_metered") else "off")
     most = count_member(answer, "dialled_max")
     session.out.words(_("Lichen chooses up to {most} outgoing connections.").format(most=most))

@@ -25,11 +25,12 @@ async def proxy_command(session: Session, address: str | None) -> None:
     is not announced on the local network. Onion addresses need Tor as the proxy.
     """
     answer = await session.call("lichen.proxy", *([] if address is None else [address]))
+    session.reconfigure("proxy", address)
     proxy, problem = text_member(answer, "proxy"), text_member(answer, "problem")
     session.out.value(answer, proxy or "off")
     if problem:
         words = _("Nobody can be dialled: {reason}.").format(reason=failure_words(problem))
-        session.out.words(words)
+        session.out.warning(words)
         session.out.words(_("Start the proxy, correct its address, or run: lichen proxy off"))
     elif proxy:
         session.out.words(_("The proxy answers. All outgoing connections use it."))

@@ -4,6 +4,7 @@ import click
 
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.commands.rows import list_rows
+from lichen.cli.commands.scripting.redacting import redact
 from lichen.cli.exits import Exit
 from lichen.cli.folding import progress_words
 from lichen.cli.ids import FEED, Names, resolve
@@ -190,35 +191,44 @@ async def hops_command(session: Session, number: int | None) -> None:
     0: only your own; 1: those you follow; 2: also those whom they follow; and so on.
     """
     answer = await session.call("lichen.setHops", *([] if number is None else [number]))
+    session.reconfigure("hops", number)
     session.out.value({"hops": answer}, str(answer))
 
 
 @command(
     "doctor",
-    examples=("lichen doctor", "lichen doctor --json | jq 'select(.verdict != \"ok\")'"),
+    examples=(
+        "lichen doctor",
+        "lichen doctor --redact",
+        "lichen doctor --json | jq 'select(.verdict != \"ok\")'",
+    ),
 )
-async def doctor_command(session: Session) -> int:
+@click.option(
+    "--redact",
+    "is_redacted",
+    is_flag=True,
+    help=_("Leave out ids, addresses and paths, for a public report."),
+)
+async def doctor_command(session: Session, is_redacted: bool) -> int:
     """Check secret, log, views, network and disk; report problems and how to fix them.
 
     Exit code 1 if anything failed; warnings do not count.
     """
+
+    def show(finding: JsonValue) -> None:
+        _show_finding(
+            session.out, redact(finding, session.home.directory) if is_redacted else finding
+        )
+
     try:
         answer = await session.call("lichen.doctor")
     except ApiError as error:
         message, hint = error.told(WORDS)
-        _show_finding(
-            session.out,
-            {
-                "check": "open",
-                "verdict": "fail",
-                "words": message,
-                "remedy": hint,
-            },
-        )
+        show({"check": "open", "verdict": "fail", "words": message, "remedy": hint})
         return error.exit_code
     findings = list_member(answer)
     for finding in findings:
-        _show_finding(session.out, _told(finding))
+        show(_told(finding))
     if any(text_member(finding, "verdict") == "fail" for finding in findings):
         return Exit.FAILED
     return Exit.DONE

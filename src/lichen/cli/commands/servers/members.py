@@ -5,6 +5,7 @@ import click
 from lichen.cli.command import command
 from lichen.cli.commands.servers.kinds import EXITS, HOME, book_of, show_rows
 from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.rooms import limits
 from lichen.rooms.policy import Role, parse_feed
@@ -70,11 +71,13 @@ def invites_command(session: Session, revoke: int | None) -> None:
 
 
 @command("members", examples=("members",), exits=EXITS, sets=HOME)
-def members_command(session: Session) -> None:
+@since_option
+def members_command(session: Session, since: Since) -> None:
     """List the members, the newest first."""
     with book_of(session) as book:
         header = (_("Feed id"), _("Role"), _("Note for moderators"))
-        show_rows(session, book.members.all(), header, lambda row: (row.id, row.role, row.note))
+        rows = [row for row in book.members.all() if since.holds(1000 * row.since)]
+        show_rows(session, rows, header, lambda row: (row.id, row.role, row.note))
 
 
 @command("add", examples=("add @KEY.ed25519 --role moderator",), exits=EXITS, sets=HOME)
@@ -121,11 +124,13 @@ def unban_command(session: Session, feed: str) -> None:
 
 
 @command("bans", examples=("bans",), exits=EXITS, sets=HOME)
-def bans_command(session: Session) -> None:
+@since_option
+def bans_command(session: Session, since: Since) -> None:
     """List the bans, the newest first."""
     with book_of(session) as book:
         header = (_("Feed id"), _("Note for moderators"))
-        show_rows(session, book.members.bans(), header, lambda row: (row.id, row.comment))
+        rows = [row for row in book.members.bans() if since.holds(1000 * row.since)]
+        show_rows(session, rows, header, lambda row: (row.id, row.comment))
 
 
 @command("aliases", examples=("aliases --revoke bakery",), exits=EXITS, sets=HOME)

@@ -1,0 +1,1 @@
+"""What scripts, shells and packages expect: places, settings, completion, manual pages."""
