@@ -113,7 +113,7 @@ def test_name(lichen: Lichen, client: Any) -> None:
 
 
 def test_log_shows_the_newest_last_with_names_and_no_escapes(lichen: Lichen, client: Any) -> None:
-    client.answers["createLogStream"] = [
+    client.answers["lichen.createLogStream"] = [
         item(SECOND, type="contact", contact=BERT, following=True),
         item(FIRST, type="post", text="one\x1b[2J\ntwo\u202e"),
     ]
@@ -125,7 +125,7 @@ def test_log_shows_the_newest_last_with_names_and_no_escapes(lichen: Lichen, cli
     assert "anna (@AQEBAQ…)" in post
     assert (text_one, text_two) == ("    one", "    two")
     assert "follows bert (@AgICAg…)" in contact
-    assert client.asked("createLogStream") == [({"reverse": True, "limit": 3},)]
+    assert client.asked("lichen.createLogStream") == [({"reverse": True, "limit": 3},)]
 
 
 def test_log_goes_on_where_it_ended(lichen: Lichen, client: Any) -> None:
@@ -134,7 +134,7 @@ def test_log_goes_on_where_it_ended(lichen: Lichen, client: Any) -> None:
         found = [one for one in old if one["timestamp"] < options.get("lt", 2e12)]
         return found[::-1][: options["limit"]]
 
-    client.answers["createLogStream"] = stream
+    client.answers["lichen.createLogStream"] = stream
     seen: list[Any] = []
     more: list[str] = []
     while True:
@@ -149,15 +149,15 @@ def test_log_goes_on_where_it_ended(lichen: Lichen, client: Any) -> None:
 
 
 def test_log_asks_for_type_and_author(lichen: Lichen, client: Any) -> None:
-    client.answers["createLogStream"] = []
+    client.answers["lichen.createLogStream"] = []
     lichen("log", "--type", "vote", "--author", ANNA)
-    ((options,),) = client.asked("createLogStream")
+    ((options,),) = client.asked("lichen.createLogStream")
     assert options["type"] == "vote"
     assert options["author"] == ANNA
 
 
 def test_log_with_json_passes_values_through(lichen: Lichen, client: Any) -> None:
-    client.answers["createLogStream"] = [item(type="x", text="\ud800", n=1e21, b=0.1)]
+    client.answers["lichen.createLogStream"] = [item(type="x", text="\ud800", n=1e21, b=0.1)]
     out = lichen("log", "--json").out
     assert '"text":"\\ud800","n":1e+21,"b":0.1' in out
     assert not client.asked("social.names")
@@ -177,7 +177,7 @@ def test_following_shows_each_message_once(lichen: Lichen, client: Any) -> None:
             return [item(FIRST), item(SECOND), ApiError("unreachable", "The peer has stopped.")]
         return [item(FIRST)]
 
-    client.answers["createLogStream"] = stream
+    client.answers["lichen.createLogStream"] = stream
     ended = lichen("log", "--follow", "--json")
     assert [line["key"] for line in ended.lines] == [FIRST, SECOND]
     assert ended.code == Exit.UNREACHABLE
@@ -391,21 +391,21 @@ def test_import_of_no_file(lichen: Lichen, client: Any, tmp_path: Path) -> None:
 
 
 def test_export_to_standard_output(lichen: Lichen, client: Any) -> None:
-    client.answers["createLogStream"] = [item(FIRST), item(SECOND)]
+    client.answers["lichen.createLogStream"] = [item(FIRST), item(SECOND)]
     assert lichen("export").lines == [item(FIRST), item(SECOND)]
 
 
 def test_export_leaves_out_what_only_this_machine_knows(
     lichen: Lichen, client: Any, tmp_path: Path
 ) -> None:
-    client.answers["createLogStream"] = lambda _options: [{**item(FIRST), "audited": False}]
+    client.answers["lichen.createLogStream"] = lambda _options: [{**item(FIRST), "audited": False}]
     assert lichen("export").lines == [item(FIRST)]
     assert lichen("export", str(tmp_path / "log")).code == Exit.DONE
     assert "audited" not in (tmp_path / "log").read_text()
 
 
 def test_export_to_a_file_and_packed(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["createLogStream"] = [item(FIRST), item(SECOND)]
+    client.answers["lichen.createLogStream"] = [item(FIRST), item(SECOND)]
     plain, packed = tmp_path / "log.jsonl", tmp_path / "log.jsonl.gz"
     assert lichen("export", str(plain), "--json").lines == [{"file": str(plain), "written": 2}]
     assert lichen("export", str(packed)).code == Exit.DONE
@@ -416,7 +416,7 @@ def test_export_to_a_file_and_packed(lichen: Lichen, client: Any, tmp_path: Path
 
 
 def test_export_replaces_nothing_unasked(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["createLogStream"] = [item()]
+    client.answers["lichen.createLogStream"] = [item()]
     file = tmp_path / "precious"
     file.write_text("old")
     assert lichen("export", str(file)).code == Exit.USAGE
@@ -426,7 +426,7 @@ def test_export_replaces_nothing_unasked(lichen: Lichen, client: Any, tmp_path: 
 
 
 def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["createLogStream"] = [item(), ApiError("failed", "The peer has stopped.")]
+    client.answers["lichen.createLogStream"] = [item(), ApiError("failed", "The peer has stopped.")]
     assert lichen("export", str(tmp_path / "log")).code == Exit.FAILED
     assert list(tmp_path.iterdir()) == []
 
@@ -473,7 +473,7 @@ def test_missing_secret(lichen: Lichen, client: Any, tmp_path: Path) -> None:
 def test_a_terminal_does_not_need_to_be_utf_8(
     lichen: Lichen, client: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    client.answers["createLogStream"] = [item(type="post", text="漢")]
+    client.answers["lichen.createLogStream"] = [item(type="post", text="漢")]
     with os.fdopen(os.dup(1), "w", encoding="ascii") as stdout:
         monkeypatch.setattr("sys.stdout", stdout)
         assert "    ?" in lichen("log").out

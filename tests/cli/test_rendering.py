@@ -29,7 +29,7 @@ def shown(lichen: Callable[..., Any], client: Any) -> Callable[..., str]:
 
     def shown(content: Any, claimed_ms: float = NOON_2020_MS, **more: Any) -> str:
         value = {"author": ANNA, "timestamp": claimed_ms, "content": content}
-        client.answers["createLogStream"] = [
+        client.answers["lichen.createLogStream"] = [
             {"key": KEY, "value": value, "timestamp": NOON_2020_MS + DAY_MS, **more}
         ]
         text: str = lichen("log").out

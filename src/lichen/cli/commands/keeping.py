@@ -265,9 +265,9 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
     out.text(with_counts(words, member(last, "manifest"), path=dest))
     if with_secret:
-        out.warning(_("Your key is in it: whoever can read this backup can write as you."))
+        out.words(_("Your key is in it: whoever can read this backup can write as you."))
     else:
-        out.warning(
+        out.words(
             _("Your key is not in it. Keep a copy elsewhere: {path}").format(
                 path=session.home.secret
             )

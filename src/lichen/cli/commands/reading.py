@@ -143,7 +143,7 @@ async def _newest(
         # No message is shown with a time after its receipt.
         options = {**selection, "reverse": True, "gte": since.ms}
     found = []
-    async for item in client.source("createLogStream", options):
+    async for item in client.source("lichen.createLogStream", options):
         if since.holds(written_ms(item)):
             found.append(item)
             if since.ms is not None and len(found) == limit:
@@ -155,7 +155,7 @@ async def _listen(
     client: "Client", selection: dict[str, JsonValue], arrivals: asyncio.Queue[JsonValue]
 ) -> None:
     options = {**selection, "live": True, "old": False}
-    async for item in client.source("createLogStream", options):
+    async for item in client.source("lichen.createLogStream", options):
         if member(item, "key") is not None:
             await arrivals.put(item)
 

@@ -17,7 +17,7 @@ from lichen.node.errors import store_faults
 from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
 from lichen.node.neighbours.saved import SAVED, read_saved
 from lichen.store.binding import LOG_FILE, Binding, read_binding, refuse_other
-from lichen.store.blobs import BLOBS_FOLDER
+from lichen.store.blobs import BLOBS_FOLDER, written_folder
 from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE
 from lichen.store.lock import LOCK_FILE
 from lichen.store.views.private import PRIVATE_FILE
@@ -70,6 +70,7 @@ def paths_command(session: Session, name: str | None) -> None:
         "secret": home.secret,
         "socket": home.socket,
         **{key: home.directory / file for key, file in FILES.items()},
+        "blobs": written_folder(home.directory / BLOBS_FOLDER),
     }
     if name is not None:
         session.out.value({name: str(paths[name])}, str(paths[name]))

@@ -1,0 +1,153 @@
+"""Settings and their origins, paths, ``--quiet`` and the redacted report."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from lichen.cli import settings
+from lichen.cli.commands.scripting.configuring import DEFAULTS
+from lichen.cli.commands.scripting.redacting import redact
+from lichen.cli.exits import Exit
+from lichen.web.server import PORT_DEFAULT
+
+Lichen = Callable[..., Any]
+KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
+
+
+def write(home: Path, data: bytes) -> Path:
+    home.mkdir(parents=True, exist_ok=True)
+    (home / "config.toml").write_bytes(data)
+    return home / "config.toml"
+
+
+def told(lichen: Lichen, name: str, *flags: str) -> tuple[object, str]:
+    (row,) = lichen(*flags, "config", "get", name, "--json").lines
+    return row["value"], row["origin"]
+
+
+def test_each_origin_takes_precedence_over_the_one_before(
+    lichen: Lichen, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert told(lichen, "hops") == (2, "default")
+    assert not home.exists()
+    lichen("hops", "1")
+    assert told(lichen, "hops") == (1, "saved")
+    file = write(home, b"hops = 0")
+    assert told(lichen, "hops") == (0, "file")
+    assert lichen("hops").out == "0\n"
+    lichen("hops", "3")
+    assert file.read_text() == "hops = 3\n"
+    monkeypatch.setenv("LICHEN_HOPS", "4")
+    assert told(lichen, "hops") == (4, "variable")
+    assert told(lichen, "hops", "--hops", "5") == (5, "flag")
+    assert "LICHEN_HOPS" in lichen("config", "unset", "hops", "-q").err
+    monkeypatch.delenv("LICHEN_HOPS")
+    assert told(lichen, "hops") == (2, "default")
+
+
+def test_an_existing_peer_saves_its_choices_and_keeps_its_network(
+    lichen: Lichen, home: Path
+) -> None:
+    lichen("whoami")
+    lichen("config", "set", "lan", "ON")
+    lichen("config", "set", "pubs", "no")
+    assert told(lichen, "lan") == ("on", "saved")
+    assert told(lichen, "pubs") == (False, "saved")
+    assert lichen("config", "set", "network-key", KEY).code == Exit.WRONG_KEY
+    assert not (home / "config.toml").exists()
+
+
+def test_start_gets_what_the_file_sets(
+    lichen: Lichen, home: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    runs: list[Any] = []
+    monkeypatch.setattr("lichen.node.running.run_service", lambda *args, **_: runs.append(args[1]))
+    write(home, b"port = 8010\nlan = false\nmetered = true\npubs = true")
+    lichen("start", "--no-pubs")
+    (run,) = runs
+    assert (run.port, run.lan, run.is_metered, run.uses_pubs) == (8010, "off", True, False)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_change_keeps_the_rest_of_the_file(lichen: Lichen, home: Path, encoding: str) -> None:
+    file = write(home, "# Grüße\r\nWeb-Port = '#'  # why\r\n[x]\r\nport = 1".encode(encoding))
+    lichen("config", "set", "web_port", "9000")
+    lichen("config", "set", "port", "0")
+    assert file.read_text() == "# Grüße\nWeb-Port = 9000  # why\nport = 0\n[x]\nport = 1\n"
+    assert file.stat().st_mode & 0o777 == 0o600
+
+
+@pytest.mark.parametrize(
+    ("data", "code", "words"),
+    [
+        (b"\nport = 70000", Exit.USAGE, "config.toml:2"),
+        (b"port = true", Exit.USAGE, "integer"),
+        (b"host = ['a']", Exit.USAGE, "expected a text"),
+        (b"host = localhost", Exit.USAGE, "straight quotes"),
+        (b"# \xfc", Exit.USAGE, "UTF-8"),
+        (b"prot = 1", Exit.DONE, "config.toml:1: There is no setting prot. Try: port"),
+    ],
+)
+def test_a_fault_in_the_file_is_named(
+    lichen: Lichen, home: Path, data: bytes, code: Exit, words: str
+) -> None:
+    file = write(home, data)
+    ended = lichen("config", "list", "--quiet")
+    assert ended.code == code
+    assert words in ended.err
+    assert lichen("paths", "config").out == f"{file}\n"
+
+
+def test_the_usual_directory_has_one_file_however_it_is_chosen(
+    lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("platformdirs.user_config_path", lambda name: tmp_path / name)
+    (paths,) = lichen("paths", "--json").lines
+    assert paths["config"] == str(tmp_path / "lichen" / "config.toml")
+    assert lichen("paths", "--json", "--home", paths["data"]).lines == [paths]
+
+
+def test_the_list_hides_secrets(lichen: Lichen, home: Path) -> None:
+    write(home, f"proxy = 'socks5://me:p@ss@127.0.0.1:9'\nhmac_key = '{KEY}'".encode())
+    text = lichen("config", "list", "--origin").out
+    assert "socks5://***@127.0.0.1:9" in text
+    assert KEY not in text
+    assert told(lichen, "hmac_key") == (KEY, "file")
+
+
+def test_every_setting_is_documented() -> None:
+    page = (Path(__file__).parents[3] / "docs" / "scripting.md").read_text()
+    assert not [each.name for each in settings.START if f"| `{each.name}` |" not in page]
+    assert DEFAULTS["web_port"] == PORT_DEFAULT
+
+
+def test_quiet_keeps_results_and_the_reason_of_a_failure(lichen: Lichen, client: Any) -> None:
+    client.answers |= {"status": {"id": "@me"}, "social.search": {"found": []}}
+    loud = lichen("status")
+    assert loud.err
+    for ended in (lichen("status", "-q"), lichen("--quiet", "status")):
+        assert (ended.out, ended.err) == (loud.out, "")
+    assert lichen("search", "moss", "-q").err == lichen("search", "moss").err != ""
+
+
+def test_a_redacted_report_names_nobody(lichen: Lichen, home: Path) -> None:
+    report = lichen("doctor", "--redact").out
+    (home / "secret").chmod(0o644)
+    report += lichen("doctor", "--redact", "--json").out
+    assert "You are <id>;" in report
+    assert "chmod 600 '<data>/secret'" in report
+    assert "my own" not in report
+
+
+@pytest.mark.parametrize(
+    ("text", "left"),
+    [
+        (f"net:a.example:8008~shs:{KEY}, ws://[::1]:1~shs:{KEY}", "<address>, <address>"),
+        ("192.0.2.7 or fe80::1%eth0 at 11:31", "<ip> or <ip> at 11:31"),
+        ("/home/a b/c and '/opt/d e/f' and /srv/g.", "<path> and '<path>' and <path>."),
+    ],
+)
+def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
+    assert redact({"feeds": [text]}, Path("/home/a b/data")) == {"feeds": [left]}
