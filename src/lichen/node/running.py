@@ -8,9 +8,8 @@ what the directory says then, the publishing guard included, counts as at any st
 import asyncio
 import signal
 import time
-from collections.abc import Callable, Sequence
-from contextlib import AbstractAsyncContextManager, nullcontext, suppress
-from pathlib import Path
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 
 import msgspec
 
@@ -74,9 +73,8 @@ class Run(msgspec.Struct):
             self._on_signals()
             if self._ended.is_set():
                 return service
-            await service.listen()
-            log.info("started", version=__version__, id=service.keyring.id[:9])
-            async with _found_by_programs(service):
+            async with _listening(service):
+                log.info("started", version=__version__, id=service.keyring.id[:9])
                 if self.on_ready is not None:
                     self.on_ready(service)
                 async with at_work(service), self.face(service):
@@ -130,14 +128,17 @@ class Run(msgspec.Struct):
             self._service.stop()
 
 
-def _found_by_programs(service: Service) -> AbstractAsyncContextManager[None]:
-    """Leave the manifest only where programs look for it: it needs every table of methods."""
-    folder = service.settings.ssb_folder
-    if folder is None and not is_ssb_folder(service.home.directory):
-        return nullcontext()
+@asynccontextmanager
+async def _listening(service: Service) -> AsyncIterator[None]:
+    """Listen. The manifest is written only where programs read it: it imports every method."""
+    if service.settings.ssb_folder is None and not is_ssb_folder(service.home.directory):
+        await service.listen()
+        yield
+        return
     from lichen.node.moving.serving import serving  # noqa: PLC0415 (rarely needed)
 
-    return serving(service, None if folder is None else Path(folder))
+    async with serving(service):
+        yield
 
 
 def run_service(

@@ -44,7 +44,8 @@ def message_text(record: bytes) -> bytes | None:
         previous, sequence, author, author_first, sequence_last, time, content, signature = (
             usual.groups()
         )
-        text, claimed = orjson.dumps(_values(content)[0]), _number(time)
+        (value,) = _values(content)
+        text, claimed = orjson.dumps(value), _number(time)
     except (LookupError, TypeError, RecursionError, struct.error) as error:
         raise ValueError("the record is not BIPF") from error
     if author:

@@ -56,6 +56,7 @@ class Config(msgspec.Struct):
     friends: _Friends = _Friends()
     connections: _Connections = msgspec.field(default_factory=_Connections)
     local: object = True
+    gossip: dict[str, object] = {}
     master: object = None
     plugins: dict[str, object] = {}
 

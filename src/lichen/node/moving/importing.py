@@ -17,6 +17,7 @@ from lichen.node.moving.config import Config, read_config
 from lichen.node.moving.folder import without_server
 from lichen.node.moving.messages import Reading, Report
 from lichen.node.moving.predecessor import SETTING, Predecessor, fork_warning, owner_of
+from lichen.node.neighbours.candidates import PUBS
 from lichen.node.net import blob_room
 from lichen.node.net.transports import proxying
 from lichen.store.binding import read_binding, refuse_other
@@ -92,6 +93,8 @@ class Move:
             service.set_hops(min(max(config.friends.hops, 0), HOPS_MAX))
         if config.local is False and not service.lan.is_chosen:
             await service.set_lan("off")
+        if config.gossip.get("autoPopulate") is False and local.setting(PUBS) is None:
+            service.candidates.set_pubs(False)
         if config.uses_only_tor and local.setting(proxying.SETTING) is None:
             await proxying.set_proxy(service, "tor")
         if names := ", ".join(config.unused):

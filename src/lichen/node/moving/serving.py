@@ -9,7 +9,7 @@ import socket
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, BinaryIO
 
 from lichen.node.client import OfflineClient
 from lichen.node.errors import cannot_write
@@ -37,49 +37,56 @@ def refuse_other_server(folder: Path) -> None:
 
 
 @asynccontextmanager
-async def serving(service: "Service", folder: Path | None) -> AsyncIterator[None]:
-    """Be the server of a folder. For None, only write the manifest into the data directory."""
+async def serving(service: "Service") -> AsyncIterator[None]:
+    """Listen as the server of ``settings.ssb_folder``. Without one, only add the manifest."""
     manifest = json.dumps(await OfflineClient(service).call("manifest"), indent=2).encode()
-    place = folder or service.home.directory
-    with ExitStack() as stack:
-        stack.enter_context(without_server(place))
-        try:
-            if folder is not None:
-                stack.enter_context(_furnished(service, folder))
-        except OSError as error:
-            raise cannot_write(place, error) from error
-        try:
-            _replace(place / MANIFEST_FILE, manifest)
-        except OSError as error:  # a peer starts on a full disk, too
-            log.warning("manifest-not-written", reason=error.strerror)
+    served, home = service.settings.ssb_folder, service.home
+    folder = Path(served or home.directory)
+    with without_server(folder), ExitStack() as stack:
+        if served:
+            stack.enter_context(_lock_secret(service, folder))
+            with _if_possible(folder / SOCKET_FILE) as link:
+                if link.is_symlink() or link.is_socket():
+                    link.unlink()
+                link.symlink_to(home.socket)
+                stack.callback(link.unlink, missing_ok=True)
+        with _if_possible(folder / MANIFEST_FILE) as path:
+            _replace(path, manifest)
+        await service.listen()
+        with _if_possible(folder / CONFIG_FILE) as path:
+            assert service.doors is not None, "it listens"
+            if served and not path.exists() and (bound := read_binding(home.directory)):
+                _replace(path, encode_config(service.settings.host, service.doors.port, bound))
         yield
 
 
+def _lock_secret(service: "Service", folder: Path) -> BinaryIO:
+    """Return the secret file, locked against a Lichen with another data directory."""
+    home = Home(folder)
+    try:
+        make_folder(folder)
+        if not home.secret.exists():
+            write_secret(home, service.keyring.identity)
+        secret = home.secret.open("rb")
+    except OSError as error:
+        raise cannot_write(folder, error) from error
+    try:
+        fcntl.flock(secret, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError as error:
+        secret.close()
+        raise in_use(folder) from error
+    except OSError:
+        pass  # the disk has no locks
+    return secret
+
+
 @contextmanager
-def _furnished(service: "Service", folder: Path) -> Iterator[None]:
-    home, link = Home(folder), folder / SOCKET_FILE
-    make_folder(folder)
-    if not home.secret.exists():
-        write_secret(home, service.keyring.identity)
-    with home.secret.open("rb") as secret:
-        with suppress(OSError):  # not every disk has locks
-            try:  # against a Lichen with another data directory
-                fcntl.flock(secret, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError as error:
-                raise in_use(folder) from error
-        bound = read_binding(service.home.directory)
-        if bound and service.doors and not (folder / CONFIG_FILE).exists():
-            config = encode_config(service.settings.host, service.doors.port, bound)
-            _replace(folder / CONFIG_FILE, config)
-        with ExitStack() as stack:
-            try:
-                if link.is_symlink() or link.is_socket():
-                    link.unlink()
-                link.symlink_to(service.home.socket)
-                stack.callback(link.unlink, missing_ok=True)
-            except OSError as error:  # the disk has no links; most programs use the port
-                log.warning("socket-not-linked", path=str(link), reason=error.strerror)
-            yield
+def _if_possible(path: Path) -> Iterator[Path]:
+    """Let a peer start also on a disk that is full or has no links."""
+    try:
+        yield path
+    except OSError as error:
+        log.warning("not-written", path=str(path), reason=error.strerror)
 
 
 def _replace(path: Path, data: bytes) -> None:

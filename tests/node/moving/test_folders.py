@@ -1,0 +1,224 @@
+"""Moving from the folder of a JavaScript peer: resuming, the own feed, blobs, settings, serving."""
+
+import asyncio
+import hashlib
+import json
+import struct
+from base64 import b64encode
+from contextlib import aclosing
+from pathlib import Path
+from typing import Any
+
+import pytest
+from commanding import run_command
+
+from lichen.feed.formats.classic import ClassicFormat
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import BlobId, FeedState
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.node import limits
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.home import Home, write_secret
+from lichen.node.moving import logs
+from lichen.node.moving.config import read_config
+from lichen.node.moving.serving import refuse_other_server, serving
+from lichen.store.binding import Binding, read_binding
+from lichen.store.blobs import Blobs
+from lichen.store.errors import BlobMissing
+
+ME = generate_identity(bytes(32))
+KEY = b64encode(bytes(range(32))).decode()
+
+
+class OldFolder:
+    """A folder as ssb-server leaves it."""
+
+    def __init__(self, path: Path) -> None:
+        self.path, self.log = path, path / "flume" / "log.offset"
+        self.log.parent.mkdir(parents=True)
+        write_secret(Home(path), ME)
+        self.state: FeedState | None = None
+
+    def append(self, record: bytes) -> None:
+        with self.log.open("ab") as file:
+            end = struct.pack(">II", len(record), file.tell() + len(record) + 12)
+            file.write(end[:4] + record + end)
+
+    def publish(self, count: int = 1) -> None:
+        for _ in range(count):
+            made = ClassicFormat().create(b'{"type":"old"}', ME, self.state, 1e12)
+            self.state = FeedState(made.sequence, made.key)
+            self.append(b'{"key":"%b","value":%b}' % (made.key.encode(), made.data))
+
+    def add_blob(self, data: bytes, damage: bytes = b"") -> BlobId:
+        digest = hashlib.sha256(data).digest()
+        path = self.path / "blobs" / "sha256" / digest[:1].hex() / digest[1:].hex()
+        path.parent.mkdir(parents=True)
+        path.write_bytes(data + damage)
+        return blob_id_from_bytes(digest)
+
+    def importing(self, service: Any, **options: Any) -> Any:
+        asked = {"path": str(self.path), **options}
+        return OfflineClient(service).source("lichen.importFile", asked)
+
+    async def imported(self, service: Any, **options: Any) -> Any:
+        return [record async for record in self.importing(service, **options)][-1]
+
+
+@pytest.fixture
+def old(tmp_path: Path) -> OldFolder:
+    return OldFolder(tmp_path / "old")
+
+
+@pytest.mark.parametrize("is_rewritten", [False, True])
+def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
+    old: OldFolder, open_peer: Any, monkeypatch: pytest.MonkeyPatch, is_rewritten: bool
+) -> None:
+    monkeypatch.setattr(logs, "BLOCK_BYTES", 1000)
+    monkeypatch.setattr(logs, "LINE_BYTES_MAX", 1000)
+    monkeypatch.setattr(limits, "IMPORT_BATCH", 5)
+    old.append(bytes(88))  # deleted
+    old.publish(40)
+
+    async def scene() -> None:
+        async with open_peer(identity=ME) as service, aclosing(old.importing(service)) as records:
+            first = (await anext(records))["accepted"]
+        assert 0 < first < 40
+        if is_rewritten:
+            old.log.write_bytes(old.log.read_bytes()[100:])
+        async with open_peer() as service:
+            last = await old.imported(service)
+            assert last["read"] == 40 - (0 if is_rewritten else first)
+            assert (last["refused"], last["unreadable"], service.store.log.count()) == (0, [], 40)
+            assert (await old.imported(service, onlyNew=True))["read"] == 0
+
+    asyncio.run(scene())
+
+
+def test_what_the_old_server_published_later_is_read_first_unless_it_is_a_fork(
+    old: OldFolder, open_peer: Any
+) -> None:
+    async def scene() -> None:
+        old.publish(2)
+        async with open_peer(identity=ME) as service:
+            await old.imported(service)
+            service.shell.lift_guard()
+            old.publish()
+            assert (await service.publish([{"type": "new"}]))[0].sequence == 4
+            old.publish(3)
+            assert (await service.publish([{"type": "new"}]))[0].sequence == 5
+            (note,) = (await old.imported(service))["notes"]
+            assert note["words"].startswith("From message 4 on")
+            assert not service.store.log.forked()
+
+    asyncio.run(scene())
+
+
+def test_the_blobs_of_another_program_are_read_and_never_changed(
+    old: OldFolder, tmp_path: Path
+) -> None:
+    folder = old.path / "blobs"
+    kept, removed, damaged = old.add_blob(b"1"), old.add_blob(b"2"), old.add_blob(b"3", b"!")
+    old.add_blob(b"4", b"!")
+    (folder / "tmp").mkdir()
+    (folder / "tmp" / "half").write_bytes(b"half")
+    before = {path: path.stat().st_mtime_ns for path in [folder, *folder.rglob("*")]}
+    blobs = Blobs.open(folder)
+    assert blobs.remove(removed)
+    for blob in (removed, damaged):
+        with pytest.raises(BlobMissing):
+            blobs.read(blob)
+    assert (blobs.read(kept), blobs.read(blobs.add(b"3", 1))) == (b"1", b"3")
+    assert run_command(old.path, "whoami").stdout.strip() == ME.id
+    run_command(old.path, "fsck", "--heal")
+    assert run_command(old.path, "backup", str(tmp_path / "copy")).returncode == 0
+    for each in (folder, tmp_path / "copy" / "blobs"):
+        assert Blobs.open(each).sizes().keys() == {kept, damaged}
+    assert {path: path.stat().st_mtime_ns for path in [folder, *folder.rglob("*")]} == before
+    second = run_command(tmp_path / "second", "import", str(old.path))
+    assert (second.returncode, "already keeps its data" in second.stderr) == (6, True)
+
+
+def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_peer: Any) -> None:
+    home, address = tmp_path / "peer", f"net:127.0.0.1:{{}}~shs:{KEY}".format
+    config = {"port": 8011, "caps": {"shs": KEY}, "friends": {"hops": 1}, "master": [ME.id]}
+    gossip = [
+        {"host": "127.0.0.1", "port": 1, "key": f"@{KEY}.ed25519", "source": "manual"},
+        {"address": address(2), "source": "pub", "duration": {"mean": 5}},
+        {"address": address(3), "source": "pub"},
+        {"address": address(4), "source": "local"},
+        None,
+    ]
+    conn = {address(5): {"type": "room", "name": "Hall"}, address(6): {"defunct": True}, "bt:": {}}
+    for name, value in {"config": config, "gossip.json": gossip, "conn.json": conn}.items():
+        (old.path / name).write_text(json.dumps(value))
+    old.publish()
+    old.add_blob(b"1", b"!")
+    done = run_command(home, "import", str(old.path))
+    assert (done.returncode, "Damaged blobs, left out: 1" in done.stdout) == (3, True)
+    assert "these settings: master" in done.stderr
+    assert (home / "config.toml").read_text() == "port = 8011\n"
+    assert read_binding(home) == Binding(bytes(range(32)), None)
+
+    async def scene() -> None:
+        async with open_peer(listens=False) as service:
+            saved = {each.address for each in service.store.local.addresses()}
+            assert saved == set(map(address, (1, 2, 5)))
+            assert (service.hops_max, service.rooms.find("").name) == (1, "Hall")
+
+    asyncio.run(scene())
+
+
+def test_an_identity_that_has_published_is_not_replaced(old: OldFolder, tmp_path: Path) -> None:
+    home = tmp_path / "home"
+    run_command(home, "post", "mine")
+    assert run_command(home, "import", str(old.path)).returncode == 6
+    assert "has no file secret" in run_command(home, "import", str(tmp_path)).stderr
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.parametrize(
+    ("text", "listening"),
+    [
+        ("", {}),
+        ('// mine\r\n{"port": "9", /* a */ "host": "::", "x": "ws://y", "ws": false}', {"port": 9}),
+        ("; mine\nhost = '::1'\r\n[ws]\nport=7", {"host": "::1", "ws_port": 7}),
+        ('{"connections": {"incoming": {"unix": [{}]}}}', {"host": "localhost"}),
+        ('{"connections": {"incoming": {"net": [{"port": 9, "scope": "public"}]}}}', {"port": 9}),
+    ],
+)
+def test_a_config_is_read(tmp_path: Path, encoding: str, text: str, listening: object) -> None:
+    (tmp_path / "config").write_text(text, encoding)
+    assert read_config(tmp_path).listening == listening
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"), [('{\n"a" 1}', "line 2"), ('{"caps":{"shs":"AA=="}}', "shs"), ("eh", "eh'")]
+)
+def test_a_wrong_config_is_refused_with_the_cause(tmp_path: Path, text: str, cause: str) -> None:
+    (tmp_path / "config").write_text(text)
+    with pytest.raises(ApiError, match=f"used: .*{cause}"):
+        read_config(tmp_path)
+
+
+def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
+    tmp_path: Path, open_peer: Any, open_calls: Any
+) -> None:
+    folder = tmp_path / ".ssb"
+
+    async def scene() -> None:
+        how = {"listens": False, "ssb_folder": str(folder)}
+        async with open_peer(**how) as first, open_peer("second", **how) as second, serving(first):
+            with pytest.raises(ApiError, match="Another server"):
+                await serving(second).__aenter__()
+            assert read_config(folder).listening == {"host": "127.0.0.1", "port": first.doors.port}
+            assert first.keyring.id in (folder / "secret").read_text()
+            assert json.loads((folder / "manifest.json").read_text())["blobs"]["get"] == "source"
+            with pytest.raises(ApiError, match="Another server"):
+                refuse_other_server(folder)
+            async with open_calls() as client:  # accepted after the probe
+                assert await client.call("whoami") == {"id": first.keyring.id}
+        assert not (folder / "socket").is_symlink()
+
+    asyncio.run(scene())
