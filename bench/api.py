@@ -196,7 +196,8 @@ def _crowd(server: Server, *, is_judged: bool) -> Row:
             client.open(name, {"limit": CLIENT_ITEMS})
             waiting.register(client.socket, selectors.EVENT_READ, client)
         while any(client.is_open for client in clients):
-            assert (ready := waiting.select(SILENCE_S_MAX)), "the server sends nothing"
+            ready = waiting.select(SILENCE_S_MAX)
+            assert ready, "the server sends nothing"
             for key, _ in ready:
                 key.data.receive()
     took = [client.took_s for client in clients]

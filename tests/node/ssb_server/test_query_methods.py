@@ -59,14 +59,15 @@ def test_pages_of_public_and_private_messages_join_in_order(
     assert {file.stem for file in files if b"hidden-name" in file.read_bytes()} == {"private"}
 
 
-def test_odd_contents_are_indexed_and_found(open_peer: Open, open_calls: Open) -> None:
+def test_odd_contents_are_indexed_and_found(open_peer: Open, open_calls: Open, author: Open) -> None:
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             plain = ["x" * 500 + "a", "x" * 500 + "b", "a\0", "a", "🌿", -1.5, 1, True, None]
             odd = [*plain, {"a": 1}, [[{}]], "\ud800"]
-            await peer.publish(
-                [{"type": "odd", "channel": x, "vote": {"link": ROOT, "value": x}} for x in odd]
-            )
+            other = author(1)
+            for each in odd:
+                other.add({"type": "odd", "channel": each, "vote": {"link": ROOT, "value": each}})
+            await asyncio.wrap_future(peer.store.ingest(other.after(0)))
             for sequence, channel in enumerate(plain, 1):
                 assert await ask(calls, content(channel=channel), SEQUENCE) == [sequence]
             found = await ask(calls, {"$filter": {"dest": ROOT}}, name="links2.read")
