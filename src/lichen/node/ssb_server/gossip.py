@@ -49,7 +49,7 @@ def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
 
 
 def known_peers(service: "Service") -> dict[FeedId, Entry]:
-    """Describe the peers that are saved, nearby or connected."""
+    """Describe the peers that are saved, nearby or dialled."""
     state = service.shell.brain.snapshot()
     found = {each.peer: _entry(each.peer, each.address, events.FROM_LAN) for each in state.staged}
     for saved in service.store.local.addresses():
@@ -59,14 +59,11 @@ def known_peers(service: "Service") -> dict[FeedId, Entry]:
         if each.is_dialling:
             entry["state"] = "connecting"
     for link in people.with_dates(state.peers):
-        if link.is_client or link.peer not in found:
+        if link.is_client:
             found[link.peer] = _entry(link.peer, link.address, link.source)
-        since_ms = round(link.since_s * 1000)
-        found[link.peer] |= {
-            "state": "connected",
-            "stateChange": since_ms,
-            "client": link.is_client,
-        }
+        if link.peer in found:  # a peer that only called us has no address
+            at_ms = round(link.since_s * 1000)
+            found[link.peer].update(state="connected", stateChange=at_ms, client=link.is_client)
     return found
 
 

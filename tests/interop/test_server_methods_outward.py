@@ -1,0 +1,15 @@
+"""The methods of ssb-server that involve another peer, with a real ssb-server as that peer."""
+
+from typing import Any
+
+
+def test_out_of_order_and_invites(make_peer: Any) -> None:
+    script, peer = make_peer("legacy", invites=True, host="127.0.0.1"), make_peer("lichen")
+    key = script.call("publish", {"type": "post", "text": "grün 🌿"})
+    peer.call("gossip.connect", script.address)
+    found = peer.call("ooo.get", {"id": key, "timeout": 0})
+    assert found["value"]["content"]["text"] == "grün 🌿"
+    assert peer.call("getVectorClock") == {}
+
+    script.call("invoke", "invite", "accept", peer.call("invite.create", 1))
+    assert peer.call("friends.get", {"dest": script.feed}) == {peer.feed: True}
