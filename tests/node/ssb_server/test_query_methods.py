@@ -3,6 +3,7 @@
 import asyncio
 import gc
 from collections.abc import Callable, Iterator
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
@@ -59,17 +60,24 @@ def test_pages_of_public_and_private_messages_join_in_order(
     assert {file.stem for file in files if b"hidden-name" in file.read_bytes()} == {"private"}
 
 
-def test_odd_contents_are_indexed_and_found(open_peer: Open, open_calls: Open, author: Open) -> None:
+def test_odd_contents_are_indexed_and_found(
+    open_peer: Open, open_calls: Open, author: Open
+) -> None:
     async def run() -> None:
         async with open_peer() as peer, open_calls() as calls:
             plain = ["x" * 500 + "a", "x" * 500 + "b", "a\0", "a", "🌿", -1.5, 1, True, None]
             odd = [*plain, {"a": 1}, [[{}]], "\ud800"]
             other = author(1)
-            for each in odd:
-                other.add({"type": "odd", "channel": each, "vote": {"link": ROOT, "value": each}})
+            for each, claimed in zip(odd, cycle((0, -1, 1.5, 9e15))):
+                vote = {"link": ROOT, "value": each}
+                other.add({"type": "odd", "channel": each, "vote": vote}, claimed)
             await asyncio.wrap_future(peer.store.ingest(other.after(0)))
             for sequence, channel in enumerate(plain, 1):
-                assert await ask(calls, content(channel=channel), SEQUENCE) == [sequence]
+                (one,) = await ask(calls, content(channel=channel))
+                assert one["value"]["sequence"] == sequence
+            undecoded = await ask(calls, content(type="odd"))
+            assert undecoded == await ask(calls, content(type="odd"), {"$map": True})
+            assert await ask(calls, content(type="odd", text="absent")) == []
             found = await ask(calls, {"$filter": {"dest": ROOT}}, name="links2.read")
             assert len(found) == len(odd)
             last = await ask(calls, {"$map": ["value", "content"]}, reverse=True, limit=1)

@@ -60,7 +60,8 @@ def _read(call: OwnCall, table: Table) -> AsyncIterator[Item]:
     reader = Reader(call, plan, reverse=reverse, has_messages=has_messages)
 
     def old(after: int, last: int) -> Iterator[list[Encoded]]:
-        yield from run_steps([*ordering, *steps], reader.old(after, last))
+        undecoded = reader.undecoded(after, last)
+        yield from undecoded or run_steps([*ordering, *steps], reader.old(after, last))
         # In ssb-server only an index sends this, and it counts towards the limit.
         if flow.live and flow.sync and plan.order is not None:
             yield [SYNC]

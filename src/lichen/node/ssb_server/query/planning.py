@@ -1,14 +1,14 @@
 """Chooses the order for a query, and the range of it that the first ``$filter`` can match.
 
-The choice is that of flumeview-query and flumeview-links. The filter is still applied to every
-record in the range.
+The choice is that of flumeview-query and flumeview-links. The range may have records that the
+filter does not match.
 """
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.ssb_server.query.rules import invalid
-from lichen.node.ssb_server.query.tables import MESSAGES, Order, Table
+from lichen.node.ssb_server.query.tables import MESSAGES, PLACE_BYTES_MAX, Order, Table
 from lichen.node.ssb_server.query.values import UNDEFINED, at_path, is_truthy, member, to_text
 
 Bounds = tuple[object, object]
@@ -39,6 +39,23 @@ class Plan(msgspec.Struct, frozen=True):
             if each == field:
                 return low
         return None
+
+    def is_whole_range(self) -> bool:
+        """Tell whether the answer is every record of the range, as it is."""
+        match self.steps:
+            case [{"$filter": pattern, **others}] if self.order and not others:
+                return len(self.order.place(self.low)) < PLACE_BYTES_MAX and self._ensures(pattern)
+        return False
+
+    def _ensures(self, pattern: object, *field: str) -> bool:
+        if isinstance(pattern, dict) and pattern:
+            return all(self._ensures(each, *field, name) for name, each in pattern.items())
+        # An index has U+FFFD for a lone surrogate too.
+        return (
+            isinstance(pattern, str)
+            and "\ufffd" not in pattern
+            and self.only_text(*field) == pattern
+        )
 
 
 def make_plan(table: Table, steps: list[JsonValue], named: JsonValue, *, reverse: bool) -> Plan:

@@ -10,7 +10,7 @@ from typing import cast
 import orjson
 
 from lichen.feed.message import FeedId
-from lichen.node.app import OwnCall
+from lichen.node.app import Encoded, OwnCall
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored
 from lichen.node.ssb_server.query.planning import Plan
@@ -26,13 +26,15 @@ from lichen.node.ssb_server.query.tables import (
 )
 from lichen.node.ssb_server.query.values import decode_text, encode_value
 from lichen.node.ssb_server.streams.engine import log_pages, page_sizes, ranges
-from lichen.node.ssb_server.streams.index import Span
+from lichen.node.ssb_server.streams.index import Hit, Span
 from lichen.node.ssb_server.streams.options import Bounds
 from lichen.store.log import Stored
 from lichen.store.store import Store
 from lichen.store.views.private import BOXED_MARK, PRIVATE_FILE, PrivateView
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.store.views.rows import decode_value
+
+_CLAIMED = b'"timestamp":'
 
 
 class Reader:
@@ -56,6 +58,22 @@ class Reader:
             await self._indexed.index.ready(store)
         elif self._plan.table is PRIVATE:
             await asyncio.wrap_future(store.wait_folded(PrivateView.name))
+
+    def undecoded(self, after: int, last: int) -> Iterator[list[Encoded]] | None:
+        """Return the old answer if the index alone decides it, which halves the work; else None."""
+        is_simple = self._plan.table is MESSAGES or self._dest is not None
+        if self._indexed is None or not is_simple or not self._plan.is_whole_range():
+            return None
+        dest = b"" if self._dest is None else b',"dest":' + encode_value(self._dest)
+
+        def items(hits: list[Hit]) -> list[Encoded]:
+            page = self._store.log.at_numbers([number for _, number in hits])
+            return [
+                Encoded(b'%b%b,"rts":%b}' % (text[:-1], dest, _resolved_time_text(stored)))
+                for stored, text in zip(page, self._texts(page), strict=True)
+            ]
+
+        return map(items, self._hits(self._indexed, after, last))
 
     def old(self, after: int, last: int) -> Pages:
         """Yield the records of the messages with ``after < received_no <= last``."""
@@ -94,9 +112,12 @@ class Reader:
                 for added in self._plan.table.additions(message)
             )
 
-    def _from_index(self, order: Order, after: int, last: int) -> Pages:
+    def _hits(self, order: Order, after: int, last: int) -> Iterator[list[Hit]]:
         span = Span("", order.place(self._plan.low), order.place(self._plan.high), self._reverse)
-        for hits in order.index.pages(self._store, span, after, last):
+        return order.index.pages(self._store, span, after, last)
+
+    def _from_index(self, order: Order, after: int, last: int) -> Pages:
+        for hits in self._hits(order, after, last):
             messages = self._decoded(self._store.log.at_numbers([*{no for _, no in hits}]))
             yield from paged(
                 self._row(*messages[number], added)
@@ -131,15 +152,18 @@ class Reader:
 
     def _decoded(self, page: list[Stored]) -> dict[int, tuple[Record, bytes]]:
         """Return each message as ``{key, value, timestamp}`` and as text, by ``received_no``."""
-        log, keyring, readable = self._store.log, self._call.service.keyring, self._readable(page)
         # Links are found again by their place, so they are read as the index read them.
-        decode = decode_value if self._plan.table is LINKS else decode_text
-        found = {}
-        for stored in page:
-            opened = open_stored(keyring, stored) if stored.received_no in readable else stored
-            text = encode_for_program(log, opened)
-            found[stored.received_no] = cast("Record", decode(text)), text
-        return found
+        decode = (
+            decode_text if self._plan.table in (MESSAGES, PRIVATE) or self._dest else decode_value
+        )
+        texts = zip(page, self._texts(page), strict=True)
+        return {stored.received_no: (cast("Record", decode(text)), text) for stored, text in texts}
+
+    def _texts(self, page: list[Stored]) -> list[bytes]:
+        if readable := self._readable(page):
+            keyring = self._call.service.keyring
+            page = [open_stored(keyring, m) if m.received_no in readable else m for m in page]
+        return [encode_for_program(self._store.log, stored) for stored in page]
 
     def _readable(self, page: list[Stored]) -> set[object]:
         """Return which messages are worth decrypting: an attempt costs as much as ten messages."""
@@ -160,6 +184,13 @@ class Reader:
         if not added:
             return message, text
         return message | added, b"%b,%b" % (text[:-1], encode_value(added)[1:])
+
+
+def _resolved_time_text(stored: Stored) -> bytes:
+    """Return ``resolved_time`` as JSON. Only ids and numbers stand before the claimed time."""
+    start = stored.data.index(_CLAIMED) + len(_CLAIMED)
+    claimed = stored.data[start : stored.data.index(b",", start)]
+    return claimed if 0 != float(claimed) < stored.received_ms else orjson.dumps(stored.received_ms)
 
 
 def _number(bound: object, otherwise: float) -> float:
