@@ -32,8 +32,8 @@ class Plan(msgspec.Struct, frozen=True):
 
     def only_text(self, *field: str) -> str | None:
         """Return the text that a field has in the whole range, if there is one."""
-        fields = self.order.fields if self.order else []
-        for each, low, high in zip(fields, self.low, self.high, strict=True):
+        fields = self.order.stored_fields if self.order else []
+        for each, low, high in zip(fields, self.low, self.high, strict=False):
             if not isinstance(low, str) or low != high:
                 break
             if each == field:

@@ -17,7 +17,6 @@ from lichen.node.ssb_server.query.planning import Plan
 from lichen.node.ssb_server.query.steps import Pages, Row, paged
 from lichen.node.ssb_server.query.tables import (
     BACKLINKS,
-    LINKS,
     MESSAGES,
     PRIVATE,
     Order,

@@ -35,19 +35,19 @@ class Order:
         opens = "content" in fields or "dest" in fields
         self.index = Index(f"{table}_{name.lower()}", INDEX_VERSION, self._entries, opens=opens)
         # Times of receipt rise with received_no, which every entry has.
-        self._stored = self.fields[:-1] if self.has_receipt else self.fields
+        self.stored_fields = self.fields[:-1] if self.has_receipt else self.fields
         self._additions = additions
 
     def place(self, values: list[object]) -> bytes:
         """Return where these values of the fields stand in the index."""
-        return b"".join(map(order_key, values[: len(self._stored)]))[:PLACE_BYTES_MAX]
+        return b"".join(map(order_key, values[: len(self.stored_fields)]))[:PLACE_BYTES_MAX]
 
     def listed(self, message: Record) -> Iterator[tuple[bytes, Record]]:
         """Yield place and further members of each different record of a message."""
         seen: dict[bytes, Record] = {}
         for added in self._additions(message):
             record = message | added
-            values = [at_path(record, field) for field in self._stored]
+            values = [at_path(record, field) for field in self.stored_fields]
             if UNDEFINED not in values and seen.get(place := self.place(values)) != added:
                 seen[place] = added
                 yield place, added
