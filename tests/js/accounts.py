@@ -19,6 +19,8 @@ SETS = ("legacy", "private", "programs")
 PLUGINS = {"ssb-backlinks": "programs", "ssb-private": "private"}
 SSB_SERVER = install.modules("legacy") / "ssb-server" / "bin.js"
 SCRIPTS = install.SOURCE / "programs"
+OUTPUT_TO_LOG = ("sh", "-c", 'exec "$@" >&2', "sh")
+"""Put before the command of a server, whose standard output would fill an unread pipe."""
 
 
 class Account:
@@ -34,6 +36,7 @@ class Account:
         (self.folder / "node_modules").mkdir(parents=True)
         for name, kind in PLUGINS.items():
             (self.folder / "node_modules" / name).symlink_to(install.modules(kind) / name)
+        (home / "printed.txt").touch()
         (self.folder / "secret").touch(0o600)
         (self.folder / "secret").write_text(secret)
         self._config = _config(self.port)
@@ -42,7 +45,9 @@ class Account:
             "HOME": str(home),
             "XDG_CONFIG_HOME": str(home / ".config"),
             "XDG_DATA_HOME": str(home / ".local" / "share"),
+            "LICHEN_HOME": str(home / ".local" / "share" / "lichen"),
             "ssb_appname": "ssb",
+            "ssb_path": str(self.folder),
             "NODE_NO_WARNINGS": "1",
             "NODE_PATH": str(install.modules("programs")),
         }
@@ -63,33 +68,35 @@ class Account:
         self._processes.append(process)
         return process
 
-    def run(self, *command: str | Path, given: bytes = b"") -> str:
-        """Run a program that has to succeed; return its output."""
+    def run(self, *command: str | Path, tolerated: bytes | None = None) -> str:
+        """Run a program that has to succeed, or to fail with a ``tolerated`` text."""
         done = subprocess.run(
             command,
-            input=given,
+            input=b"",
             env=os.environ | self.environment,
             cwd=self.home,
             capture_output=True,
             timeout=CALL_S_MAX,
             check=False,
         )
-        assert done.returncode == 0, (done.stdout + done.stderr).decode(errors="replace")
+        if tolerated is None or tolerated not in done.stderr:
+            assert done.returncode == 0, (done.stdout + done.stderr).decode(errors="replace")
         return done.stdout.decode()
 
     def start_ssb_server(self) -> Process:
         """Run ``ssb-server start`` with ssb-backlinks and ssb-private; return once it listens."""
-        # It logs to standard output, which nobody would read.
-        process = self.start("sh", "-c", 'exec "$@" >&2', "sh", install.NODE, SSB_SERVER, "start")
+        process = self.start(*OUTPUT_TO_LOG, install.NODE, SSB_SERVER, "start")
         self.wait_for_port(process, self.port)
         return process
 
     def start_lichen(self, *arguments: str | Path) -> Process:
         """Run ``lichen start``; return once it listens."""
         alone = ("--host", HOST, "--no-lan", "--no-pubs", "--no-web")
-        lichen = (sys.executable, "-m", "lichen", "start", *arguments, *alone)
-        process = self.start("sh", "-c", 'exec "$@" >&2', "sh", *lichen)
-        self.wait_for_port(process, self.port)
+        lichen = (sys.executable, "-m", "lichen", "start", *arguments, *alone, "--json")
+        earlier = len(self.printed)
+        process = self.start(*OUTPUT_TO_LOG, *lichen)
+        wait_until(lambda: '"started"' in self.printed[earlier:] or process.popen.poll())
+        assert process.popen.poll() is None, self.printed
         return process
 
     def wait_for_port(self, process: Process, port: int) -> None:

@@ -1,7 +1,7 @@
 """ssb-server and Lichen with the same identity, log and blob, and ssb-client connected to each."""
 
 import json
-import sys
+import shutil
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -63,29 +63,32 @@ def both_servers(folder: Path) -> Iterator[Servers]:
         closing(Account(folder / "js", same_log.SECRET)) as js,
         closing(Account(folder / "lichen", same_log.SECRET)) as lichen,
     ):
-        js.start_ssb_server()
-        theirs = Client(js)
-        for value in same_log.VALUES.values():
-            theirs.call("add", value)
-        theirs.call("blobs.add", send=[same_log.BLOB_TEXT])
-        lichen.start_lichen("--home", lichen.folder, "--port", str(lichen.port))
-        ours = Client(lichen)
-        file = folder / "one.jsonl"
-        for value in same_log.VALUES.values():
-            file.write_text(json.dumps(value) + "\n")
-            ours.call("lichen.importFile", {"path": str(file)})
-        file.write_text(same_log.BLOB_TEXT)
-        ours.call("blobs.addFile", {"path": str(file)})
-        lichen.run(
-            sys.executable,
-            "-m",
-            "lichen",
-            "allow-publishing",
-            "this key publishes only here and I have its newest message",
-            "--home",
-            lichen.folder,
-        )
-        yield Servers(theirs, ours)
+        theirs = fill_ssb_server(js)
+        (lichen.folder / "flume").mkdir()
+        shutil.copy(js.folder / "flume" / "log.offset", lichen.folder / "flume")
+        shutil.copytree(js.folder / "blobs", lichen.folder / "blobs")
+        yield Servers(theirs, take_over(lichen, "--home", lichen.folder))
+
+
+def fill_ssb_server(account: Account) -> Client:
+    """Start ssb-server, and give it the log and the blob."""
+    account.start_ssb_server()
+    client = Client(account)
+    for value in same_log.VALUES.values():
+        client.call("add", value)
+    client.call("blobs.add", send=[same_log.BLOB_TEXT])
+    wait_until_indexed(client)
+    wait_until(lambda: client.call("blobs.ls"))  # ssb-server answers before the file is written
+    return client
+
+
+def take_over(account: Account, *arguments: str | Path) -> Client:
+    """Start Lichen on the folder that ssb-server left, and allow it to publish."""
+    account.start_lichen("--as-ssb-server", *arguments)
+    client = Client(account)
+    client.call("lichen.liftGuard")
+    wait_until(lambda: not client.call("status")["unaudited"])
+    return client
 
 
 def wait_until_indexed(client: Client) -> None:

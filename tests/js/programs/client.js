@@ -9,6 +9,8 @@ const { promisify } = require("util")
 const pull = require("pull-stream")
 const connect = require("ssb-client")
 
+console.log = console.error
+
 const CALL_MS_MAX = Number(process.env.LICHEN_CALL_S_MAX || 60) * 1000
 
 const find = (root, name) => name.split(".").reduce((part, key) => part && part[key], root)
@@ -28,7 +30,7 @@ function read (ssb, source, { take, after = 0, then = [] }, answer, done) {
   }
   const sink = pull.drain((item) => {
     if (take && items.length === take) return
-    items.push(Buffer.isBuffer(item) ? { bytes: item.toString("latin1") } : item)
+    items.push(Buffer.isBuffer(item) ? { bytes: item.toString("latin1") } : structuredClone(item))
     counted()
   }, (error) => {
     if (take === 0 || items.length < take) answer.ended = true
@@ -71,7 +73,9 @@ async function main () {
   const ssb = await connect(null, { host: "127.0.0.1", remote: process.argv[2] })
   const manifest = await promisify(ssb.manifest)()
   for await (const line of readline.createInterface({ input: process.stdin })) {
-    console.log(JSON.stringify(await perform(ssb, manifest, JSON.parse(line))))
+    const asked = JSON.parse(line)
+    if (asked.name.startsWith("chess.")) require("./chess")(ssb, manifest)
+    process.stdout.write(JSON.stringify(await perform(ssb, manifest, asked)) + "\n")
   }
   process.exit()
 }
