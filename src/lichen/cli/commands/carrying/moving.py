@@ -21,7 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.home import PORT_DEFAULT, Home, load_identity
 from lichen.node.moving.config import read_config
 from lichen.node.moving.folder import is_ssb_folder, log_stamps, usual_folder, without_server
-from lichen.node.moving.predecessor import fork_warning
+from lichen.node.moving.predecessor import fork_warning, owner_of
 from lichen.node.moving.serving import refuse_other_server
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
@@ -59,7 +59,9 @@ def _find_folder(session: Session) -> tuple[Session, Path]:
     home = session.home.directory
     folder = home if is_ssb_folder(home) else usual_folder()
     is_usual = home == platformdirs.user_data_path("lichen")
-    if is_usual and (folder / LOG_FILE).exists():
+    if is_usual and (folder / LOG_FILE).exists() and owner_of(home) != owner_of(folder):
+        words = _("Lichen already keeps its data in {path}.").format(path=folder)
+        session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
         session = Session(session.out, session.given(Home(folder)) | {"home": folder})
     return Session(session.out, {**read_config(folder).listening, **_all(session)}), folder
 
