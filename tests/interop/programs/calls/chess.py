@@ -39,7 +39,7 @@ CALLS = [
     chess("publishPublicChessMessage", MOVE, view=lambda m: m["value"]["content"], changes=True),
     chess(
         "publishPrivateChessMessage",
-        {"type": "chess_chat", "root": GAME, "msg": "Good game"},
+        {"type": "chess_chat", "root": GAME, "msg": "Good game", "recps": [ME, FRIEND]},
         [ME, FRIEND],
         view=lambda m: (len(m["value"]["content"]), m["value"]["content"][-4:]),
         changes=True,
