@@ -125,6 +125,9 @@ class LocalSession:
         if self._tasks.get(call) is task:
             del self._tasks[call], self._inbound[call]
             self._pace(link)
+            if task.cancelled():
+                link.perform(EndCall(call))
+                link.flush()
 
     def _pace(self, link: Link) -> None:
         """Stop or go on reading from the program, by how much waits for its methods."""

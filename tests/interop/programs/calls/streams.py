@@ -56,13 +56,13 @@ CALLS = [
         Call(name, given | {lower: low, upper: high, "reverse": reverse})
         for name, given, low, high in STREAMS
         for lower, upper, reverse in product(("gt", "gte"), ("lt", "lte"), (False, True))
-        if (name, lower) != ("createLogStream", "gte")
+        if (name, lower, reverse) != ("createLogStream", "gte", True)
     ),
     Call(
         "createLogStream",
-        {"gte": received(ROOT), "limit": 1},
-        ours=lambda items: values(items) == [VALUES[ROOT]],
-        why="ssb-server ignores `gte`. Lichen applies it, as ssb-db documents.",
+        {"gte": received(ROOT), "reverse": True},
+        ours=lambda items: items[-1]["key"] == ROOT,
+        why="With `reverse`, ssb-server ignores `gte`. Lichen applies it, as ssb-db documents.",
     ),
     *(Call(name, given | {"gt": None, "lt": high}) for name, given, _, high in STREAMS),
     *(Call(name, given | {"live": True, "limit": 2}, take=3) for name, given, _, _ in STREAMS),

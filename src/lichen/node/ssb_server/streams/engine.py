@@ -1,10 +1,11 @@
 """Runs a stream of ssb-server: old items in pages, then ``{"sync": true}``, then new items.
 
-A ``received_no`` divides old from new, so that no message is missed or given twice. Pages are read
-in a thread, and only when the caller has taken the one before.
+A ``received_no`` divides old from new, so that no message is missed or given twice. A page is read
+only when the caller has taken the one before.
 """
 
 import asyncio
+import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Sequence
 from contextlib import nullcontext
 
@@ -19,6 +20,10 @@ PAGE_ITEMS_FIRST = 16
 """Messages of a first page: many callers want only a few, and all want the first soon."""
 PAGE_ITEMS_MAX = 256
 """Messages of a page: some 2 ms of work, and what is held for a caller who does not read."""
+PAGE_S_SLOW = 0.005
+"""A page that takes longer waited for the disk, or had much to decrypt."""
+STEPS_WITHOUT_TURN = 2
+"""One page and the end: a short stream does not wait behind long ones."""
 SYNC = Encoded(b'{"sync":true}')
 
 Read = Callable[[int, int], Iterator[Sequence[Item]]]
@@ -61,7 +66,7 @@ async def stream(
         while store.log.last_no == last:
             await call.service.hub.growth().wait()
         after, last = last, store.log.last_no
-        pages = _Pages(call, new(after, last), is_quick=last - after < PAGE_ITEMS_FIRST)
+        pages = _Pages(call, new(after, last))
         while left and (page := await pages.next()) is not None:
             for item in page[:left]:
                 yield item
@@ -69,27 +74,35 @@ async def stream(
 
 
 class _Pages:
-    """Reads pages. ``is_quick``: a few messages that were just written, which need no thread."""
+    """Reads the pages of one stream so that nobody else waits long.
 
-    def __init__(
-        self, call: OwnCall, pages: Iterator[Sequence[Item]], *, is_quick: bool = False
-    ) -> None:
+    The way through a thread costs more than a page from memory. So a page is read in one only
+    after a slow page, or after an empty one: the stream then searches, and may sort next.
+    """
+
+    def __init__(self, call: OwnCall, pages: Iterator[Sequence[Item]]) -> None:
         self._turn = call.peer.alone("stream-page")
         self._pages = pages
-        self._is_quick = is_quick
+        self._is_slow = False
         self._count = 0
 
     async def next(self) -> Sequence[Item] | None:
-        """Return the next page, None at the end.
-
-        Long streams take turns: several threads would be slower than one, and leave none for
-        other work. A stream of one page, with its end, does not wait behind them.
-        """
-        if self._is_quick:
-            return next(self._pages, None)
+        """Return the next page, None at the end. Long streams take turns, one page at a time."""
         self._count += 1
-        async with self._turn if self._count > 2 else nullcontext():
-            return await asyncio.get_running_loop().run_in_executor(None, next, self._pages, None)
+        if self._count == 1:
+            return self._read()
+        async with self._turn if self._count > STEPS_WITHOUT_TURN else nullcontext():
+            if self._is_slow:
+                return await asyncio.to_thread(self._read)
+            await asyncio.sleep(0)
+            return self._read()
+
+    def _read(self) -> Sequence[Item] | None:
+        began = time.monotonic()
+        page = next(self._pages, None)
+        is_searching = not page and self._count > 1
+        self._is_slow = is_searching or time.monotonic() - began > PAGE_S_SLOW
+        return page
 
 
 def page_sizes() -> Iterator[int]:
