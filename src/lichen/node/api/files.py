@@ -20,6 +20,7 @@ from lichen.node import limits
 from lichen.node.api.lines import READ_FAULTS, Batch, Block, open_lines, read_blocks
 from lichen.node.app import Item, OwnCall, finish, to_json
 from lichen.node.errors import ApiError
+from lichen.node.moving.folder import can_import
 from lichen.store.checking.work import Chained, chain_block
 from lichen.store.ingest import IngestResult
 from lichen.words import N_
@@ -97,7 +98,7 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
     if not isinstance(path, str) or verify not in VERIFY:
         raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
     service = call.service
-    if Path(path).is_dir() or path.endswith(OLD_LOGS):  # noqa: ASYNC240 (one look)
+    if can_import(Path(path)) or path.endswith(OLD_LOGS):
         from lichen.node.moving.importing import Move  # noqa: PLC0415 (it imports this module)
 
         move = Move(service, Path(path), options)

@@ -49,6 +49,11 @@ def log_stamps(folder: Path) -> dict[str, str]:
     return stamps
 
 
+def can_import(folder: Path) -> bool:
+    """Tell whether a folder has a secret or a log."""
+    return any(map(os.path.exists, (folder / name for name in ("secret", *LOGS))))
+
+
 def in_use(folder: Path) -> ApiError:
     """Return the fault of a folder that has a server already."""
     return ApiError(

@@ -20,7 +20,7 @@ from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
 from lichen.node.home import PORT_DEFAULT, Home, load_identity
 from lichen.node.moving.config import read_config
-from lichen.node.moving.folder import is_ssb_folder, log_stamps, usual_folder, without_server
+from lichen.node.moving.folder import can_import, is_ssb_folder, usual_folder, without_server
 from lichen.node.moving.predecessor import fork_warning, owner_of
 from lichen.node.moving.serving import refuse_other_server
 from lichen.node.service import Service
@@ -35,7 +35,7 @@ async def move_in(session: Session, as_ssb_server: bool) -> tuple[Session, str |
     refuse_other_server(folder)
     if as_ssb_server:
         session = await _prepare(session, folder)
-    if folder.is_dir():
+    if can_import(folder):
         await import_news(session, folder)
     return session, str(folder) if as_ssb_server else None
 
@@ -74,12 +74,13 @@ async def _prepare(session: Session, folder: Path) -> Session:
     """Take the secret of a folder, and return a session in its network. Raises ApiError."""
     log = folder / LOG_FILE
     if log.exists() and log.resolve() != (session.home.directory / LOG_FILE).resolve():
+        start = f"lichen start --home {shlex.quote(str(folder))} --as-ssb-server"
+        # A backup must not be started as it is: it lacks the newest own messages.
+        command = start if is_ssb_folder(folder) else "lichen restore --help"
         raise ApiError(
             Exit.REFUSED.slug,
             _("Lichen already keeps its data in {path}.").format(path=folder),
-            _("Run: {command}").format(
-                command=f"lichen start --home {shlex.quote(str(folder))} --as-ssb-server"
-            ),
+            _("Run: {command}").format(command=command),
         )
     caps, secret = read_config(folder).caps, Home(folder).secret
     session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
@@ -94,14 +95,13 @@ async def _prepare(session: Session, folder: Path) -> Session:
 
 async def prepare_import(session: Session, folder: Path) -> Session:
     """Take the secret of a folder, and save where its server listened. Raises ApiError."""
-    has_secret = Home(folder).secret.exists()
-    if not has_secret and not log_stamps(folder):
+    if not can_import(folder):
         raise usage_error(
             _("{path} has no file secret, flume/log.offset or db2/log.bipf.").format(path=folder),
             "lichen import ~/.ssb",
         )
     session = await _prepare(session, folder)
-    if has_secret:
+    if Home(folder).secret.exists():
         chosen, old = session.configured(session.home), read_config(folder).listening
         change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})
     else:
