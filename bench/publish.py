@@ -6,21 +6,26 @@ a message is in memory; it says nothing of the disk.
 
 import os
 import statistics
+import sys
+import tempfile
 import time
 from pathlib import Path
 
-from figures import Row, percentile
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
+
+from figures import Row, cpu_s, percentile, print_table
 from peers import Peer
 from sync import make_peer
 
 KINDS = ("lichen", "modern")
 BATCHED = 5_000
+ROUNDS = 5
 SINGLE = 300
 PAGE = bytes(4096)
 
 
 def measure(folder: Path) -> list[Row]:
-    """Return the rate of batches and the times of single messages for each kind of peer."""
+    """Return the median rate of batches and the times of single messages for each kind of peer."""
     folder.mkdir(parents=True, exist_ok=True)
     rows = [_measure(make_peer(kind, folder / f"publish-{kind}")) for kind in KINDS]
     return [*rows, Row("publishing", "the disk alone", _times(_flush(folder)))]
@@ -31,16 +36,20 @@ def _measure(peer: Peer) -> Row:
     try:
         peer.start()
         peer.publish_many(contents[:100])
-        began = time.monotonic()
-        peer.publish_many(contents)
-        rate = BATCHED / (time.monotonic() - began)
+        rates, cpu_before_s = [], cpu_s(peer.pid)
+        for _ in range(ROUNDS):
+            began = time.monotonic()
+            peer.publish_many(contents)
+            rates.append(BATCHED / (time.monotonic() - began))
+        cpu_us = (cpu_s(peer.pid) - cpu_before_s) * 1e6 / (ROUNDS * BATCHED)
         times = []
         for number in range(SINGLE):
             began_ns = peer.publish({"type": "post", "text": f"message {number} alone"})
             times.append((time.monotonic_ns() - began_ns) / 1e6)
     finally:
         peer.kill()
-    return Row("publishing", peer.kind, {"batched_per_s": rate, **_times(times)})
+    batched = {"batched_per_s": statistics.median(rates), "cpu_us_each": cpu_us}
+    return Row("publishing", peer.kind, {**batched, **_times(times)})
 
 
 def _times(times: list[float]) -> dict[str, float]:
@@ -56,3 +65,8 @@ def _flush(folder: Path) -> list[float]:
             os.fsync(file.fileno())
             times.append((time.monotonic_ns() - began) / 1e6)
     return times
+
+
+if __name__ == "__main__":
+    with tempfile.TemporaryDirectory() as temporary:
+        print_table(measure(Path(temporary)))

@@ -18,7 +18,15 @@ from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.formats import ContentError, FeedFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, Letter, seal_content, seal_letter
 from lichen.feed.identity import Identity
-from lichen.feed.message import ChainedMessage, FeedId, FeedState, Message, Reason, Rejected
+from lichen.feed.message import (
+    ChainedMessage,
+    FeedId,
+    FeedState,
+    Message,
+    Reason,
+    Rejected,
+    check_place,
+)
 from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     DAMAGED,
@@ -142,8 +150,8 @@ def _chain(
     data: bytes, feed_format: FeedFormat, state: FeedState | None
 ) -> ChainedMessage | Rejected:
     """Take a message apart from its bytes, as if a stranger had sent them."""
-    raw = feed_format.parse(data)
-    return raw if isinstance(raw, Rejected) else feed_format.chain(raw, state)
+    chained = feed_format.chain_text(data)
+    return chained if isinstance(chained, Rejected) else check_place(chained, state)
 
 
 def _head_of(feed: FeedId, feed_format: FeedFormat, log: LogWriter) -> _Head:

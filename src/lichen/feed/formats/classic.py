@@ -16,7 +16,14 @@ from typing import Final
 
 import msgspec
 
-from lichen.feed.canonical import JsonError, JsonValue, canonicalize, encode_number, parse_json
+from lichen.feed.canonical import (
+    CanonicalText,
+    JsonError,
+    JsonValue,
+    canonicalize,
+    encode_number,
+    parse_json,
+)
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic_quick import (
     COMPACT_TAIL,
@@ -52,6 +59,11 @@ from lichen.feed.refs import feed_key_bytes, is_feed_id, msg_id_from_bytes
 RECEIVED_BYTES_MAX: Final = 131_072
 """Bytes of a message as received: 8192 units, all escaped, with room for white space."""
 
+_INDENTED_HEAD: Final = (
+    b'{\n  "previous": %b,\n  "sequence": %d,\n  "author": "%b",\n  "timestamp": %b,\n'
+    b'  "hash": "sha256",\n  "content": '
+)
+_COMPACT_HEAD: Final = b"".join(_INDENTED_HEAD.split())
 _INDENTED_TAIL: Final = len(',\n  "signature": ""\n}') + SIGNATURE_LENGTH
 """Bytes of the signature at the end of the indented text."""
 # What stands around a content in a later message, the digits of the sequence not counted.
@@ -180,20 +192,28 @@ class ClassicFormat:
         return self._sign(_parse_content(content, check_content), identity, state, timestamp)
 
     def _sign(
-        self, content: bytes, identity: Identity, state: FeedState | None, timestamp: float
+        self, content: CanonicalText, identity: Identity, state: FeedState | None, timestamp: float
     ) -> Message:
+        """Write both texts around those of the content. The store reads the result back."""
         if not math.isfinite(timestamp):
             raise ContentError(Reason.TIMESTAMP)
-        unsigned = _write_unsigned(content, identity, state, timestamp)
-        text = canonicalize(unsigned + b"}").indented
-        signature = identity.sign(bytes_to_sign(text, self._hmac_key))
+        sequence, previous = (1, None) if state is None else (state.sequence + 1, state.key)
+        if sequence > SEQUENCE_MAX:
+            raise ContentError(Reason.SEQUENCE)
+        time = encode_number(timestamp).encode()
+        before = b"null" if previous is None else b'"%b"' % previous.encode()
+        head = (before, sequence, identity.id.encode(), time)
+        # A line feed within a string is escaped, so each one here ends a line of the layout.
+        text = _INDENTED_HEAD % head + content.indented.replace(b"\n", b"\n  ")
+        signature = identity.sign(bytes_to_sign(text + b"\n}", self._hmac_key))
         written = b2a_base64(signature, newline=False) + SIGNATURE_SUFFIX.encode()
-        sequence = 1 if state is None else state.sequence + 1
-        raw = RawMessage(identity.id, sequence, b'%b,"signature":"%b"}' % (unsigned, written))
-        chained = self.chain(raw, state)
-        if isinstance(chained, Rejected):
-            raise ContentError(chained.reason)
-        return as_verified(chained)
+        units, digest = measure(b'%b,\n  "signature": "%b"\n}' % (text, written))
+        if units > TEXT_UNITS_MAX:
+            raise ContentError(Reason.TOO_LONG)
+        data = b'%b%b,"signature":"%b"}' % (_COMPACT_HEAD % head, content.compact, written)
+        claimed = int(timestamp) if time.isdigit() else timestamp
+        key = msg_id_from_bytes(digest)
+        return Message(key, previous, identity.id, sequence, claimed, content.compact, data)
 
     def _chain_exactly(self, raw: RawMessage) -> ChainedMessage | Rejected:
         """Go the exact way."""
@@ -233,26 +253,14 @@ def draft_units(content: bytes, sequence: int) -> int:
     return units + _HEADER_UNITS + len(str(sequence)) + _INDENTED_TAIL - len("\n}")
 
 
-def _parse_content(content: bytes, check: Callable[[JsonValue], None]) -> bytes:
+def _parse_content(content: bytes, check: Callable[[JsonValue], None]) -> CanonicalText:
     """Return a content as it is written; ``check`` raises ``ContentError`` if it must not be."""
     try:
         canonical = canonicalize(content)
     except JsonError:
         raise ContentError(Reason.NOT_JSON) from None
     check(canonical.value)
-    return canonical.compact
-
-
-def _write_unsigned(
-    content: bytes, identity: Identity, state: FeedState | None, timestamp: float
-) -> bytes:
-    """Write a message up to its content, without the closing brace."""
-    sequence, previous = (1, "null") if state is None else (state.sequence + 1, f'"{state.key}"')
-    header = (
-        f'{{"previous":{previous},"sequence":{sequence},"author":"{identity.id}",'
-        f'"timestamp":{encode_number(timestamp)},"hash":"sha256","content":'
-    )
-    return header.encode() + content
+    return canonical
 
 
 def _parse_exactly(data: bytes) -> RawMessage | Rejected:
