@@ -13,7 +13,12 @@ class _Log:
     def reset(self) -> None:
         """Leave every entry to structlog, as the embedding program has configured it."""
         self._is_verbose = True
+        self._is_embedded = False
         self._prepare: Callable[[], None] = lambda: None
+
+    def to_logging(self) -> None:
+        """Use the standard logger ``lichen``, unless the embedding program configures structlog."""
+        self._is_embedded = True
 
     def to_stderr(self, level: str, *, is_json: bool = False) -> None:
         """Write entries to standard error, because standard output is for data."""
@@ -34,7 +39,15 @@ class _Log:
             sys.stderr.write(f"level={level} event={event}\n")
         else:
             self._prepare()
-            getattr(structlog.get_logger(), level)(event, **values)
+            logger = structlog.get_logger()
+            if self._is_embedded and not structlog.is_configured():  # it would use standard output
+                import logging  # noqa: PLC0415
+
+                steps = structlog.processors
+                logger = structlog.wrap_logger(
+                    logging.getLogger("lichen"), [steps.format_exc_info, steps.LogfmtRenderer()]
+                )
+            getattr(logger, level)(event, **values)
 
 
 def _configure(level: str, file: TextIO, *, is_json: bool) -> None:

@@ -1,0 +1,123 @@
+"""Python values to and from the bodies of muxrpc frames."""
+
+import json
+from collections.abc import Mapping
+from typing import Any, TypeVar
+
+import msgspec
+
+from lichen.feed.canonical import JsonError, JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.library.errors import AnswerError
+from lichen.node.api.calling import decode_item
+from lichen.wire.events import BodyType
+from lichen.wire.limits import FRAME_BYTES_MAX
+
+Item = JsonValue | bytes
+"""An answer, or an item of a stream, as the server sent it."""
+T = TypeVar("T")
+
+
+class Message(msgspec.Struct, frozen=True):
+    """A message as the server reports it. Its signature is not verified again."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    previous: MsgId | None
+    claimed_ms: float
+    """The time that the author gives; it can be wrong."""
+    received_ms: float | None
+    """When the server stored it; None if the server does not say."""
+    content: Mapping[str, JsonValue]
+    """Empty for a private message that was not opened."""
+    is_private: bool
+    value: Mapping[str, JsonValue]
+    """The whole value, with the signature."""
+
+    @property
+    def type(self) -> str:
+        """Return the type of the content; empty if it cannot be read."""
+        found = self.content.get("type")
+        return found if isinstance(found, str) else ""
+
+    @property
+    def text(self) -> str:
+        """Return the text of the content; empty if it has none."""
+        found = self.content.get("text")
+        return found if isinstance(found, str) else ""
+
+
+class _Envelope(msgspec.Struct):
+    key: MsgId
+    value: dict[str, Any]
+    timestamp: float | None = None
+
+
+class _Value(msgspec.Struct):
+    author: FeedId
+    sequence: int
+    previous: MsgId | None
+    timestamp: float
+    content: Any
+    private: bool = False
+    meta: dict[str, Any] | None = None
+
+
+def parse_message(item: Item) -> Message:
+    """Read ``{key, value, timestamp}``. Raises AnswerError."""
+    envelope = convert(item, _Envelope)
+    value = convert(envelope.value, _Value)
+    is_open = isinstance(value.content, dict)
+    return Message(
+        envelope.key,
+        value.author,
+        value.sequence,
+        value.previous,
+        value.timestamp,
+        envelope.timestamp,
+        value.content if is_open else {},
+        not is_open or value.private or bool(value.meta and value.meta.get("private")),
+        envelope.value,
+    )
+
+
+def convert(item: object, kind: type[T]) -> T:
+    """Return an item as a value of a type. Raises AnswerError."""
+    try:
+        return msgspec.convert(item, kind)
+    except msgspec.ValidationError as error:
+        raise AnswerError(f"Unexpected answer from the server: {error}") from error
+
+
+def parse_item(body: bytes, kind: BodyType) -> Item:
+    """Read the body of a frame. Raises AnswerError."""
+    try:
+        return body if kind is BodyType.BINARY else decode_item(body, kind)
+    except JsonError as error:
+        raise AnswerError(f"Unexpected answer from the server: {error}") from error
+
+
+def encode_json(value: object) -> bytes:
+    """Write JSON. What it cannot express is refused, because a published mistake stays."""
+    text = json.dumps(
+        value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain
+    )
+    return text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
+
+
+def _plain(value: object) -> object:
+    if not isinstance(value, Mapping):
+        raise TypeError(f"JSON has no values of type {type(value).__name__}.")
+    return dict(value)
+
+
+def encode_item(item: object) -> tuple[bytes, BodyType]:
+    """Write the body of a frame: bytes as they are, everything else as JSON."""
+    if isinstance(item, bytes | bytearray | memoryview):
+        body, kind = bytes(item), BodyType.BINARY
+    else:
+        body, kind = encode_json(item), BodyType.JSON
+    if len(body) > FRAME_BYTES_MAX:
+        raise ValueError(f"An item has at most {FRAME_BYTES_MAX} bytes; send it in parts.")
+    return body, kind

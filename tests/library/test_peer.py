@@ -1,0 +1,89 @@
+"""An embedded peer, and the ways to connect to one."""
+
+import asyncio
+import os
+import signal
+import threading
+from pathlib import Path
+
+import pytest
+
+from lichen import Peer, connect, library
+from lichen.library import blocking
+from lichen.node.home import Home
+from lichen.node.logs import log
+
+pytestmark = pytest.mark.anyio
+POST = {"type": "post", "text": "hello"}
+KEY = bytes(range(32))
+
+
+async def test_every_way_leads_to_the_peer(tmp_path: Path) -> None:
+    async with Peer(tmp_path, network_key=KEY) as peer:
+        socket = Home(tmp_path).socket
+        for way in (
+            connect(tmp_path),
+            connect(socket),
+            connect(f"unix:{socket}~noauth"),
+            connect(f' "{peer.address}"\n', secret=tmp_path / "secret", network_key=KEY),
+        ):
+            async with way as ssb:
+                assert (await ssb.publish(POST)).author == peer.id
+        async with connect(peer.address, network_key=KEY) as stranger:
+            assert [each.sequence async for each in stranger.feed(peer.id, after=2)] == [3, 4]
+            with pytest.raises(library.MissingMethodError):
+                await stranger.publish(POST)
+        with pytest.raises(library.ConnectError, match="network key"):
+            await connect(peer.address).__aenter__()
+        with pytest.raises(library.ConnectError, match="secret file"):
+            await connect(peer.address, secret=tmp_path / "none").__aenter__()
+    with pytest.raises(library.ConnectError, match="No server is running"):
+        await connect(tmp_path).__aenter__()
+
+
+async def test_folder_is_held_for_the_block_only(tmp_path: Path) -> None:
+    peer = Peer(tmp_path)
+    with pytest.raises(library.DisconnectedError, match="async with"):
+        await peer.whoami()
+    starting = asyncio.create_task(peer.__aenter__())
+    await asyncio.sleep(0)
+    starting.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await starting
+    async with peer:
+        first = await peer.publish(POST)
+        with pytest.raises(library.CallError):
+            await peer.publish_many([POST, {"type": "x"}])
+        with pytest.raises(library.StartError) as caught:
+            await Peer(tmp_path).__aenter__()
+        assert caught.value.name == "locked"
+    async with peer:
+        assert (await peer.publish(POST)).previous == first.key
+
+
+async def test_process_stays_as_it_was(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
+) -> None:
+    handler, umask = signal.getsignal(signal.SIGTERM), os.umask(0o022)
+    async with Peer(tmp_path):
+        log.warning("trouble", count=2)
+        assert signal.getsignal(signal.SIGTERM) == handler
+    assert capsys.readouterr().out == ""
+    assert "event=trouble" in caplog.text
+    assert os.umask(umask) == 0o022
+
+
+def test_blocking_peer(tmp_path: Path) -> None:
+    before = set(threading.enumerate())
+    with blocking.open_peer(tmp_path) as peer:
+        keys = peer.publish_many([POST, POST])
+        assert [each.key for each in peer.messages()] == keys
+        live = peer.messages(live=True)
+        assert next(live).key == keys[0]
+        with pytest.raises(library.MissingMethodError):
+            peer.call("none")
+    with pytest.raises(library.DisconnectedError):
+        next(live)
+    with pytest.raises(library.ConnectError):
+        blocking.connect(tmp_path).__enter__()
+    assert set(threading.enumerate()) <= before
