@@ -17,6 +17,7 @@ import json
 import math
 import re
 from collections.abc import Callable
+from itertools import accumulate, repeat
 from json.encoder import encode_basestring
 from typing import Annotated
 
@@ -30,7 +31,8 @@ NESTING_MAX = 128
 _INTEGER_MAX = 2**53 - 1
 _ARRAY_INDEX_MAX = 2**32 - 2
 
-_BRACKETS_OR_STRING = re.compile(r'"(?:[^"\\]|\\.)*+"|[\[\]{}]', re.DOTALL)
+_BRACKETS_OR_STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"|[\[\]{}]', re.DOTALL)
+_DEPTH_STEPS = {"[": 1, "{": 1, "]": -1, "}": -1}
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _match_array_index = re.compile(r"(?:0|[1-9][0-9]{0,9})", re.ASCII).fullmatch
 
@@ -103,6 +105,8 @@ def encode_number(number: float) -> str:
         return "null"
     if number.is_integer() and -_INTEGER_MAX <= number <= _INTEGER_MAX:
         return str(int(number))
+    if 1 < number < _INTEGER_MAX:  # such as a timestamp; here Python's layout is V8's
+        return repr(number)
     sign, digits, point = _shortest_digits(number)
     if 0 < point <= 21:
         if len(digits) <= point:
@@ -135,15 +139,9 @@ _DECODER = json.JSONDecoder(parse_int=_parse_integer, parse_constant=_refuse_con
 
 
 def _check_nesting(text: str) -> None:
-    depth = 0
-    for token in _BRACKETS_OR_STRING.finditer(text):
-        mark = token.group()
-        if mark in ("[", "{"):
-            depth += 1
-            if depth > NESTING_MAX:
-                raise JsonError(f"the text nests deeper than {NESTING_MAX} levels")
-        elif mark in ("]", "}"):
-            depth -= 1
+    steps = map(_DEPTH_STEPS.get, _BRACKETS_OR_STRING.findall(text), repeat(0))
+    if max(accumulate(steps), default=0) > NESTING_MAX:
+        raise JsonError(f"the text nests deeper than {NESTING_MAX} levels")
 
 
 def _shortest_digits(number: float) -> tuple[str, str, int]:

@@ -10,8 +10,8 @@ import re
 from binascii import a2b_base64, b2a_base64
 
 import msgspec
-from nacl.bindings import crypto_sign, crypto_sign_open, crypto_sign_seed_keypair
-from nacl.exceptions import BadSignatureError
+from nacl._sodium import ffi, lib  # type: ignore[import-not-found]
+from nacl.bindings import crypto_sign, crypto_sign_seed_keypair
 
 from lichen.feed.canonical import JsonError, parse_json
 from lichen.feed.message import FeedId
@@ -67,11 +67,9 @@ def verify_signature(public: bytes, signature: bytes, data: bytes) -> bool:
     """Tell whether a detached signature fits a public key and the signed bytes."""
     if len(public) != 32 or len(signature) != 64:
         return False
-    try:
-        crypto_sign_open(signature + data, public)
-    except BadSignatureError:
-        return False
-    return True
+    # Without PyNaCl's wrapper, which holds Python's global lock to copy the text out again.
+    signed = signature + data
+    return bool(lib.crypto_sign_open(ffi.NULL, ffi.NULL, signed, len(signed), public) == 0)
 
 
 def bytes_to_sign(text: bytes, hmac_key: bytes | None) -> bytes:
