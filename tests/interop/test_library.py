@@ -40,13 +40,13 @@ async def use_messages(ssb: Client) -> None:
     assert (opened.is_private, opened.content["text"]) == (True, POST["text"])
     assert await ssb.messages(reverse=True, limit=1).collect() == [sealed]
     assert await ssb.messages(reverse=True, limit=1, private=True).collect() == [opened]
-    assert len(await ssb.messages("post").collect()) == 3
-    assert len(await ssb.messages("post", private=True).collect()) == 4
+    assert (await ssb.messages("post").collect())[-1] == sealed
+    assert (await ssb.messages("post", private=True).collect())[-1] == opened
 
 
 async def use_the_rest(ssb: Client) -> None:
     assert (await ssb.manifest())["blobs.add"] == "sink"
-    for data in (b"", os.urandom(300_000)):
+    for data in (b"", os.urandom(1 << 17), os.urandom(100_000)):
         assert await ssb.get_blob(await ssb.add_blob(data)) == data
     async with ssb.duplex("gossip.ping", {"timeout": 60_000}, timeout_s=60) as ping:
         await ping.send(1)
@@ -92,6 +92,7 @@ def test_stranger_reads_from_ssb_db2(make_peer: MakePeer) -> None:
     blob = server.add_blob(b"bytes")
     with blocking.connect(server.address) as ssb:
         assert next(ssb.feed(server.feed)).content == POST
+        assert ssb.has_blob(blob)
         assert ssb.get_blob(blob) == b"bytes"
         with pytest.raises(MissingMethodError):
             ssb.publish(POST)

@@ -3,6 +3,7 @@
 import asyncio
 import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from hashlib import sha256
 
 import msgspec
@@ -18,9 +19,13 @@ from lichen.wire.events import CallKind
 BLOB_BYTES_MAX = 5 << 20
 """The largest blob that is read by default: peers replicate no larger ones."""
 BLOB_PART_BYTES = 64 << 10
-"""One frame of an upload, as other peers send it."""
+"""One frame of a blob, as ssb-blobs sends it."""
 STORED_POLL_S = 0.02
 """Between two questions whether an uploaded blob is stored."""
+
+
+def _id_of(data: bytes | bytearray) -> BlobId:
+    return blob_id_from_bytes(sha256(data).digest())
 
 
 class _Who(msgspec.Struct):
@@ -111,7 +116,7 @@ class Client(Calls):
 
     async def add_blob(self, data: bytes) -> BlobId:
         """Store bytes as a blob, and return its id once the server has it."""
-        blob = blob_id_from_bytes(sha256(data).digest())
+        blob = _id_of(data)
         parts = (data[at : at + BLOB_PART_BYTES] for at in range(0, len(data), BLOB_PART_BYTES))
         await self.sink("blobs.add", blob, items=parts)
         # ssb-server ends the call before it has written the file, and also if it refuses it.
@@ -125,7 +130,10 @@ class Client(Calls):
 
     async def has_blob(self, blob: str) -> bool:
         """Tell whether the server has a blob."""
-        return await self.call_as(bool, "blobs.has", parse_blob_id(blob))
+        try:  # ssb-blobs takes "has" as a request to fetch, but offers other keys nothing else
+            return await self.call("blobs.size", parse_blob_id(blob)) is not None
+        except MissingMethodError:
+            return await self.call_as(bool, "blobs.has", blob)
 
     async def want_blob(self, blob: str, *, timeout_s: float | None = None) -> None:
         """Have the server fetch a blob from its peers, and wait until it is there."""
@@ -134,14 +142,29 @@ class Client(Calls):
     async def get_blob(self, blob: str, *, bytes_max: int = BLOB_BYTES_MAX) -> bytes:
         """Return the bytes of a blob, checked against its id. Raises NotFoundError."""
         data = bytearray()
-        async with self.source("blobs.get", parse_blob_id(blob), timeout_s=self.timeout_s) as parts:
-            async for part in parts:
-                data += convert(part, bytes)
-                if len(data) > bytes_max:
-                    raise AnswerError(f"{blob} is larger than bytes_max ({bytes_max}).")
-        if blob_id_from_bytes(sha256(data).digest()) != blob:
+        for name, asked in await self._blob_calls(parse_blob_id(blob)):
+            async with self.source(name, asked, timeout_s=self.timeout_s) as parts:
+                async for part in parts:
+                    data += convert(part, bytes)
+                    if len(data) > bytes_max:
+                        raise AnswerError(f"{blob} is larger than bytes_max ({bytes_max}).")
+        if _id_of(data) != blob:
             raise AnswerError(f"The server sent other bytes than those of {blob}.")
         return bytes(data)
+
+    async def _blob_calls(self, blob: BlobId) -> list[tuple[str, object]]:
+        """Return the calls that give the bytes of a blob.
+
+        After a whole number of parts ssb-blobs sends an empty frame, which ends the connection.
+        """
+        if blob == _id_of(b""):
+            return []
+        with suppress(MissingMethodError):
+            size = await self.call("blobs.size", blob)
+            if isinstance(size, int) and size % BLOB_PART_BYTES == 0:
+                spans = ({"start": 0, "end": 1}, {"start": 1, "end": size + 1})
+                return [("blobs.getSlice", {"hash": blob, **span}) for span in spans]
+        return [("blobs.get", blob)]
 
     def _messages(
         self, name: str, after_ms: float | None = None, **options: object

@@ -33,7 +33,9 @@ from lichen.wire.connection import Connection
 Location = str | os.PathLike[str]
 
 _match_unix = re.compile(r"unix:(.+?):?~noauth(?::.*)?").fullmatch
-_search_address = re.compile(r"^(?:net|wss?|onion|tunnel):|~shs:|=\.ed25519(?:~|$)").search
+_search_address = re.compile(
+    r"^(?:net|wss?|onion|tunnel):|^[\w.-]+:\d+$|~shs:|=\.ed25519(?:~|$)"
+).search
 
 
 @asynccontextmanager

@@ -1,10 +1,14 @@
 """What the library raises. A wrong argument is a plain ``ValueError`` or ``TypeError``."""
 
+import re
+
 from lichen.wire.events import CallEnded
 
-_MISSING = ("not in list of allowed methods", "no async:", "no source:", "no sink:", "no duplex:")
-_NOT_FOUND = ("could not get blob", "not found in leveldb index")
-"""Texts of JavaScript servers, which give these errors no name."""
+_match_missing = re.compile(
+    r"method:.* is not in list of allowed methods|no (?:async|sync|source|sink|duplex):"
+).match
+_NO_BLOB = "could not get blob"
+"""JavaScript servers give these errors no name."""
 
 
 class LichenError(Exception):
@@ -58,8 +62,8 @@ def error_of(end: CallEnded) -> CallError | None:
     text, name = end.error, end.error_name
     if text is None:
         return None
-    if any(part in text for part in _MISSING):
+    if _match_missing(text):
         return MissingMethodError(text, name)
-    if name in {"not-found", "NotFoundError"} or any(part in text for part in _NOT_FOUND):
+    if name in {"not-found", "NotFoundError"} or text.startswith(_NO_BLOB):
         return NotFoundError(text, name)
     return CallError(text, name)
