@@ -91,7 +91,7 @@ def _options(call: OwnCall) -> Options:
 
 
 def _plan(table: Table, options: Options) -> Plan:
-    query = options.get("query") or []
+    query: JsonValue = options.get("query") or []
     if isinstance(query, str):
         try:
             query = parse_json(query.encode("utf-8", "replace"))
