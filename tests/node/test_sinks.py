@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.node.api.sessions import INBOUND_BYTES_HIGH
-from lichen.node.app import Binary, Call, Item, duplex, sink
+from lichen.node.app import Binary, Call, Item, answer, duplex, sink
 from lichen.wire.connection import Connection
 from lichen.wire.events import BodyType, CallEnded, CallKind, EndCall, OpenCall, SendItems
 
@@ -127,6 +127,50 @@ def test_a_method_that_stops_taking_frees_the_program(open_peer: OpenPeer, until
             assert await program.receive() == [CallEnded(1, None)]
             await program.send(OpenCall(2, ("whoami",), b"[]", CallKind.ASYNC))
             assert await program.receive()
+            program.socket.close()
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("then", ["hangs up", "calls"])
+def test_an_ended_sink_is_finished_before_anything_else(
+    then: str, open_peer: OpenPeer, until: Until
+) -> None:
+    done: list[str] = []
+    may_go_on = asyncio.Event()
+
+    async def store(call: Call) -> None:
+        await may_go_on.wait()
+        done.append("stored")
+
+    async def look(call: Call) -> None:
+        done.append("looked")
+
+    async def run() -> None:
+        async with open_peer() as peer:
+            peer.methods["store"], peer.methods["look"] = sink(store), answer(look)
+            program = Program(str(peer.home.socket))
+            (link,) = await until(lambda: list(peer.doors._programs))
+            await program.send(OpenCall(1, ("store",), b"[]", CallKind.SINK), EndCall(1))
+            if then == "calls":
+                await program.send(OpenCall(2, ("look",), b"[]", CallKind.ASYNC))
+            else:
+                program.socket.close()
+            await until(lambda: link.is_lost or len(link.owner._tasks) == 2)
+            may_go_on.set()
+            await until(lambda: not link.owner._tasks)
+            program.socket.close()
+
+    asyncio.run(run())
+    assert done == (["stored", "looked"] if then == "calls" else ["stored"])
+
+
+def test_a_source_that_is_aborted_at_once_is_ended(open_peer: OpenPeer) -> None:
+    async def run() -> None:
+        async with open_peer() as peer:
+            program = Program(str(peer.home.socket))
+            await program.send(OpenCall(1, ("lichen.hear",), b"[]", CallKind.SOURCE), EndCall(1))
+            assert await asyncio.wait_for(program.receive(), 30) == [CallEnded(1, None)]
             program.socket.close()
 
     asyncio.run(run())

@@ -128,17 +128,17 @@ class _Half:
 
     def pages(self, views: Views, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
         """Yield the entries of this file. No transaction stays open between two pages."""
-        beyond, until, order = ("<", ">=", "DESC") if span.reverse else (">", "<=", "ASC")
+        beyond, until, order = ("<", ">", "DESC") if span.reverse else (">", "<", "ASC")
         sql = (
             f"SELECT place, received_no FROM {self.name} WHERE part = ?"
-            f" AND (place, received_no) {beyond} (?, ?) AND place {until} ?"
+            f" AND (place, received_no) {beyond} (?, ?) AND (place, received_no) {until} (?, ?)"
             " AND +received_no > ? AND +received_no <= ?"
             f" ORDER BY place {order}, received_no {order} LIMIT ?"
         )
-        at = (span.high, last + 1) if span.reverse else (span.low, after)
-        end = span.low if span.reverse else span.high
+        low, high = (span.low, after), (span.high, last + 1)
+        at, end = (high, low) if span.reverse else (low, high)
         for size in page_sizes():
-            asked = (_mark(span.part), *at, end, after, last, size)
+            asked = (_mark(span.part), *at, *end, after, last, size)
             page = cast("list[Hit]", views.read(sql, asked))
             yield page
             if len(page) < size:

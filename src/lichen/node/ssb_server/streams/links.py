@@ -3,7 +3,7 @@
 With ``dest`` alone they are ordered by dest, rel and source; otherwise by source, rel and dest.
 """
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 
 import orjson
 
@@ -24,7 +24,7 @@ from lichen.store.views.rows import FoldRow
 SOURCE_CHARACTERS = 12
 """So much of an author's id orders the index; the whole id is read with the message."""
 _SIGILS = {"feed": "@", "msg": "%", "blob": "&"}
-_IS_ID = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
+_IS_ID: dict[str, Callable[[object], bool]] = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
 _BY_SOURCE, _BY_DEST, _OF_REL = "source", "dest", "rel "
 
 
