@@ -86,7 +86,8 @@ def _address(call: OwnCall) -> events.Address:
 
 
 def _peer(call: OwnCall) -> FeedId:
-    return next(filter(is_feed_id, arguments(call, "key", "id")), None) or _address(call).peer
+    named = [each for each in arguments(call, "key", "id") if is_feed_id(each)]
+    return named[0] if named else _address(call).peer
 
 
 async def peers(call: OwnCall) -> JsonValue:
