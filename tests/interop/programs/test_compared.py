@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
+import differences
 import pytest
 from both_servers import Servers, both_servers
 from comparing import all_calls
@@ -56,3 +57,24 @@ def test_answer(answers: dict[str, Any], row: str) -> None:
     else:
         assert not {"error", "ended"} & {*theirs, *ours}
         assert call.view(result_of(ours)) == call.view(result_of(theirs))
+
+
+def kinds_of(manifest: dict[str, Any], prefix: str = "") -> Iterator[tuple[str, str]]:
+    for name, kind in manifest.items():
+        if isinstance(kind, dict):
+            yield from kinds_of(kind, f"{prefix}{name}.")
+        else:
+            yield prefix + name, "async" if kind == "sync" else kind
+
+
+def test_every_method_is_compared_or_documented_as_missing(servers: Servers) -> None:
+    theirs = dict(kinds_of(servers.theirs.call("manifest")))
+    ours = dict(kinds_of(servers.ours.call("manifest")))
+    missing = differences.not_offered()
+    assert {name for name, kind in theirs.items() if ours.get(name) != kind} == missing
+    assert theirs.keys() - {call.name for call in CALLS.values()} - {"manifest"} == missing
+
+
+def test_every_tolerated_difference_is_documented() -> None:
+    documented = differences.table_under(differences.COMPARED)
+    assert documented == differences.table_of_calls(), f"run: python {differences.__file__}"

@@ -167,6 +167,18 @@ def test_git_ssb_clones_what_it_pushed(account: Account, pushed: Work) -> None:
     assert (clone.path / "noise.bin").read_bytes() == (pushed.path / "noise.bin").read_bytes()
 
 
+def test_git_ssb_keeps_a_private_repository_private(
+    account: Account, client: Client, pushed: Work
+) -> None:
+    pushed.git("ssb", "create", "hidden", "diary", "--private")
+    push(pushed, "hidden", "master")
+    published = client.call("createLogStream", {"reverse": True, "limit": 2})
+    assert [each["value"]["content"][-4:] for each in published] == [".box", ".box"]
+    clone = Work(account.home / "private-clone", pushed.environment)
+    clone.git("clone", pushed.git("remote", "get-url", "hidden"), ".")
+    assert clone.git("rev-parse", "HEAD") == pushed.git("rev-parse", "HEAD")
+
+
 def test_git_ssb_web(account: Account, pushed: Work) -> None:
     key = pushed.git("remote", "get-url", "ssb").removeprefix("ssb://")
     repo = path_of(key)
