@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import time
 from pathlib import Path
 from typing import Any
@@ -105,7 +106,7 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
     async def scene(house: Any) -> None:
         author, whole, behind, empty, old, blocked, stranger = people = [*map(writer, range(1, 8))]
         author.write(type="post", text="one")
-        claims = {author: 1, whole: 2, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
+        claims = {author: 1, whole: 3, behind: 1, empty: 0, old: 2, blocked: 2, stranger: 2}
         for each, held in claims.items():
             said_ms = int(time.time()) * 1000 - (each is old) * 91 * lists.DAY_MS
             each.add({"type": "mirror", "feeds": {author.id: held}}, said_ms)
@@ -115,7 +116,7 @@ def test_only_recent_claims_of_known_people_are_copies(visit: Any, writer: Any) 
         copies = await house.call("mirror.copies", {"id": author.id})
         assert {each["id"] for each in copies["holders"]} == {house.own, whole.id, behind.id}
         page = await house.get(f"/mirror/{segment_of(author.id)}")
-        assert "Copies: 3, up to date: 2" in page.text
+        assert "Copies: 3, up to date: 1" in page.text
         thread = await house.get(f"/thread/{segment_of(whole.messages[0].key)}")
         assert f'href="/mirror/{segment_of(whole.id)}"' in thread.text
 
@@ -154,6 +155,11 @@ def test_forms_keep_what_was_refused(visit: Any) -> None:
             refused = await house.post("/mirror", {"act": act, field: value})
             assert (refused.status_code, f'value="{value}"' in refused.text) == (400, True)
         assert await states(house) == {A: "waiting"}
+        for fields, status in (({"name": "a"}, 403), ({"name": "b", "private": "1"}, 200)):
+            page = await house.post("/settings/data", {"act": "create", **fields})
+            (token,) = re.findall('id="token" value="(.*?)"', page.text)
+            twin = await house.get(f"/mirror.json?token={token}", {"cookie": ""})
+            assert (twin.status_code, A in twin.text) == (status, status == 200)
 
     visit(scene)
 

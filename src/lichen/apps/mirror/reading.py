@@ -25,7 +25,7 @@ class Holder(msgspec.Struct, frozen=True):
 class Copies(msgspec.Struct, frozen=True):
     """Who holds a feed, apart from its author.
 
-    ``current`` of them have as many messages as this peer; without any here, as the longest copy.
+    ``current`` of them are as long as the longest known copy, or as the own feed.
     """
 
     count: int
@@ -123,5 +123,5 @@ def _copies(peer: Peer, feed: FeedId, chosen: Collection[FeedId], *, is_mirrored
     holders = [Holder(claim.owner, claim.held, claim.said_ms) for claim in claims]
     if here and feed != peer.id and (is_mirrored or peer.is_kept(feed)):
         holders.insert(0, Holder(peer.id, here, round(time.time() * 1000)))
-    newest = here or max((holder.messages for holder in holders), default=0)
+    newest = here if feed == peer.id else max([here, *(claim.held for claim in claims)])
     return Copies(len(holders), sum(holder.messages >= newest for holder in holders), holders)

@@ -1,0 +1,27 @@
+"""A mirror between JavaScript peers that are never connected at the same time."""
+
+import pytest
+from peers import wait_until
+from scenes import SYNC_S_MAX, MakePeer
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("kind", ["modern", "legacy"])
+def test_a_mirror_passes_on_a_feed_that_was_paused(make_peer: MakePeer, kind: str) -> None:
+    mirror, author, reader = make_peer("lichen"), make_peer(kind), make_peer(kind)
+    blob = author.add_blob(b"map")
+    for _ in range(5):
+        author.publish({"type": "post", "text": f"[map]({blob})"})
+    mirror.call("mirror.quota", {"perFeed": 1})
+    mirror.call("mirror.add", {"ids": [author.feed]})
+    author.connect(mirror.address)
+    mirror.wait_for({author.feed: 1})
+    mirror.call("mirror.quota", {"perFeed": 10**6})
+    mirror.wait_for({author.feed: 5})
+    wait_until(lambda: mirror.has_blob(blob), SYNC_S_MAX)
+    author.stop()
+    reader.follow(author.feed)
+    reader.connect(mirror.address)
+    reader.wait_for({author.feed: 5})
+    reader.want_blob(blob)
+    wait_until(lambda: reader.has_blob(blob), SYNC_S_MAX)
