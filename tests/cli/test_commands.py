@@ -391,21 +391,21 @@ def test_import_of_no_file(lichen: Lichen, client: Any, tmp_path: Path) -> None:
 
 
 def test_export_to_standard_output(lichen: Lichen, client: Any) -> None:
-    client.answers["lichen.createLogStream"] = [item(FIRST), item(SECOND)]
+    client.answers["createLogStream"] = [item(FIRST), item(SECOND)]
     assert lichen("export").lines == [item(FIRST), item(SECOND)]
 
 
 def test_export_leaves_out_what_only_this_machine_knows(
     lichen: Lichen, client: Any, tmp_path: Path
 ) -> None:
-    client.answers["lichen.createLogStream"] = lambda _options: [{**item(FIRST), "audited": False}]
+    client.answers["createLogStream"] = lambda _options: [{**item(FIRST), "audited": False}]
     assert lichen("export").lines == [item(FIRST)]
     assert lichen("export", str(tmp_path / "log")).code == Exit.DONE
     assert "audited" not in (tmp_path / "log").read_text()
 
 
 def test_export_to_a_file_and_packed(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["lichen.createLogStream"] = [item(FIRST), item(SECOND)]
+    client.answers["createLogStream"] = [item(FIRST), item(SECOND)]
     plain, packed = tmp_path / "log.jsonl", tmp_path / "log.jsonl.gz"
     assert lichen("export", str(plain), "--json").lines == [{"file": str(plain), "written": 2}]
     assert lichen("export", str(packed)).code == Exit.DONE
@@ -416,7 +416,7 @@ def test_export_to_a_file_and_packed(lichen: Lichen, client: Any, tmp_path: Path
 
 
 def test_export_replaces_nothing_unasked(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["lichen.createLogStream"] = [item()]
+    client.answers["createLogStream"] = [item()]
     file = tmp_path / "precious"
     file.write_text("old")
     assert lichen("export", str(file)).code == Exit.USAGE
@@ -426,7 +426,7 @@ def test_export_replaces_nothing_unasked(lichen: Lichen, client: Any, tmp_path: 
 
 
 def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Path) -> None:
-    client.answers["lichen.createLogStream"] = [item(), ApiError("failed", "The peer has stopped.")]
+    client.answers["createLogStream"] = [item(), ApiError("failed", "The peer has stopped.")]
     assert lichen("export", str(tmp_path / "log")).code == Exit.FAILED
     assert list(tmp_path.iterdir()) == []
 
