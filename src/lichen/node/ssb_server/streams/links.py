@@ -20,6 +20,7 @@ from lichen.node.ssb_server.streams.options import Options, flow_of, options_of,
 from lichen.store.log import Stored
 from lichen.store.views.base import REL_CHARACTERS_MAX
 from lichen.store.views.rows import FoldRow
+from lichen.words import N_
 
 SOURCE_CHARACTERS = 12
 """So much of an author's id orders the index; the whole id is read with the message."""
@@ -101,7 +102,7 @@ class _Links:
         self._has_keys = options.get("keys") is not False
         self._has_values = options.get("values") is True
         if not (self._has_meta or self._has_keys or self._has_values):
-            fault = ApiError("usage", "set at least one of {keys, values, meta} to true")
+            fault = ApiError("usage", N_("One of keys, values and meta must be true."))
             raise ServerError(fault, "Error")
 
     def old(self, after: int, last: int) -> Pages:

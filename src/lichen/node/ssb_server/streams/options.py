@@ -25,7 +25,8 @@ def wrong_type(name: str, kind: str, words: str = "") -> ServerError:
     """Return the fault of an option with a wrong value; ``words`` say it for people."""
     # ssb-db has the number of the argument and the name in each other's place.
     text = f'.0 of param {name} must be of type "{kind}"'
-    return ServerError(ApiError("usage", words or text), "UsageError", text)
+    words = words or N_("{name} must be of the type {kind}.", name=name, kind=kind)
+    return ServerError(ApiError("usage", words), "UsageError", text)
 
 
 def missing(name: str, kind: str, fault: ApiError) -> ServerError:
@@ -36,11 +37,11 @@ def missing(name: str, kind: str, fault: ApiError) -> ServerError:
 def options_of(call: OwnCall, *, is_required: bool = False) -> Options:
     """Return the first argument. Raises ApiError."""
     first = call.args[0] if call.args else None
-    if not isinstance(first, dict | list):
+    if not isinstance(first, dict | list) and (first or is_required):
+        fault = ApiError("usage", N_("The first argument must be an object with options."))
         if first:
-            raise ServerError(ApiError("usage", "Param 0 must be an object"), "TypeError")
-        if is_required:
-            raise ServerError(ApiError("usage", "Param 0 is required"), "UsageError")
+            raise ServerError(fault, "TypeError")
+        raise ServerError(fault, "UsageError", "Param 0 is required")
     options = call.options()
     for name in _SWITCHES:
         if not isinstance(options.get(name) or False, int | float):
