@@ -27,12 +27,13 @@ class Servers:
         """Return what ssb-server and what Lichen answered."""
         values = [self._sign(content) for content in call.arriving]
         asked = call.asked | {"then": [*(["add", value] for value in values), *call.then]}
-        wait_until_indexed(self.theirs)
         try:
             return self._ask(self.theirs, asked, call), self._ask(self.ours, asked, call)
         finally:
             if values:
                 self._add_missing()
+            if asked["then"] or call.changes:
+                wait_until_indexed(self.theirs)
 
     def _ask(self, client: Client, asked: dict[str, Any], call: Call) -> Any:
         answer = client.ask(_replaced(asked, self._times[client]))
@@ -73,13 +74,19 @@ def both_servers(folder: Path) -> Iterator[Servers]:
 def fill_ssb_server(account: Account) -> Client:
     """Start ssb-server, and give it the log and the blob."""
     account.start_ssb_server()
-    client = Client(account)
+    wait_until((account.folder / "socket").exists)
+    client = on_socket(account)  # on TCP each answer of ssb-server waits 40 ms
     for value in same_log.VALUES.values():
         client.call("add", value)
     client.call("blobs.add", send=[same_log.BLOB_TEXT])
     wait_until_indexed(client)
     wait_until(lambda: client.call("blobs.ls"))  # ssb-server answers before the file is written
     return client
+
+
+def on_socket(account: Account) -> Client:
+    """Connect ssb-client to ``~/.ssb/socket``."""
+    return Client(account, f"unix:{account.folder / 'socket'}~noauth:{same_log.ME[1:-8]}")
 
 
 def take_over(account: Account, *arguments: str | Path) -> Client:

@@ -46,6 +46,7 @@ def test_answer(answers: dict[str, Any], row: str) -> None:
         print(f"{label}: {json.dumps(value)}")
     if "error" in ours:
         assert ours["error"]["stack"]
+        assert "Internal error" not in ours["error"]["message"]
     if call.ours is not None:
         assert ours != theirs, "the difference is gone"
         assert call.ours(result_of(ours))

@@ -18,7 +18,7 @@ import httpx
 import install
 import pytest
 from accounts import HOST, SSB_SERVER, Account, Client
-from both_servers import fill_ssb_server, take_over
+from both_servers import fill_ssb_server, on_socket, take_over
 from gitssb import push
 from peers import CALL_S_MAX, free_port, wait_until
 from same_log import (
@@ -99,7 +99,7 @@ def path_of(link: str) -> str:
 
 
 def test_ssb_client_reads_the_old_log_on_the_socket(account: Account) -> None:
-    local = Client(account, f"unix:{account.folder / 'socket'}~noauth:{ME[1:-8]}")
+    local = on_socket(account)
     log = local.call("createLogStream", {"limit": len(VALUES)})
     assert [(each["key"], each["value"]) for each in log] == list(VALUES.items())
     assert local.call("get", {"id": PRIVATE, "private": True})["content"]["text"] == "A secret"
