@@ -18,7 +18,7 @@ import httpx
 import install
 import pytest
 from accounts import HOST, SSB_SERVER, Account, Client
-from both_servers import fill_ssb_server, take_over
+from both_servers import fill_ssb_server, on_socket, take_over
 from gitssb import push
 from peers import CALL_S_MAX, free_port, wait_until
 from same_log import (
@@ -99,7 +99,7 @@ def path_of(link: str) -> str:
 
 
 def test_ssb_client_reads_the_old_log_on_the_socket(account: Account) -> None:
-    local = Client(account, f"unix:{account.folder / 'socket'}~noauth:{ME[1:-8]}")
+    local = on_socket(account)
     log = local.call("createLogStream", {"limit": len(VALUES)})
     assert [(each["key"], each["value"]) for each in log] == list(VALUES.items())
     assert local.call("get", {"id": PRIVATE, "private": True})["content"]["text"] == "A secret"
@@ -165,6 +165,18 @@ def test_git_ssb_clones_what_it_pushed(account: Account, pushed: Work) -> None:
     clone.git("fsck")
     assert clone.git("rev-parse", "HEAD") == head
     assert (clone.path / "noise.bin").read_bytes() == (pushed.path / "noise.bin").read_bytes()
+
+
+def test_git_ssb_keeps_a_private_repository_private(
+    account: Account, client: Client, pushed: Work
+) -> None:
+    pushed.git("ssb", "create", "hidden", "diary", "--private")
+    push(pushed, "hidden", "master")
+    published = client.call("createLogStream", {"reverse": True, "limit": 2})
+    assert [each["value"]["content"][-4:] for each in published] == [".box", ".box"]
+    clone = Work(account.home / "private-clone", pushed.environment)
+    clone.git("clone", pushed.git("remote", "get-url", "hidden"), ".")
+    assert clone.git("rev-parse", "HEAD") == pushed.git("rev-parse", "HEAD")
 
 
 def test_git_ssb_web(account: Account, pushed: Work) -> None:

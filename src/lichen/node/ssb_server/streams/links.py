@@ -3,7 +3,7 @@
 With ``dest`` alone they are ordered by dest, rel and source; otherwise by source, rel and dest.
 """
 
-from collections.abc import AsyncIterator, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 
 import orjson
 
@@ -20,11 +20,12 @@ from lichen.node.ssb_server.streams.options import Options, flow_of, options_of,
 from lichen.store.log import Stored
 from lichen.store.views.base import REL_CHARACTERS_MAX
 from lichen.store.views.rows import FoldRow
+from lichen.words import N_
 
 SOURCE_CHARACTERS = 12
 """So much of an author's id orders the index; the whole id is read with the message."""
 _SIGILS = {"feed": "@", "msg": "%", "blob": "&"}
-_IS_ID = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
+_IS_ID: dict[str, Callable[[object], bool]] = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
 _BY_SOURCE, _BY_DEST, _OF_REL = "source", "dest", "rel "
 
 
@@ -101,7 +102,7 @@ class _Links:
         self._has_keys = options.get("keys") is not False
         self._has_values = options.get("values") is True
         if not (self._has_meta or self._has_keys or self._has_values):
-            fault = ApiError("usage", "set at least one of {keys, values, meta} to true")
+            fault = ApiError("usage", N_("One of keys, values and meta must be true."))
             raise ServerError(fault, "Error")
 
     def old(self, after: int, last: int) -> Pages:
