@@ -11,5 +11,5 @@ def test_out_of_order_and_invites(make_peer: Any) -> None:
     assert found["value"]["content"]["text"] == "grün 🌿"
     assert peer.call("getVectorClock") == {}
 
-    script.call("invoke", "invite", "accept", peer.api.call("invite.create", 1).decode())
+    script.call("invoke", "invite", "accept", peer._local().call("invite.create", 1).decode())
     assert peer.call("friends.get", {"dest": script.feed}) == {peer.feed: True}
