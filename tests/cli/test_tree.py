@@ -52,6 +52,7 @@ def test_all_promised_commands_are_there() -> None:
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
     assert {path for path in PATHS if len(path) == 2} == {
         *(("blob", name) for name in ("add", "get", "has", "pin", "room", "want")),
+        *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
         *(("group", name) for name in ("show", "write")),
         *((kind, name) for kind in ("room", "pub") for name in serving.split()),

@@ -17,7 +17,7 @@ TITLES = {
         "Notes to yourself", "Gatherings", "Tags", "Edits and deletions",
         "Repositories", "Private repositories", "Issues and pull requests",
         "Private issues and pull requests",
-        "Offers and needs", "Public deals", "Private deals", "Accounts",
+        "Offers and needs", "Public deals", "Private deals", "Accounts", "Mirror",
     },
     "de": {
         "Nachrichtentypen und Verweise", "Wer wem folgt und wen blockiert", "Threads",
@@ -27,6 +27,7 @@ TITLES = {
         "Schlagwörter", "Bearbeitungen und Löschungen", "Repositorys", "Private Repositorys",
         "Issues und Pull-Requests", "Private Issues und Pull-Requests",
         "Angebote und Gesuche", "Öffentliche Abmachungen", "Private Abmachungen", "Konten",
+        "Spiegel",
     },
 }  # fmt: skip
 
