@@ -257,3 +257,24 @@ def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
     assert "Price: 1.5 h" in shown
     assert shown.endswith("I cancel this deal. Found mine")
     assert "Who has it" in market("history", offered[0])
+
+
+def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        taker, offer = writer(1), await offers(house)
+        deal = await asks(house, taker, offer, price=kilos("2"))
+        account = await says(house, taker, "account", unit="kg", limit="10")
+        await house.call("market.accounts.agree", {"id": account, "limit": "10"})
+        await step(house, deal, "agree")
+        own = await house.call("market.pay", {"id": deal})
+        entry = {"account": account, "unit": "kg", "payer": taker.id, "payee": house.own}
+        first = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+        second = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+        with pytest.raises(ApiError, match="already in an account"):
+            await house.call("market.accounts.confirm", {"id": first})
+        await house.call("market.accounts.dispute", {"id": own["id"]})
+        await house.call("market.accounts.confirm", {"id": first})
+        with pytest.raises(ApiError, match="already in an account"):
+            await house.call("market.accounts.confirm", {"id": second})
+
+    visit(scene)

@@ -106,6 +106,7 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
                 raise ApiError("refused", N_("Only the other person can confirm your entry."))
             history = await asyncio.to_thread(reading.history_of, peer, account, entry)
             _refuse_second_correction(peer, history[1:])
+            await asyncio.to_thread(_refuse_second_payment, peer, entry)
             await _check(peer, account, entry.payer, entry.payee, entry.amount)
         said = content.encode_answer(account.id, account.unit, key, confirms, _line(note))
         return await _publish(peer, said, account.people, account.group)
@@ -143,6 +144,19 @@ def _refuse_second_correction(peer: Peer, corrections: Collection[Entry]) -> Non
     """Both may notice a mistake while apart; it must not be corrected twice."""
     if any(each.is_open and each.author == peer.id for each in corrections):
         raise ApiError("refused", N_("Withdraw your own correction of this entry first."))
+
+
+def _refuse_second_payment(peer: Peer, entry: Entry) -> None:
+    """Both may enter the price of a deal while apart; it must not be paid twice."""
+    people = (entry.payer, entry.payee)
+    for each in reading.entries_of_deal(peer, entry.deal, people) if entry.deal else ():
+        is_signed = each.state == "confirmed" or (each.is_open and each.author == peer.id)
+        if is_signed and each.payer == entry.payer:
+            raise ApiError(
+                "refused",
+                N_("A payment for this deal is already in an account."),
+                N_("Withdraw or dispute one of the two entries."),
+            )
 
 
 async def _claim(
