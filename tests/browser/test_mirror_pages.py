@@ -1,6 +1,5 @@
 """The pages of a mirror, by forms without scripts."""
 
-import pytest
 from looking import look_through
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
@@ -10,7 +9,6 @@ from lichen.lab.world.peers import lab_feed_id
 HOSTILE = '"><img src=x onerror=alert(1)>{name}' + "W" * 24
 
 
-@pytest.mark.campaign
 def test_from_a_name_to_a_published_list(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.message import BlobId
+from lichen.gossip.events import BlobStored
 from lichen.gossip.further.events import BlobsSought, FeedsKept
 from lichen.lab.world.peers import lab_feed_id
 from lichen.wire.packets import missing_method
@@ -58,9 +59,20 @@ def test_nothing_is_fetched_for_the_author_of_a_further_feed(peer: Any) -> None:
 
 def test_a_holder_withdraws_only_its_own_wants(peer: Any) -> None:
     connection = peer.connect(1)
-    peer.probe.tell(BlobsSought("a", (ONE, TWO)))
+    peer.probe.tell(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: inf}, inf))
     assert peer.told() == [(connection, {ONE: -1, TWO: -1})]
     peer.want(TWO)
-    peer.probe.tell(BlobsSought("a", ()))
+    peer.probe.tell(BlobsSought("a", {}, {}, inf))
     peer.say(connection, {ONE: 5, TWO: 5})
     assert [blob for *_, blob in peer.gets()] == [TWO]
+
+
+@pytest.mark.parametrize(("room", "total"), [(9, inf), (inf, 9)])
+def test_a_blob_is_fetched_only_if_it_fits(peer: Any, room: float, total: float) -> None:
+    first, second = peer.connect(1), peer.connect(2)
+    peer.probe.tell(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: room}, total))
+    assert len(peer.gets(peer.say(first, {ONE: 5}))) == 1
+    assert peer.gets(peer.say(second, {TWO: 5})) == []
+    assert peer.gets(peer.probe.tell(BlobsSought("a", {TWO: FAR}, {FAR: room}, total))) == []
+    assert peer.gets(peer.probe.tell(BlobStored(ONE, 5))) == []
+    assert [blob for *_, blob in peer.gets(peer.want(TWO))] == [TWO]

@@ -5,8 +5,7 @@ from peers import wait_until
 from scenes import SYNC_S_MAX, MakePeer
 
 
-@pytest.mark.campaign
-@pytest.mark.parametrize("kind", ["modern", "legacy"])
+@pytest.mark.parametrize("kind", ["modern", pytest.param("legacy", marks=pytest.mark.campaign)])
 def test_a_mirror_passes_on_a_feed_that_was_paused(make_peer: MakePeer, kind: str) -> None:
     mirror, author, reader = make_peer("lichen"), make_peer(kind), make_peer(kind)
     blob = author.add_blob(b"map")

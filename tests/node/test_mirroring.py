@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.apps.mirror import app, blobs, keeper
+from lichen.node.carrying import once
 from lichen.node.client import OfflineClient
 from lichen.node.net.blob_room import set_quota
 from lichen.node.work import at_work
@@ -90,4 +91,48 @@ def test_quotas_hold_until_they_are_raised(open_peer: Any, link_up: Any, until: 
             await set_quota(mirror, 1)
             assert (mirror.blobs.size(small), feed in mirror.shell.brain.wanted()) == (None, False)
 
+    asyncio.run(scene())
+
+
+def test_sync_mirrors_without_background_work(
+    open_peer: Any, link_up: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene() -> None:
+        async with open_peer("author") as author, open_peer() as mirror:
+            blob = await post_file(author, b"map")
+            await author.publish([{"type": "post", "text": f"&{'A' * 43}=.sha256 is lost"}])
+            await call(mirror, "add", ids=[author.keyring.id])
+            await link_up(mirror, author)
+            async for _report in once.Once(mirror, once.Goal(replicas=0)).run():
+                pass
+            assert mirror.blobs.size(blob) == 3
+
+    monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)
+    monkeypatch.setattr(keeper, "TURN_S", 1e12)
+    monkeypatch.setattr(once, "QUIET_S", 0.05)
+    asyncio.run(scene())
+
+
+def test_a_full_mirror_still_gets_its_lists(
+    open_peer: Any, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene() -> None:
+        async with (
+            open_peer("lister") as lister,
+            open_peer("author") as author,
+            open_peer() as mirror,
+            at_work(mirror),
+        ):
+            feed = author.keyring.id
+            await author.publish([{"type": "post", "text": "x" * 1000}] * 20)
+            await lister.publish([{"type": "mirror", "feeds": {feed: 0}}])
+            await call(mirror, "quota", total=10_000)
+            await call(mirror, "add", ids=[lister.keyring.id], list=True)
+            await link_up(lister, mirror)
+            await link_up(author, mirror)
+            await until(lambda: shows(mirror, id=feed, state="full"))
+            await lister.publish([{"type": "mirror", "feeds": {feed: None}}])
+            await until(lambda: feed not in mirror.shell.brain.wanted())
+
+    monkeypatch.setattr(keeper, "LISTS_SHARE", 0.5)
     asyncio.run(scene())

@@ -16,7 +16,7 @@ from lichen.words.pseudo import disguise
 
 Visit = Callable[[Any], None]
 KEPT = re.compile(
-    r"Lichen|SQLite|GiB|GB|Markdown|announce, listen, off"
+    r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, listen, off"
     r"|https?://\S+|net:\S+|[@%&]\S+|#\S*|lichen \S.*|127\.0\.0\.1\S*"
     r"|(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
 )
@@ -90,7 +90,9 @@ async def furnish(house: Any, writer: Any) -> list[str]:
     for _ in range(4):
         carl.write(type="post", text="Ж3", root=root, branch=reply)
     offer = anna.write(type="market/offer", side="have", way="lend", title="Ж9", expires=4e12)
+    listing = anna.write(type="mirror", feeds={bert.id: 0, carl.id: 1, writer(9).id: 0})
     await house.receive(anna, bert, carl)
+    await house.call("mirror.add", {"ids": [anna.id], "list": True})
     await house.call("social.follow", {"id": anna.id})
     await house.call("social.follow", {"id": carl.id})
     await house.call("social.block", {"id": bert.id})
@@ -114,6 +116,7 @@ async def furnish(house: Any, writer: Any) -> list[str]:
         *(f"/market{page}" for page in ("", "/add", "/mine", "/accounts", "/accounts/new")),
         *(f"/market/{page}/{segment_of(offer)}" for page in ("offers", "deals/new")),
         *(f"/market/{page}/{segment_of(need)}" for page in ("offers", "things")),
+        "/mirror?saved", f"/mirror/{segment_of(anna.id)}", f"/thread/{segment_of(listing)}",
         "/settings/writing", "/write/held/x",
         *(f"/people?kind={kind}" for kind in ("follows", "followers", "nearby", "blocked")),
         *(f"/people/{segment_of(feed)}" for feed in people),
@@ -139,6 +142,7 @@ FAULTY_FORMS = (
     ("/network/forget", {"address": "ʒ"}),
     ("/network/lan", {"lan": "ʒ"}),
     ("/settings", {"hops": "ʒ"}),
+    ("/mirror", {"act": "add", "who": "ʒ"}),
 )
 
 

@@ -272,6 +272,8 @@ class App(msgspec.Struct, frozen=True):
     """Give a part of the page of a message; its template has ``entry`` and ``part``."""
     newest_posts: Callable[[Peer, str, int], Sequence[Stored]] | None = None
     """Give at most so many public posts of a feed, a thread or a ``#channel``, for Atom."""
+    on_sync: Callable[[Peer], Awaitable[object]] | None = None
+    """Ask for further data during ``lichen sync``, which goes on until the answer repeats."""
 
     def is_private(self, page: Page) -> bool:
         """Tell whether a page may show private text, so that no browser may keep it."""

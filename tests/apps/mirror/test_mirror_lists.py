@@ -11,7 +11,7 @@ import apsw
 import pytest
 from commanding import run_command
 
-from lichen.apps.mirror import lists
+from lichen.apps.mirror import lists, tallies
 from lichen.apps.mirror.app import APP, mirroring
 from lichen.apps.mirror.keeper import Keeper
 from lichen.apps.mirror.view import HELD_MAX, ListsView
@@ -141,6 +141,27 @@ def test_only_changes_are_published(visit: Any, monkeypatch: pytest.MonkeyPatch)
         monkeypatch.setattr(lists, "RENEW_MS", -60_000)
         assert len((await house.call("mirror.publish"))["keys"]) == 2
 
+    visit(scene)
+
+
+def test_saved_sizes_are_used_if_the_log_agrees(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(house: Any) -> None:
+        anna, peer = writer(1), house.service.peer_for(APP.name)
+        anna.write(type="post", text=f"&{'A' * 43}=.sha256")
+        await house.receive(anna)
+        await house.call("mirror.add", {"ids": [anna.id]})
+        file, size = peer.folder() / tallies.FILE, len(anna.messages[0].data)
+        saved = json.loads(file.read_text())[anna.id] | {"size": 7}
+        for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
+            file.write_text(json.dumps({anna.id: saved | changes}))
+            restarted = Keeper(peer)
+            await restarted.look()
+            assert restarted.size(anna.id) == (size if changes else 7)
+            assert len(restarted.share(anna.id).missing) == 1
+
+    monkeypatch.setattr(tallies, "UNSAVED_BYTES_MAX", 0)
     visit(scene)
 
 

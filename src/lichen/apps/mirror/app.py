@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
 
 from lichen.apps.mirror.view import TYPE, ListsView
 from lichen.node.app import App, Kind
@@ -10,10 +11,28 @@ from lichen.node.later import later
 from lichen.node.peer import Peer
 from lichen.words import N_
 
+if TYPE_CHECKING:
+    from lichen.apps.mirror.keeper import Keeper
+
 LOOK_S = 1.0
 """The shortest pause between two checks of lists, sizes and missing blobs."""
 CHOICES = "choices"
 """The note that holds what the owner has chosen."""
+
+
+def first_choice(_peer: Peer) -> asyncio.Event:
+    """Make the shared event that wakes the work of a peer that had no mirror."""
+    return asyncio.Event()
+
+
+def _keeper(peer: Peer) -> "Keeper":
+    from lichen.apps.mirror.keeper import Keeper  # noqa: PLC0415 (see above)
+
+    return peer.shared(Keeper)
+
+
+async def _on_sync(peer: Peer) -> object:
+    return None if peer.note(CHOICES) is None else await _keeper(peer).on_sync()
 
 
 @asynccontextmanager
@@ -21,11 +40,9 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
     """Keep the listed feeds and their blobs while the peer serves."""
 
     async def work() -> None:
-        while peer.note(CHOICES) is None:  # noqa: ASYNC110 (notes have no event)
-            await asyncio.sleep(LOOK_S)
-        from lichen.apps.mirror.keeper import Keeper  # noqa: PLC0415 (see above)
-
-        await peer.shared(Keeper).run(LOOK_S)
+        if peer.note(CHOICES) is None:
+            await peer.shared(first_choice).wait()
+        await _keeper(peer).run(LOOK_S)
 
     task = asyncio.create_task(work())
     try:
@@ -44,4 +61,5 @@ APP = App(
     private_pages=("/mirror", "/mirror/{feed}"),
     kinds=(Kind(TYPE, N_("Mirror"), lambda _content: "", "mirror/kind.html"),),
     work=mirroring,
+    on_sync=_on_sync,
 )

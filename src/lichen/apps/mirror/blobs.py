@@ -1,7 +1,4 @@
-"""The blobs of mirrored feeds: ask for them in turns, hold what fits, delete what does not.
-
-The size of a blob is known for sure only once it is here.
-"""
+"""The blobs of mirrored feeds: hold those that are here, and ask for the others in turns."""
 
 import asyncio
 from collections.abc import Mapping
@@ -16,45 +13,36 @@ SOUGHT_MAX = 500
 
 
 class BlobKeeper:
-    """What was asked for in this run, and what came of it."""
+    """What was asked for in this run. It deletes nothing: a blob may be here for other reasons."""
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
         self._asked: dict[BlobId, int] = {}
         """Missing blobs, with the last turn in which they were asked for."""
-        self._refused: dict[BlobId, int] = {}
-        """The sizes of those that came and did not fit."""
+        self.sought: dict[BlobId, FeedId] = {}
+        self.has_unasked = False
         self.shares: Mapping[FeedId, Share] = {}
 
     async def look(self, fitting: Fitting, turn: int) -> None:
-        """Deal with what has come, and ask for more. In a new turn other blobs are asked for."""
-        peer = self._peer
-        surplus, sought = await asyncio.to_thread(self._plan, fitting, turn)
-        peer.further.hold_blobs(fitting.held)
-        peer.further.seek_blobs(sought)
-        for blob in surplus:
-            if peer.blobs.mark(blob) is None:
-                await peer.blobs.remove(blob)
-        self.shares = fitting.shares
+        """Count what has come, and ask for more. In a new turn other blobs are asked for."""
+        await asyncio.to_thread(self._plan, fitting, turn)
+        self.shares, further = fitting.shares, self._peer.further
+        rooms = {feed: share.room for feed, share in self.shares.items()}
+        further.hold_blobs(fitting.held)
+        further.seek_blobs(self.sought, rooms, fitting.room)
 
-    def _plan(self, fitting: Fitting, turn: int) -> tuple[list[BlobId], list[BlobId]]:
-        size_of, asked = self._peer.blobs.size, self._asked
-        arrived = {blob: size for blob in asked if (size := size_of(blob))}
-        fitting.hold(size_of, asked)
-        fitting.add(arrived, self._refused)
-        shares = fitting.shares.values()
-        missing = {blob for share in shares for blob in share.missing} - fitting.held
+    def _plan(self, fitting: Fitting, turn: int) -> None:
+        fitting.hold(self._peer.blobs.size)
+        asked = self._asked
         # Those of this turn stay; then what has waited longest, the newest of each feed first.
-        waiting = (
-            (asked.get(blob) != turn, asked.get(blob, -1), rank, blob)
-            for share in shares
-            if not share.is_full
-            for rank, blob in enumerate(share.missing)
-            if size_of(blob) is None
-        )
-        sought = [blob for *_, blob in nsmallest(SOUGHT_MAX, waiting)]
-        sizes = self._refused | arrived
-        self._refused = {blob: sizes[blob] for blob in sizes.keys() & missing}
-        still = (asked.keys() & missing) - arrived.keys()
-        self._asked = {blob: asked[blob] for blob in still} | dict.fromkeys(sought, turn)
-        return [*arrived.keys() & missing], sought
+        waiting = {
+            blob: (asked.get(blob) != turn, asked.get(blob, -1), rank, feed)
+            for feed, share in fitting.shares.items()
+            if share.room > 0
+            for rank, blob in enumerate(reversed(share.missing))
+        }
+        first = nsmallest(SOUGHT_MAX, waiting, key=waiting.__getitem__)
+        self.sought = {blob: waiting[blob][-1] for blob in first}
+        self._asked = {blob: asked[blob] for blob in asked if blob in waiting}
+        self._asked |= dict.fromkeys(first, turn)
+        self.has_unasked = len(self._asked) < len(waiting)

@@ -12,14 +12,15 @@ import msgspec
 
 from lichen.apps.mirror import lists
 from lichen.apps.mirror.blobs import BlobKeeper
-from lichen.apps.mirror.rules import FEEDS_MAX, Choices, Fitting, Share, Tally
+from lichen.apps.mirror.rules import FEEDS_MAX, LISTS_SHARE, Choices, Fitting, Share, Tally
+from lichen.apps.mirror.tallies import Tallies
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.app import finish, to_json
-from lichen.node.carrying.holdings import blobs_in
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.net.blobs import BYTES_MAX
 from lichen.node.peer import Peer
 from lichen.store.log import Stored
 from lichen.words import N_
@@ -30,12 +31,6 @@ FAILED_S = 60.0
 """The pause after a fault, such as a full disk."""
 REST_FACTOR = 10
 """A pause is so many times as long as the check before it, up to ``TURN_S``."""
-RUN_BYTES = 128 * 1024
-"""Messages counted at once, in about a millisecond."""
-FEED_BLOBS_MAX = 20_000
-"""Blobs remembered of one feed: 3 MB of memory."""
-LIST_BLOBS_MAX = 200_000
-"""With so many in all, no more are remembered for followed lists."""
 COUNTED_MAX = 4 * FEEDS_MAX
 """With so many present and former feeds, followed lists add no others."""
 
@@ -56,11 +51,13 @@ class Keeper:
         self.kept = ledger.kept
         self.listed = self.kept
         """The same with the feeds that are blocked or have no place."""
-        counted = (*self.kept, *filter(peer.log.received, ledger.former))
-        self.tallies = {feed: Tally() for feed in counted}
+        self._counts = Tallies(peer, (*self.kept, *filter(peer.log.received, ledger.former)))
+        self.tallies = self._counts.of
         self._blobs = BlobKeeper(peer)
-        self._cuts, self._first_no = peer.log.cuts, peer.log.last_no
+        self._paused: set[FeedId] = set()
+        self._first_no, self._early_turns = peer.log.last_no, 0
         self._seen: object = None
+        self._told: object = None
         self._lock = asyncio.Lock()
         # Peers that connect before all is counted must not hear that the feeds are not kept.
         peer.further.keep_feeds(dict.fromkeys(self.kept, 0))
@@ -81,6 +78,15 @@ class Keeper:
         """Bring everything up to date now."""
         await self._peer.folded(ListsView.name)
         await finish(self._look())
+
+    async def on_sync(self) -> object:
+        """Look now, and go on to blobs that nobody was asked for; return what is asked for."""
+        await self.look()
+        if self._blobs.has_unasked and self._blobs.sought == self._told and self._peer.neighbours():
+            self._early_turns += 1
+            await self.look()
+        self._told = self._blobs.sought
+        return self.kept, self._paused, self._told
 
     async def publish(self, *, is_dry: bool = False) -> tuple[list[JsonValue], list[Stored]]:
         """Publish what has changed; return the contents and the messages. Raises ApiError."""
@@ -104,6 +110,12 @@ class Keeper:
         """Return how the blobs of a feed stand."""
         return self._blobs.shares.get(feed) or Share()
 
+    def is_full(self, feed: FeedId) -> bool:
+        """Tell whether a quota stops the messages of a mirrored feed, or may stop a blob."""
+        share = self.share(feed)
+        lacks_room = bool(share.missing) and share.room < BYTES_MAX
+        return feed in self._paused or lacks_room or self.tallies[feed].has_more_blobs
+
     def size(self, feed: FeedId) -> int:
         """Return the bytes that count for a mirrored feed."""
         return self.tallies[feed].size + self.share(feed).size
@@ -120,21 +132,34 @@ class Keeper:
     async def _look(self) -> None:
         peer = self._peer
         async with self._lock:
-            choices, turn = lists.choices_of(peer), int(time.monotonic() / TURN_S)
-            quota, is_folded = choices.quota, self._is_folded(self._first_no)
-            messages = peer.log.last_no, peer.log.unaudited_count(), peer.relations()
+            choices, is_folded = lists.choices_of(peer), self._is_folded(self._first_no)
+            turn = int(time.monotonic() / TURN_S) + self._early_turns
+            blocked = [feed for feed in self.listed if lists.is_blocked(peer, feed)]
+            messages = peer.log.last_no, peer.log.unaudited_count(), blocked
             views = is_folded, peer.views.changes(ListsView.name)
             seen = choices, turn, messages, views, peer.further.blob_bytes()
             if seen != self._seen:
                 self._keep(*await asyncio.to_thread(self._choose, choices, is_folded=is_folded))
-                await self._count()
+                await self._counts.count(self.kept)
+                await self._counts.save()
                 tallies = {feed: self.tallies[feed] for feed in self.kept}
                 used = sum(tally.size for tally in tallies.values()) + self.former_bytes()
-                await self._blobs.look(Fitting(quota, tallies, used), turn)
+                await self._blobs.look(Fitting(choices.quota, tallies, used), turn)
                 self._seen = seen
-            await self._count()
-            rooms = {feed: quota.per_feed - self.size(feed) for feed in self.kept}
-            peer.further.keep_feeds(rooms, quota.total - self.used_bytes())
+            await self._counts.count(self.kept)
+            self._grant(choices)
+
+    def _grant(self, choices: Choices) -> None:
+        quota = choices.quota
+        rooms = {feed: quota.per_feed - self.size(feed) for feed in self.kept}
+        left = quota.total - self.used_bytes()
+        reserve = int(quota.total * LISTS_SHARE) if choices.lists else 0
+        if left > reserve:
+            left -= reserve
+        else:
+            rooms |= dict.fromkeys(rooms.keys() - choices.lists, 0)
+        self._paused = {feed for feed, room in rooms.items() if min(room, left) <= 0}
+        self._peer.further.keep_feeds(rooms, left)
 
     def _is_folded(self, last_no: int) -> bool:
         views, name = self._peer.views, ListsView.name
@@ -162,42 +187,12 @@ class Keeper:
         return listed, dict(islice(allowed, choices.quota.feeds))
 
     def _keep(self, listed: dict[FeedId, FeedId], kept: dict[FeedId, FeedId]) -> None:
-        for feed in kept.keys() ^ self.kept.keys():
-            self.tallies[feed] = Tally()  # blobs are remembered only while it is mirrored
+        for feed in kept.keys() - self.tallies.keys():
+            self.tallies[feed] = Tally(has_blobs=True)
         if kept != self.kept:
             ledger = _Ledger(kept, [feed for feed in self.tallies if feed not in kept])
             self._peer.set_note("ledger", to_json(ledger))
         self.listed, self.kept = listed, kept
-
-    async def _count(self) -> None:
-        """Count new messages. When this returns, no stored message is left out."""
-        messages = self._peer.log
-        if messages.cuts != self._cuts:
-            self._cuts = messages.cuts
-            self.tallies = {feed: Tally() for feed in self.tallies}
-        tallies = self.tallies
-        named = sum(len(tally.blobs) for tally in tallies.values())
-        while due := [feed for feed in tallies if tallies[feed].sequence < messages.received(feed)]:
-            for feed in due:
-                while tallies[feed].sequence < messages.received(feed):
-                    named += self._count_run(feed, is_crowded=named >= LIST_BLOBS_MAX)
-                    await asyncio.sleep(0)
-
-    def _count_run(self, feed: FeedId, *, is_crowded: bool) -> int:
-        """Count the next messages of a feed; return how many more blobs are remembered."""
-        peer, tally = self._peer, self.tallies[feed]
-        before, last = len(tally.blobs), peer.log.received(feed)
-        texts = peer.log.run_texts(feed, tally.sequence + 1, last, RUN_BYTES)
-        tally.sequence += len(texts) or 1  # a damaged log may lack one
-        text = b"".join(text for _key, text in texts)
-        tally.size += len(text)
-        most = 0 if is_crowded and self.kept.get(feed) != peer.id else FEED_BLOBS_MAX
-        for blob in blobs_in(text) if feed in self.kept else ():
-            if len(tally.blobs) < most or blob in tally.blobs:
-                tally.blobs[blob] = None
-            else:
-                tally.has_more_blobs = True
-        return len(tally.blobs) - before
 
     async def _publish_daily(self) -> None:
         peer, last_ms = self._peer, self._peer.note("published")

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from lichen.apps.mirror.app import CHOICES
+from lichen.apps.mirror.app import CHOICES, first_choice
 from lichen.apps.mirror.rules import FEEDS_MAX, Choices
 from lichen.apps.mirror.view import TYPE
 from lichen.feed.canonical import JsonValue
@@ -46,6 +46,7 @@ def choose(peer: Peer, **changes: object) -> bool:
     after = msgspec.structs.replace(before, **changes)
     if after != before:
         peer.set_note(CHOICES, to_json(after))
+        peer.shared(first_choice).set()
     return after != before
 
 

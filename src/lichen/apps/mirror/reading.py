@@ -67,7 +67,8 @@ async def status(peer: Peer) -> Status:
 
 async def own_entries(peer: Peer, part: slice) -> list[Entry]:
     """Return a part of what is on the own list and on followed ones."""
-    whole, keeper = await status(peer), peer.shared(Keeper)
+    keeper = peer.shared(Keeper)
+    await keeper.look()
     listed = dict([*keeper.listed.items()][part])
     copies = await copies_of(peer, listed)
     return [
@@ -76,7 +77,7 @@ async def own_entries(peer: Peer, part: slice) -> list[Entry]:
             owner,
             peer.log.received(feed),
             copies[feed],
-            _state(peer, feed, whole),
+            _state(peer, feed),
             keeper.size(feed) if feed in keeper.kept else 0,
             keeper.share(feed).count,
             len(keeper.share(feed).missing),
@@ -85,16 +86,11 @@ async def own_entries(peer: Peer, part: slice) -> list[Entry]:
     ]
 
 
-def _state(peer: Peer, feed: FeedId, whole: Status) -> str:
+def _state(peer: Peer, feed: FeedId) -> str:
     keeper = peer.shared(Keeper)
     if feed not in keeper.kept:
         return "blocked" if lists.is_blocked(peer, feed) else "no-place"
-    if (
-        whole.used >= whole.quota.total
-        or keeper.size(feed) >= whole.quota.per_feed
-        or keeper.share(feed).is_full
-        or keeper.tallies[feed].has_more_blobs
-    ):
+    if keeper.is_full(feed):
         return "full"
     return "kept" if peer.log.received(feed) else "waiting"
 

@@ -1,6 +1,6 @@
 """The owner's choices, and what fits into the quotas."""
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 
 import msgspec
 
@@ -16,6 +16,8 @@ EXCESS_BYTES = 32 * 1024
 """The last message may pass a quota by its own size. That must not displace a blob."""
 BLOBS_SHARE = 0.9
 """Blobs are fetched up to this part of a quota, so that new messages still have room."""
+LISTS_SHARE = 0.02
+"""This part of the total is left to the authors of followed lists, so that changes still come."""
 
 
 class Quota(msgspec.Struct, frozen=True, rename="camel"):
@@ -38,7 +40,10 @@ class Choices(msgspec.Struct, frozen=True):
 class Tally(msgspec.Struct):
     """The size of a feed up to a message, and the blobs that it names, oldest first."""
 
+    has_blobs: bool
+    """False for a feed that is no longer mirrored."""
     sequence: int = 0
+    key: bytes = b""
     size: int = 0
     blobs: dict[BlobId, None] = {}
     has_more_blobs: bool = False
@@ -50,40 +55,32 @@ class Share(msgspec.Struct):
     size: int = 0
     count: int = 0
     missing: list[BlobId] = []
-    is_full: bool = False
+    room: float = 0
+    """Bytes that further blobs may take."""
 
 
 class Fitting:
-    """Which blobs are held. Those that were here before come first, then the new ones."""
+    """Which blobs are held. ``room``: the bytes that further ones may take in all."""
 
     def __init__(self, quota: Quota, tallies: Mapping[FeedId, Tally], used: int) -> None:
         """Begin without blobs; ``used`` is the size of all messages that count."""
         self._quota, self._tallies, self._used = quota, tallies, used
         self.shares = {feed: Share() for feed in tallies}
         self.held: set[BlobId] = set()
+        self.room = 0.0
 
-    def hold(self, size_of: Callable[[BlobId], int | None], sought: Collection[BlobId]) -> None:
-        """Hold what is here and was not ``sought``, until a quota is reached."""
+    def hold(self, size_of: Callable[[BlobId], int | None]) -> None:
+        """Hold what is here, until a quota is reached."""
         for feed, share in self.shares.items():
             for blob in self._tallies[feed].blobs:
-                size = None if blob in sought else size_of(blob)
+                size = size_of(blob)
                 if size is not None and (blob in self.held or self._room(feed, 1) > -EXCESS_BYTES):
                     self._take(share, blob, size)
                 else:
                     share.missing.append(blob)
-
-    def add(self, arrived: Mapping[BlobId, int], refused: Mapping[BlobId, int]) -> None:
-        """Hold new blobs that fit. A feed is full if a blob of known size does not."""
+        self.room = self._quota.total * BLOBS_SHARE - self._used
         for feed, share in self.shares.items():
-            missing, share.missing = share.missing, []
-            for blob in reversed(missing):
-                size = arrived.get(blob) or refused.get(blob, 1)
-                fits = size <= self._room(feed, BLOBS_SHARE)
-                if blob in self.held or (fits and blob in arrived):
-                    self._take(share, blob, size)
-                else:
-                    share.missing.append(blob)
-                    share.is_full |= not fits
+            share.room = self._room(feed, BLOBS_SHARE)
 
     def _room(self, feed: FeedId, part: float) -> float:
         own = self._tallies[feed].size + self.shares[feed].size

@@ -77,7 +77,7 @@ class BlobCalls(CallPart):
         self.events = {
             BlobRead: self._on_read,
             BlobWanted: lambda event, _now: parts.blobs.want(event.blob),
-            BlobsSought: lambda event, _now: parts.blobs.seek(event.holder, event.blobs),
+            BlobsSought: lambda event, _now: parts.blobs.seek(event),
             BlobPushed: lambda event, _now: parts.blobs.push(event.blob),
             BlobRemoved: lambda event, _now: parts.blobs.end_push(event.blob),
         }

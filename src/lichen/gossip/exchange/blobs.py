@@ -10,11 +10,13 @@ whoever had it goes away, a want that comes back as an echo of our own changes n
 peer's word on what it has is remembered only while we want that.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.blob_peer import BlobPeer, Download
+from lichen.gossip.further.events import BlobsSought
+from lichen.gossip.further.sought import Sought
 from lichen.gossip.limits import (
     BLOB_BYTES_MAX,
     BLOB_LIES_MAX,
@@ -81,7 +83,7 @@ class BlobExchange:
         self.fault_count = 0
         """Blobs with wrong bytes that came in this run."""
         self._own: dict[BlobId, None] = {}
-        self._sought: dict[str, dict[BlobId, None]] = {}
+        self._sought: dict[str, Sought] = {}
         self._ready: dict[BlobId, None] = {}
         """Wanted blobs that somebody has and nobody is asked for."""
         self.must_choose = False
@@ -147,19 +149,25 @@ class BlobExchange:
         self._own[blob] = None
         want = self.wants.setdefault(blob, Want())
         want.is_own = True
+        self.must_choose |= blob in self._ready  # a holder had no room for it
         self._announce(blob, 1)
         if len(self._own) > WANTS_OWN_MAX:
             oldest = next(iter(self._own))
             del self._own[oldest]
             self._give_up(oldest)
 
-    def seek(self, holder: str, blobs: Iterable[BlobId]) -> None:
-        """Look for these blobs for a holder, and no longer for those that it named before."""
-        before = self._sought.get(holder, {})
-        self._sought[holder] = {blob: None for blob in blobs if self.size(blob) is None}
+    def seek(self, event: BlobsSought) -> None:
+        """Look for blobs for a holder. Of those that it named before, only downloads go on."""
+        before = self._sought[event.holder].blobs if event.holder in self._sought else {}
+        sought = self._sought[event.holder] = Sought(event)
+        sought.blobs |= {blob: before[blob] for blob in self.downloads if blob in before}
+        self.must_choose = True
         for blob in before:
             self._give_up(blob)
-        for blob in self._sought[holder]:
+        for blob in event.blobs:
+            if (size := self.size(blob)) is not None:
+                sought.stored(blob, size)  # since the holder has counted
+                continue
             want = self.wants.setdefault(blob, Want())
             if not want.is_own:
                 want.is_own = True
@@ -167,7 +175,7 @@ class BlobExchange:
 
     def _give_up(self, blob: BlobId) -> None:
         """End the own want of a blob, unless somebody here still has it."""
-        wanting = (self._own, *self._sought.values())
+        wanting = (self._own, *(each.blobs for each in self._sought.values()))
         if blob in self.wants and not any(blob in each for each in wanting):
             self.wants[blob].is_own = False
             self._drop_unwanted(blob)
@@ -185,6 +193,7 @@ class BlobExchange:
         before = want.hops
         peer.asked[blob] = None
         want.askers[peer.connection] = hops + 1
+        self.must_choose |= blob in self._ready
         if want.hops < before:
             self._announce(blob, want.hops)
 
@@ -260,9 +269,14 @@ class BlobExchange:
                 return
             for connection, size in self.wants[blob].claims.items():
                 peer = self.peers[connection]
-                if peer.download is None:
+                if peer.download is None and self._has_room(blob, size):
                     yield peer, blob, size
                     break
+
+    def _has_room(self, blob: BlobId, size: int | None) -> bool:
+        if blob in self._own or self.wants[blob].askers:
+            return True
+        return any(each.fits(blob, size, self.downloads) for each in self._sought.values())
 
     def begin(self, peer: BlobPeer, download: Download) -> None:
         """Take note of a download that was begun."""
@@ -335,6 +349,8 @@ class BlobExchange:
         Return a download of it that is still under way, and whether somebody here wanted it.
         """
         self._own.pop(blob, None)
+        for sought in self._sought.values():
+            sought.stored(blob, size)
         self._ready.pop(blob, None)
         self.must_choose = True
         want = self.wants.pop(blob, None)

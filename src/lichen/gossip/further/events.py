@@ -16,7 +16,12 @@ class FeedsKept(msgspec.Struct, frozen=True):
 
 
 class BlobsSought(msgspec.Struct, frozen=True):
-    """Blobs to look for. They take none of the places of what people want to see."""
+    """Blobs to look for, each for a feed, and the bytes that each feed and all have room for.
+
+    They take none of the places of what people want to see.
+    """
 
     holder: str
-    blobs: tuple[BlobId, ...]
+    blobs: Mapping[BlobId, FeedId]
+    rooms: Mapping[FeedId, float]
+    room_bytes: float

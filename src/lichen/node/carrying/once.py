@@ -8,6 +8,7 @@ sent before, however slow the link is.
 
 import asyncio
 from collections.abc import AsyncGenerator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
@@ -92,6 +93,7 @@ class Once:
         self._broken_off: set[FeedId] = set()
         """Peers that left in the middle of the exchange."""
         self._activity: object = None
+        self._wishes: list[object] = []
         self._has_asked = False
         self._unanswered: set[events.ConnectionId] = set()
 
@@ -111,10 +113,11 @@ class Once:
         self._service.shell.deliver(events.LinksChanged(dials_all=True))
         try:
             self._dial()
+            await self._apps_want_more()
             told = None
             while True:
                 self._look()
-                is_over = self._is_over()
+                is_over = self._is_over() and not await self._apps_want_more()
                 if is_over or self._now() >= self._began + self._goal.timeout:
                     yield self._report(is_done=True, is_timed_out=not is_over)
                     return
@@ -123,6 +126,18 @@ class Once:
                 await asyncio.sleep(LOOK_S)
         finally:
             self._service.shell.deliver(events.LinksChanged(dials_all=False))
+
+    async def _apps_want_more(self) -> bool:
+        """Let apps ask for what follows from the messages so far; tell whether that is new."""
+        service, before, self._wishes = self._service, self._wishes, []
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(self._began + self._goal.timeout):
+                for app in service.apps:
+                    if app.on_sync is not None:
+                        self._wishes.append(await app.on_sync(service.peer_for(app.name)))
+        if self._wishes != before:
+            self._activity, self._has_asked = None, False
+        return self._wishes != before
 
     def _dial(self) -> None:
         """Have connections tested, and everybody dialled who waits for the next attempt."""

@@ -1,6 +1,6 @@
 """Feeds and blobs that a holder, such as an app, keeps beyond the follow graph."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from math import inf
 from typing import TYPE_CHECKING
 
@@ -32,9 +32,11 @@ class Further:
         """
         self._service.shell.deliver(FeedsKept(self._holder, rooms, room_bytes))
 
-    def seek_blobs(self, blobs: Iterable[BlobId]) -> None:
-        """Ask peers for these blobs in this run."""
-        self._service.shell.deliver(BlobsSought(self._holder, tuple(blobs)))
+    def seek_blobs(
+        self, blobs: Mapping[BlobId, FeedId], rooms: Mapping[FeedId, float], room_bytes: float = inf
+    ) -> None:
+        """Ask peers for blobs in this run. Each is fetched if its feed and all have room for it."""
+        self._service.shell.deliver(BlobsSought(self._holder, blobs, rooms, room_bytes))
 
     def hold_blobs(self, blobs: set[BlobId]) -> None:
         """Keep these blobs when others are deleted to make room, also in later runs."""

@@ -1,0 +1,38 @@
+"""Blobs that a holder looks for. One is fetched only if the size that a peer states fits.
+
+A download is cut off at that size, so a peer gains nothing by stating less.
+"""
+
+from collections.abc import Mapping
+
+from lichen.feed.message import BlobId
+from lichen.gossip.exchange.blob_peer import Download
+from lichen.gossip.further.events import BlobsSought
+from lichen.gossip.limits import BLOB_BYTES_MAX
+
+
+class Sought:
+    """The missing blobs of one holder, and the room that is left for them."""
+
+    __slots__ = ("_room_bytes", "_rooms", "blobs")
+
+    def __init__(self, event: BlobsSought) -> None:
+        self.blobs = dict(event.blobs)
+        self._rooms = dict(event.rooms)
+        self._room_bytes = event.room_bytes
+
+    def fits(self, blob: BlobId, size: int | None, downloads: Mapping[BlobId, Download]) -> bool:
+        """Tell whether a blob fits beside those under way. An unknown size is the largest."""
+        feed = self.blobs.get(blob)
+        if feed is None:
+            return False
+        sizes = {each: downloads[each].expected for each in downloads if each in self.blobs}
+        coming = {each: said or BLOB_BYTES_MAX for each, said in (sizes | {blob: size}).items()}
+        of_feed = sum(said for each, said in coming.items() if self.blobs[each] == feed)
+        return of_feed <= self._rooms.get(feed, 0) and sum(coming.values()) <= self._room_bytes
+
+    def stored(self, blob: BlobId, size: int) -> None:
+        """Count a blob that has come."""
+        if feed := self.blobs.pop(blob, None):
+            self._rooms[feed] = self._rooms.get(feed, 0) - size
+            self._room_bytes -= size
