@@ -278,3 +278,10 @@ def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> No
             await house.call("market.accounts.confirm", {"id": second})
 
     visit(scene)
+
+
+def test_the_export_of_a_mistyped_account_is_not_found(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        assert (await house.get("/market/export/entries.csv?account=x")).status_code == 404
+
+    visit(scene)

@@ -1,5 +1,6 @@
 """The page of the downloads. They hold private text, so none of them is a feed."""
 
+from contextlib import suppress
 from functools import partial
 
 from lichen.apps.market.accounts.view import AccountsView
@@ -22,9 +23,11 @@ async def show_exports(visit: Visit) -> Answer:
 
 async def send_file(kind: Format, visit: Visit) -> Answer:
     """Send an export; ``?account=`` keeps one of the accounts."""
-    account = visit.query.get("account")
+    account = visit.query.get("account", "")
+    with suppress(ValueError):  # what is no id names no account
+        account = message_of(account)
     words = words_for(visit.words.language)  # without the marks of direction that pages get
-    records = await read_records(visit.peer, words, account and message_of(account))
+    records = await read_records(visit.peer, words, account)
     return Download((piece.encode() for piece in kind.pieces(records)), kind.media_type, kind.file)
 
 
