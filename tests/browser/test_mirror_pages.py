@@ -2,6 +2,7 @@
 
 from looking import look_through
 from playwright.sync_api import expect
+from sizes import sized
 from windows import MakeWebPeer, OpenWindow
 
 from lichen.lab.world.peers import lab_feed_id
@@ -31,7 +32,8 @@ def test_from_a_name_to_a_published_list(
     page.get_by_label("Name or id").fill(HOSTILE)
     page.get_by_role("button", name="Mirror this feed").click()
     page.get_by_role("link", name="Copies: 1").click()
-    look("Messages: 12")
+    if sized(False, True):
+        look("Messages: 12")
     page.get_by_role("button", name="Follow their list").click()
     page.get_by_role("button", name="Publish now and daily").click()
     look("The published list is up to date.")

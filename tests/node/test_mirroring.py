@@ -101,11 +101,13 @@ def test_sync_mirrors_without_background_work(
         async with open_peer("author") as author, open_peer() as mirror:
             blob = await post_file(author, b"map")
             await author.publish([{"type": "post", "text": f"&{'A' * 43}=.sha256 is lost"}])
+            await call(mirror, "quota", perFeed=1)
             await call(mirror, "add", ids=[author.keyring.id])
             await link_up(mirror, author)
-            async for _report in once.Once(mirror, once.Goal(replicas=0)).run():
-                pass
-            assert mirror.blobs.size(blob) == 3
+            for quota, size in ((1, None), (10_000, 3)):
+                await call(mirror, "quota", perFeed=quota)
+                reports = [each async for each in once.Once(mirror, once.Goal(replicas=0)).run()]
+                assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
     monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)
     monkeypatch.setattr(keeper, "TURN_S", 1e12)

@@ -175,8 +175,8 @@ class BlobExchange:
 
     def _give_up(self, blob: BlobId) -> None:
         """End the own want of a blob, unless somebody here still has it."""
-        wanting = (self._own, *(each.blobs for each in self._sought.values()))
-        if blob in self.wants and not any(blob in each for each in wanting):
+        is_sought = any(blob in each.blobs for each in self._sought.values())
+        if blob in self.wants and blob not in self._own and not is_sought:
             self.wants[blob].is_own = False
             self._drop_unwanted(blob)
 
