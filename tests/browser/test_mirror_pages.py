@@ -1,8 +1,8 @@
 """The pages of a mirror, by forms without scripts."""
 
-import pytest
 from looking import look_through
 from playwright.sync_api import expect
+from sizes import sized
 from windows import MakeWebPeer, OpenWindow
 
 from lichen.lab.world.peers import lab_feed_id
@@ -10,7 +10,6 @@ from lichen.lab.world.peers import lab_feed_id
 HOSTILE = '"><img src=x onerror=alert(1)>{name}' + "W" * 24
 
 
-@pytest.mark.campaign
 def test_from_a_name_to_a_published_list(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
@@ -33,7 +32,8 @@ def test_from_a_name_to_a_published_list(
     page.get_by_label("Name or id").fill(HOSTILE)
     page.get_by_role("button", name="Mirror this feed").click()
     page.get_by_role("link", name="Copies: 1").click()
-    look("Messages: 12")
+    if sized(False, True):
+        look("Messages: 12")
     page.get_by_role("button", name="Follow their list").click()
     page.get_by_role("button", name="Publish now and daily").click()
     look("The published list is up to date.")
