@@ -13,7 +13,8 @@ RUN useradd --system lichen && install -d -o lichen -m 0700 /data
 USER lichen
 ENV PATH=/opt/lichen/bin:$PATH LICHEN_HOME=/data
 VOLUME /data
+# Peers, and the website of a room or pub.
 EXPOSE 8008 8991
-HEALTHCHECK CMD ["python", "-c", "import urllib.request as r; r.urlopen('http://127.0.0.1:8991/health')"]
+HEALTHCHECK --start-period=2m CMD lichen health || python -c "import urllib.request as r; r.urlopen('http://127.0.0.1:8991/-/health')"
 ENTRYPOINT ["lichen"]
-CMD ["room", "start", "--web-host", "0.0.0.0"]
+CMD ["start"]

@@ -33,12 +33,13 @@ from lichen.node.beside import ServiceBeside
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings, network_key_default
+from lichen.node.operating.tokens import create_token
 from lichen.node.paths import segment_of
 from lichen.node.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.web import server as web
-from lichen.web.data.tokens import create_token, feed_url
+from lichen.web.data.tokens import feed_url
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall
 
@@ -55,8 +56,8 @@ TELLING = ("private.", "groups.")
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
 """Methods that go on for ever, or end the peer."""
-NO_DATA = {"demo", "start", "open", "lab"}
-"""Commands that serve until they are stopped, or have no data directory."""
+NO_DATA = {"service", "demo", "start", "open", "lab"}
+"""Commands that serve until they are stopped, change the system, or have no data directory."""
 
 
 class Texts:
@@ -255,8 +256,8 @@ def test_only_a_token_for_private_data_reads_it(visit: Any) -> None:
             assert [each.url for each in answers if each.is_server_error] == []
             return "".join(each.text for each in answers)
 
-        public = await create_token(local, "public", 0, reads_private=False)
-        private = await create_token(local, "private", 0, reads_private=True)
+        public, _ = await create_token(local, "public", 0, ["read"])
+        private, _ = await create_token(local, "private", 0, ["read-private"])
         settings = local.settings()
         told = await read(twins, private)
         assert CANARY in told

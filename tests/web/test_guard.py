@@ -20,6 +20,7 @@ from lichen.web.pages import PAGES
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
 """What needs no session: the way in, and files that are the same for everybody."""
+CHECKS = {"/-/health", "/-/ready"}
 SECRET_NAME, SECRET_TEXT = "Zephyrine", "cinnabar lighthouse"
 
 
@@ -158,7 +159,7 @@ def test_nobody_without_a_session_reaches_a_page(
             headers = {} if method in {"GET", "HEAD"} else {"origin": house.server.origin}
             answer = await house.browser.request(method, path, headers=headers)
             status = {"GET": 403, "HEAD": 200}[method] if declared == "/enter/{token}" else 401
-            assert answer.status_code == status, (method, path)
+            assert answer.status_code == (200 if path in CHECKS else status), (method, path)
             assert_tells_nothing(house, answer)
             assert HEADERS.items() <= dict(answer.headers).items()
         for path in ("/nowhere", "/people/", "/channel", "/settings/"):

@@ -31,6 +31,13 @@ def parse_key(text: str) -> bytes:
     return key
 
 
+def plain(value: object) -> Plain:
+    """Return the value of a setting as it is written."""
+    if isinstance(value, bytes):
+        return base64.b64encode(value).decode()
+    return value if value is None or isinstance(value, int) else str(value)
+
+
 def _parse_lan(text: str) -> str:
     word = {"true": "on", "1": "on", "false": "off", "0": "off"}.get(text.lower(), text.lower())
     return click.Choice(LAN_MODES).convert(word, None, None)

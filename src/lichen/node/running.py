@@ -22,6 +22,7 @@ from lichen.node.home import Home, Settings
 from lichen.node.hub import Notice
 from lichen.node.logs import log
 from lichen.node.moving.folder import is_ssb_folder
+from lichen.node.operating.notify import notify_ready
 from lichen.node.service import Service
 from lichen.node.sharing import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
 from lichen.node.work import at_work
@@ -80,6 +81,7 @@ class Run(msgspec.Struct):
                 if self.on_ready is not None:
                     self.on_ready(service)
                 async with at_work(service), self.face(service):
+                    notify_ready()
                     await service.run_until_stopped()
         finally:
             await service.close()

@@ -25,5 +25,8 @@ TAKEN = (
     (PAGE, "GET /static/{}/{}"),
     (PAGE, "GET /live"),
     (PAGE, "POST /leave"),
+    (PAGE, "GET /-/health"),
+    (PAGE, "GET /-/ready"),
+    (PAGE, "POST /api/v1/{}"),
 )
 """What this room answers beside its pages."""

@@ -20,18 +20,22 @@ from starlette.types import ASGIApp
 
 from lichen.node.app import App
 from lichen.node.errors import ApiError, store_fault
+from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload
 from lichen.store.errors import StoreError
 from lichen.web import limits
 from lichen.web.access import Access
+from lichen.web.data.api import api_routes
 from lichen.web.data.fetching import answer_fetch
-from lichen.web.data.tokens import find_token, opens_feed
+from lichen.web.data.tokens import opens_feed
 from lichen.web.data.twins import (
     NOWHERE,
+    STATUSES,
     answer_twin,
     ask_for_token,
+    bearer_of,
+    fault_response,
     has_twin,
-    json_response,
     twin_path,
 )
 from lichen.web.forms import Sending, read_form
@@ -43,8 +47,6 @@ from lichen.words import N_
 
 COOKIE_AGE_S = limits.SESSION_DAYS * 86_400
 FOREVER = "max-age=31536000, immutable"
-STATUSES = {"usage": 400, "not-found": 404, "refused": 403, "limit": 507, "unreachable": 502}
-"""The HTTP status for each slug of a fault; others are 500."""
 
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 
@@ -73,6 +75,7 @@ class Application:
             Route("/static/{digest}/{file:path}", self._static),
             Route("/live", self._listen),
             Route("/leave", self._leave, methods=["POST"]),
+            *api_routes(framing.visit),
         ]
         pages = [(page, app) for app in apps for page in app.pages]
         found = [
@@ -218,17 +221,17 @@ class Application:
     def _twin(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
             visit = self._framing.visit(request)
-            scheme, _, bearer = request.headers.get("authorization", "").partition(" ")
-            given = bearer.strip() if scheme.lower() == "bearer" else visit.query.get("token")
-            token = find_token(visit.service.store.local, given or "")
+            given = bearer_of(request, visit.query.get("token"))
+            token = find_token(visit.service.store.local, given or "", visit.now)
             if token is None and (given is not None or not self._is_let_in(request)):
                 return ask_for_token(visit)
             try:
-                reads_private = token is None or token.reads_private
+                if token is not None:
+                    token.require(READ)
+                reads_private = token is None or token.allows(READ_PRIVATE)
                 return await answer_twin(page, app, visit, reads_private=reads_private)
             except (ApiError, StoreError) as error:
-                fault = _noted(error, visit)
-                return json_response(fault, visit, STATUSES.get(fault.slug, 500))
+                return fault_response(_noted(error, visit), visit)
 
         return endpoint
 

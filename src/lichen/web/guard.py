@@ -72,11 +72,12 @@ def hosts_of(port: int) -> frozenset[str]:
     return frozenset(hosts.union(names) if port == HTTP_PORT else hosts)
 
 
-def _is_git_fetch(method: str, headers: Headers) -> bool:
-    """Tell whether git asks for a pack. Without a cookie it has no session, so no form takes it."""
+def _is_from_program(method: str, headers: Headers) -> bool:
+    """Tell whether git or a script asks. It has no cookie, so no form takes it."""
+    is_git = headers.get("content-type") == "application/x-git-upload-pack-request"
     return (
         method == "POST"
-        and headers.get("content-type") == "application/x-git-upload-pack-request"
+        and (is_git or "authorization" in headers)
         and not any(name in headers for name in ("cookie", "origin", "sec-fetch-site"))
     )
 
@@ -90,9 +91,9 @@ def find_objection(method: str, headers: Headers, hosts: Iterable[str]) -> str:
     if origin is not None and origin != f"http://{host.removesuffix(f':{HTTP_PORT}')}":
         return "A page of another origin asked for this."
     site = headers.get("sec-fetch-site")
-    if method not in SAFE_METHODS and not _is_git_fetch(method, headers):
+    if method not in SAFE_METHODS and not _is_from_program(method, headers):
         if origin is None and site != "same-origin":
-            return "This form does not say which page it was on."
+            return "This form does not say which page it was on. A script must send its token."
         return "" if site in {None, "same-origin"} else "A page elsewhere sent this form."
     if site is None or site in OWN_SITES:
         return ""

@@ -12,8 +12,9 @@ from lichen.apps.git.browsing import diffs, formatting, readme
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.table import PAGES
 from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.operating.tokens import create_token
 from lichen.node.paths import segment_of
-from lichen.web.data.tokens import create_token, feed_url, revoke_feeds
+from lichen.web.data.tokens import feed_url, revoke_feeds
 from lichen.web.data.twins import has_twin
 
 MAIN = "refs/heads/main"
@@ -131,7 +132,7 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
         assert (await house.get(link)).content == b"built"
         assert ((await house.get(link.partition("?")[0])).content != b"built") == is_private
 
-        public = await create_token(local, "public", 0, reads_private=False)
+        public, _ = await create_token(local, "public", 0, ["read"])
         segment = segment_of(made.repo.id)
         for page in filter(has_twin, PAGES):
             path = page.path.format(repo=segment, message=segment, sha=sha)
@@ -139,7 +140,7 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
             assert ("canary" in twin.text) != is_private, path
             assert "git:" not in twin.text
 
-        private = await create_token(local, "private", 0, reads_private=True)
+        private, _ = await create_token(local, "private", 0, ["read-private"])
         own, wrong = (feed_url(local, "", f"{each}.git")[-32:] for each in (root, "/git/x"))
         assert (await house.get(root + ADVERTISE)).status_code == 401
         headers = {"content-type": "application/x-git-upload-pack-request"}

@@ -8,9 +8,9 @@ from http import HTTPMethod
 from typing import Any
 
 from lichen.node.meeting.friend_links import GivenLink
+from lichen.node.operating import tokens
 from lichen.node.page import Visit
 from lichen.node.paths import segment_of
-from lichen.web.data import tokens
 from lichen.web.data.twins import json_response
 from lichen.words import N_, words_for
 
@@ -59,7 +59,7 @@ def test_a_token_only_reads_twins_until_it_is_revoked(visit: Any) -> None:
         for name in (" ", "other"):
             refused = await house.post("/settings/data", {"act": "create", "name": name})
             assert refused.status_code == 400
-        first, _ = tokens.script_tokens(local)
+        first, _ = tokens.all_tokens(local)
         await house.post("/settings/data", {"act": "scripts", "digest": first.digest})
         assert (await house.get("/people.json", headers)).status_code == 401
         assert (await house.get("/people.json", bearing(other))).status_code == 200

@@ -20,6 +20,8 @@ COMMANDS = Commands(
             "metered": ("peer.neighbours", _("Show or set whether to save data.")),
             "trust": ("peer.status", _("Trust a distrusted peer again.")),
             "hops": ("peer.status", _("Show or set how far to fetch other people's feeds.")),
+            "service": ("operating.service", _("Run the peer in the background.")),
+            "health": ("operating.health", _("Say in one word whether the peer works.")),
             "doctor": ("peer.status", _("Check the data directory and the peer.")),
         },
         _("Ways to meet"): {
@@ -50,6 +52,7 @@ COMMANDS = Commands(
             "rebuild": ("keeping", _("Rebuild views from the log.")),
             "backup": ("keeping", _("Back up everything that cannot be rebuilt.")),
             "restore": ("keeping", _("Restore a backup into an empty folder.")),
+            "token": ("operating.tokens", _("Tokens for scripts that use HTTP.")),
             "blob": ("blobs", _("Store, fetch and read pictures.")),
         },
         _("More"): {

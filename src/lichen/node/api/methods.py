@@ -284,6 +284,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
         later("lichen.node.meeting.methods:METHODS"),
         later("lichen.node.carrying.methods:METHODS"),
         later("lichen.node.neighbours.methods:METHODS"),
+        later("lichen.node.operating.methods:METHODS"),
     )
 
 

@@ -50,6 +50,7 @@ class Website:
             ("GET", "/admin/{part}", admin.show),
             ("POST", "/admin/{part}", admin.change),
             ("GET", "/health", monitoring.health),
+            ("GET", "/-/health", monitoring.health),
             ("GET", "/metrics", metrics),
             ("GET", "/static/{digest}/{file:path}", _static),
             ("GET", "/alias/{name}", public.alias),

@@ -15,15 +15,16 @@ from starlette.responses import PlainTextResponse, Response
 from lichen.feed.message import FeedId
 from lichen.node.app import App
 from lichen.node.errors import ApiError
+from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.page import Answer, OwnVisit, Page, Upload
 from lichen.node.peer import Peer
 from lichen.web.data.onlooker import Onlooker, PublicOnlooker
-from lichen.web.data.tokens import find_token, opens_feed
+from lichen.web.data.tokens import opens_feed
+from lichen.web.data.twins import STATUSES
 from lichen.words import N_
 
 REQUEST_BYTES_MAX = 10 << 20
 """What git asks for, also when unpacked: 200,000 ids, as much as git's own server takes."""
-_STATUSES = {"usage": 400, "refused": 403, "not-found": 404}
 
 
 class _Cloner(PublicOnlooker):
@@ -40,8 +41,10 @@ async def answer_fetch(
 ) -> Answer | Response:
     """Run a page for git. Faults are plain text, which git prints."""
     local, given = visit.service.store.local, _password(request)
-    if token := find_token(local, given):
-        peer: Peer = (Onlooker if token.reads_private else PublicOnlooker)(visit.service, app)
+    if (token := find_token(local, given, visit.now)) and token.allows(READ):
+        peer: Peer = (Onlooker if token.allows(READ_PRIVATE) else PublicOnlooker)(
+            visit.service, app
+        )
     elif opens_feed(local, f"{request.scope['path'].rpartition('.git/')[0]}.git", given):
         peer = _Cloner(visit.service, app)
     else:
@@ -49,12 +52,12 @@ async def answer_fetch(
         headers = {"www-authenticate": 'Basic realm="Lichen"'}
         return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED, headers)
     try:
-        uploads = {"body": Upload("", await _body(request))}
+        uploads = {"body": Upload("", await read_body(request))}
         seen = msgspec.structs.replace(visit.for_app(app.name), peer=peer, uploads=uploads)
         return await page.function(seen)
     except ApiError as error:
         told = " ".join(filter(None, error.told(visit.words)))
-        return PlainTextResponse(f"{told}\n", _STATUSES.get(error.slug, 500))
+        return PlainTextResponse(f"{told}\n", STATUSES.get(error.slug, 500))
 
 
 def _password(request: Request) -> str:
@@ -65,7 +68,8 @@ def _password(request: Request) -> str:
         return ""
 
 
-async def _body(request: Request) -> bytes:
+async def read_body(request: Request) -> bytes:
+    """Return the body of a request, unpacked. Raises ApiError."""
     fault, body = ApiError("usage", N_("This request is damaged or too large.")), bytearray()
     async for piece in request.stream():
         body += piece

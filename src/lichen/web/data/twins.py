@@ -17,6 +17,7 @@ from typing import NoReturn
 from urllib.parse import urlencode, urlsplit
 
 import msgspec
+from starlette.requests import Request
 from starlette.responses import Response
 
 from lichen.node.app import App
@@ -28,6 +29,15 @@ from lichen.store.log import Stored
 from lichen.web.data.onlooker import Onlooker, PublicOnlooker, refuse_private
 from lichen.words import N_
 
+STATUSES = {
+    "usage": 400,
+    "not-found": 404,
+    "refused": 403,
+    "invalid": 422,
+    "limit": 507,
+    "unreachable": 502,
+}
+"""The HTTP status for each slug of a fault; others are 500."""
 OWN_PUBLIC_PAGES = frozenset({"/status"})
 """Lichen's own pages see the whole peer, so all others count as private."""
 
@@ -83,11 +93,22 @@ def _is_all_private(page: Page, app: App) -> bool:
     return app.private_pages is None and app.is_private(page)
 
 
+def bearer_of(request: Request, otherwise: str | None = None) -> str | None:
+    """Return the token in the header ``Authorization``."""
+    scheme, _, token = request.headers.get("authorization", "").partition(" ")
+    return token.strip() if scheme.lower() == "bearer" else otherwise
+
+
+def fault_response(fault: ApiError, visit: Visit) -> Response:
+    """Return a fault as JSON."""
+    return json_response(fault, visit, STATUSES.get(fault.slug, 500))
+
+
 def ask_for_token(visit: Visit) -> Response:
     """Answer a script that has no valid token."""
     fault = ApiError(
         "refused",
-        N_("The token is missing, wrong or revoked."),
+        N_("The token is missing, wrong, expired or revoked."),
         N_("Create a token under Settings, Your data."),
     )
     response = json_response(fault, visit, HTTPStatus.UNAUTHORIZED)

@@ -11,8 +11,9 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
+from lichen.node.operating import tokens
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
-from lichen.web.data import tokens
+from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
 from lichen.words import N_
 
@@ -36,7 +37,8 @@ def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Sh
         "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
         "own_count": log.received(visit.peer.id),
         "count": log.count(),
-        "tokens": tokens.script_tokens(local),
+        "tokens": tokens.all_tokens(local),
+        "now_s": visit.now,
         "new_token": token,
         "origin": visit.origin,
         "done": visit.query.get("done", ""),
@@ -50,13 +52,13 @@ async def act_on_data(visit: OwnVisit) -> Answer:
     local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
     try:
         if act == "create":
-            name, reads_private = form.get("name", ""), bool(form.get("private"))
-            token = await tokens.create_token(local, name, visit.now, reads_private=reads_private)
+            scope = tokens.READ_PRIVATE if form.get("private") else tokens.READ
+            token, _ = await tokens.create_token(local, form.get("name", ""), visit.now, [scope])
             return _show(visit, token=token)
         if act == "backup":
             await _back_up(visit)
         elif act == "feeds":
-            await tokens.revoke_feeds(local)
+            await revoke_feeds(local)
         elif act == "scripts":
             await tokens.revoke_token(local, form.get("digest", ""))
         else:

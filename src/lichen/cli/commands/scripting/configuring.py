@@ -1,6 +1,5 @@
 """``paths`` and ``config``: where the files are, what is set, and where each value comes from."""
 
-import base64
 import re
 from pathlib import Path
 
@@ -115,7 +114,7 @@ async def set_command(session: Session, setting: str, value: str) -> None:
         raise usage_error(f"{found.name}: {error.message}") from error
     if isinstance(parsed, bytes):
         _refuse_other_network(session.home.directory, found.name, parsed)
-    await _change(session, found, _plain(parsed))
+    await _change(session, found, settings.plain(parsed))
 
 
 @command("unset", examples=("lichen config unset port",))
@@ -184,18 +183,12 @@ def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
         )
         given = (layer for layer in layers if layer[0] is not None)
         value, kind, source = next(given, (DEFAULTS.get(name), "default", ""))
-        found[name] = (_plain(directory if name == "home" else value), kind, str(source))
+        found[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
     return found
 
 
 def _record(name: str, value: Plain, kind: str, source: str) -> JsonValue:
     return {"name": name, "value": value, "origin": kind, "source": source or None}
-
-
-def _plain(value: object) -> Plain:
-    if isinstance(value, bytes):
-        return base64.b64encode(value).decode()
-    return value if value is None or isinstance(value, int) else str(value)
 
 
 def _text(value: Plain) -> str:

@@ -1,0 +1,1 @@
+"""Commands for an unattended peer: service, health, token."""
