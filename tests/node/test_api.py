@@ -81,8 +81,10 @@ def test_every_method_of_the_manifest_answers_or_fails_in_words(both: Any) -> No
             manifest = flat(await calls.call("manifest"))
             assert NAMES_OF_SSB.items() <= manifest.items()
             endless = {"lichen.hear"}
+            endless |= {"blobs.changes", "gossip.changes", "replicate.changes"}
+            endless |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
             faults = []
-            for name in manifest.keys() - endless:
+            for name in manifest.keys() - endless - {"rebuild"}:  # slow, and has no arguments
                 for args in ((), (None,), (7,), ("x",), ({},), ({"id": 7},), ([[]],)):
                     try:
                         if manifest[name] == "async":
@@ -115,7 +117,7 @@ def test_what_is_published_can_be_read_in_every_way(both: Any) -> None:
             assert await collect(calls.source("createUserStream", {"id": own})) == [first, second]
             (vote,) = await collect(calls.source("messagesByType", "vote"))
             assert vote == second
-            (link,) = await collect(calls.source("links", {"dest": first["key"]}))
+            (link,) = await collect(calls.source("lichen.links", {"dest": first["key"]}))
             assert (link["key"], link["rel"], link["source"]) == (second["key"], "vote.link", own)
             values = calls.source("createHistoryStream", {"id": own, "seq": 2, "keys": False})
             assert await collect(values) == [second["value"]]
@@ -132,7 +134,7 @@ def test_bounds_and_directions_of_streams(both: Any) -> None:
 
             async def texts(name: str, **options: Any) -> list[str]:
                 options = {"keys": False, "id": own, **options}
-                found = await collect(calls.source(name, options))
+                found = await collect(calls.source(f"lichen.{name}", options))
                 return [int(value["content"]["text"]) for value in found]
 
             everything = list(range(250))

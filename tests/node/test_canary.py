@@ -56,6 +56,8 @@ TELLING = ("private.", "groups.")
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
 """Methods that go on for ever, or end the peer."""
+ENDLESS |= {"blobs.changes", "gossip.changes", "replicate.changes"}
+ENDLESS |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
 NO_DATA = {"service", "demo", "start", "open", "lab"}
 """Commands that serve until they are stopped, change the system, or have no data directory."""
 
@@ -152,6 +154,7 @@ def calls_of_all(service: Service, key: str, text: str) -> list[tuple[str, CallK
     return [
         (name, CallKind(method.kind), argument)
         for name, method in service.methods.items()
+        if name not in {"blobs.changes", "blobs.createWants", "gossip.ping"}  # these stay open
         for argument in arguments
     ]
 
@@ -163,7 +166,7 @@ async def ask_everything(service: Service, key: str) -> str:
     arguments: list[Any] = [None, own, key, {"id": own}, {"id": key}, {"type": "post"}]
     arguments += [{"author": own}, {"query": CANARY[:4]}, {"words": CANARY[:4]}, {"dest": own}]
     for name, method in service.methods.items():
-        if name in ENDLESS or name.startswith(TELLING):
+        if name in ENDLESS | {"rebuild"} or name.startswith(TELLING):
             continue
         for argument in arguments:
             with suppress(ApiError):

@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
-from lichen.gossip.further.events import BlobsSought, FeedsKept
+from lichen.gossip.further.events import FurtherEvent
 from lichen.wire.events import CallKind, MuxrpcEvent
 
 ConnectionId = NewType("ConnectionId", int)
@@ -382,8 +382,7 @@ Event = (
     | CallDropped
     | HopsChanged
     | MembersChanged
-    | FeedsKept
-    | BlobsSought
+    | FurtherEvent
     | GuardLifted
     | ReceiptRecalled
     | ReceiptsWanted

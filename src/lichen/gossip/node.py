@@ -9,7 +9,7 @@ The same machine runs on sockets and in the lab's virtual world.
 
 from collections.abc import Callable, Mapping
 
-from lichen.feed.message import FeedId
+from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.calls.table import Calls
@@ -23,7 +23,8 @@ from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.exchange.replication import FollowGraph
-from lichen.gossip.further.events import FeedsKept
+from lichen.gossip.exchange.slots import EbtSession
+from lichen.gossip.further.events import FeedsKept, FeedWithheld
 from lichen.gossip.further.pauses import Pauses
 from lichen.gossip.limits import (
     DRAIN_S_MAX,
@@ -87,6 +88,7 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             FeedsKept: self._on_feeds_kept,
+            FeedWithheld: self._on_feed_withheld,
             events.GuardLifted: self._guard.on_lifted,
             events.Resumed: self._doubts.on_resumed,
             events.NetworkChanged: self._doubts.on_network_changed,
@@ -219,6 +221,16 @@ class Node:
         """Return how far the exchange with each connected peer is."""
         return self._calls.receipts.exchanges()
 
+    def ebt_sessions(self) -> list[EbtSession]:
+        """Return what is agreed with each peer that speaks EBT, to be read only."""
+        return list(self._parts.ebt.sessions.values())
+
+    def blob_wants(self) -> dict[BlobId, int]:
+        """Return the blobs that are wanted or pushed, with negative hops as peers are told."""
+        blobs = self._parts.blobs
+        wants = {blob: -want.hops for blob, want in blobs.wants.items()}
+        return wants | dict.fromkeys(blobs.pushes, -1)
+
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` that strangers have told. From any thread."""
         return self._calls.introductions.known
@@ -286,6 +298,10 @@ class Node:
             self._update_replication(now)
         else:
             self._pauses.review(now)
+
+    def _on_feed_withheld(self, event: FeedWithheld, now: float) -> None:
+        self._parts.replication.withhold(event.feed, event.peer, event.is_withheld)
+        self._update_replication(now)
 
     def _on_woke(self, _event: events.Woke, _now: float) -> None:
         self._armed_at = None

@@ -87,8 +87,8 @@ class Store:
         self._opened = ExitStack()
         self._own: FeedId | None = None
         self.faults: TroubleWatch
-        self._verifies_all = False
-        self._is_deciding = False
+        self.register: AuditRegister
+        self._verifies_all = self._is_deciding = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
         self._folding = Folding(lambda: self._engine, self._submit)
@@ -135,7 +135,7 @@ class Store:
             opened.callback(store._threads.close)
             store._writer.start()
             opened.callback(store._writer.close)
-            register = AuditRegister(
+            store.register = register = AuditRegister(
                 store.log,
                 store._log_writer,
                 store._folding,

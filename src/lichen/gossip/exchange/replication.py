@@ -175,6 +175,11 @@ class Replication:
             self._note_edge(target, hop_over(distance, contact.value), is_new=old is None)
         return self._is_stale or bool(self._nearer or self._refused or self._allowed)
 
+    def withhold(self, author: FeedId, peer: FeedId, is_withheld: bool) -> None:
+        """Act on a block that no message states, after the next ``update``; a stated one stays."""
+        if self.graph.value(author, peer) != BLOCK:
+            self._note_block(author, peer, is_withheld, was_block=not is_withheld)
+
     def _note_block(self, author: FeedId, peer: FeedId, is_block: bool, *, was_block: bool) -> None:
         if is_block == was_block or author == peer:
             return

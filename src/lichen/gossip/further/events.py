@@ -25,3 +25,14 @@ class BlobsSought(msgspec.Struct, frozen=True):
     blobs: Mapping[BlobId, FeedId]
     rooms: Mapping[FeedId, float]
     room_bytes: float
+
+
+class FeedWithheld(msgspec.Struct, frozen=True):
+    """A feed is not exchanged with a peer, as if its author had blocked it; or that has ended."""
+
+    feed: FeedId
+    peer: FeedId
+    is_withheld: bool
+
+
+FurtherEvent = FeedsKept | BlobsSought | FeedWithheld

@@ -83,7 +83,8 @@ class Hearing:
             await self._line(_sum_words(*said, names))
         if text_member(notice, "topic") == "introduced":
             names.forget(text_member(notice, "peer"))
-        if notice is None or text_member(notice, "topic") in {"room", "invite"}:  # for open pages
+        untold = {"room", "invite", "address-added", "address-removed"}  # for pages and programs
+        if notice is None or text_member(notice, "topic") in untold:
             return
         if text_member(notice, "topic") == "message":
             words = await _message_words(client, notice, names)
