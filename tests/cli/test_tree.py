@@ -46,7 +46,7 @@ def test_all_promised_commands_are_there() -> None:
         forget fsck help hops import lan log name nearby open peers people post private publish
         rebuild restore search start status thread trust unfollow whoami join proxy sync
         activity notify demo names edit delete history home channels mute unmute unblock hidden
-        blocklist metered"""
+        blocklist metered paths completion man"""
     market = "accept deal export have history mine nearby need offer pay renew withdraw"
     serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
@@ -68,6 +68,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("rooms", name) for name in ("sign-in", "sign-out")),
         *(("invite", name) for name in ("friend", "list", "revoke")),
         *(("bundle", name) for name in ("clock", "make", "read")),
+        *(("config", name) for name in ("get", "list", "set", "unset")),
         ("identity", "import"),
         ("lab", "corpus"),
         ("lab", "list"),
@@ -93,6 +94,7 @@ def test_help_begins_with_examples_and_tells_exit_codes(
     assert ended.code == Exit.DONE
     assert ended.out.startswith("Examples:\n  ")
     assert "--json" in ended.out
+    assert "--quiet" in ended.out
     before, codes = ended.out.split("Exit codes:\n")
     assert "lichen " + " ".join(path) in before.split("Usage:")[0]
     told = {
