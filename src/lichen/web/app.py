@@ -27,6 +27,7 @@ TAKEN = (
     (PAGE, "POST /leave"),
     (PAGE, "GET /-/health"),
     (PAGE, "GET /-/ready"),
+    (PAGE, "GET /api/v1/{}"),
     (PAGE, "POST /api/v1/{}"),
 )
 """What this room answers beside its pages."""

@@ -67,7 +67,7 @@ class WebServer:
                 log_config=None,
                 server_header=False,
                 proxy_headers=False,
-                timeout_graceful_shutdown=int(limits.SHUTDOWN_S_MAX),
+                timeout_graceful_shutdown=int(2 * limits.SHUTDOWN_S_MAX),
             )
         )
 
@@ -105,6 +105,16 @@ class _Server(uvicorn.Server):
             with suppress(TimeoutError):
                 async with asyncio.timeout(TICK_S):
                     await self._is_over.wait()
+
+    async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
+        """Close streams and downloads that go on; the library would print a traceback for each."""
+        timer = asyncio.get_running_loop().call_later(limits.SHUTDOWN_S_MAX, self._hang_up)
+        await super().shutdown(sockets)
+        timer.cancel()
+
+    def _hang_up(self) -> None:
+        for connection in list(self.server_state.connections):
+            connection.transport.abort()
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:

@@ -1,5 +1,6 @@
 """Methods over HTTP, the scopes of tokens, and the health checks."""
 
+import asyncio
 import json
 from types import SimpleNamespace
 from typing import Any
@@ -7,6 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.node.app import answer as method_of
 from lichen.node.operating import tokens
 from lichen.web.server import open_web
 
@@ -59,10 +61,13 @@ def test_a_call_says_what_is_wrong(visit: Any) -> None:
             ("publish", b"type=post", 400),
             ("publish", b"{}", 422),
             ("blobs.add", b"", 404),
+            ("createUserStream", b"{}", 400),
+            ("blobs.get", b'"&%b=.sha256"' % (b"A" * 43), 404),
             ("nothing", b"", 404),
         ):
             answer = await house.browser.post(f"/api/v1/{name}", content=body, headers=headers)
             assert (answer.status_code, "error" in answer.json()) == (status, status != 200), body
+        assert (await house.get("/api/v1/whoami", headers)).status_code == 405
         assert len(house.own_messages()) == 2
         assert (await house.browser.post("/write", headers=headers)).status_code == 401
         expired, _ = await tokens.create_token(house.service.store.local, "old", 0, ["admin"], 60)
@@ -86,6 +91,54 @@ def test_a_live_stream_gives_nothing_after_its_token_is_revoked(visit: Any) -> N
             await house.call("lichen.revokeToken", {"name": "read"})
             await house.call("publish", {"type": "post", "text": "after"})
             assert [json.loads(line)["error"] async for line in lines] == ["refused"]
+
+    visit(scene)
+
+
+def test_silent_calls_end_with_caller_token_or_peer(visit: Any, monkeypatch: Any) -> None:
+    monkeypatch.setattr("lichen.web.data.api.SILENCE_S", 0.01)
+    monkeypatch.setattr("lichen.web.limits.SHUTDOWN_S_MAX", 0.01)
+
+    async def scene(house: Any) -> None:
+        steps: asyncio.Queue[str] = asyncio.Queue()
+
+        async def wait(_call: object) -> None:
+            steps.put_nowait("begun")
+            try:
+                await asyncio.Event().wait()
+            finally:
+                steps.put_nowait("ended")
+
+        house.service.methods["wait"] = method_of(wait)
+        admin, reader = await bearer(house, "admin"), await bearer(house, "read")
+        async with httpx.AsyncClient(headers=admin, timeout=60, trust_env=False) as client:
+            async with asyncio.timeout(60), open_web(house.service, 0) as server:
+                server._server.config.timeout_graceful_shutdown = None
+                client.base_url = f"{server.origin}/api/v1"
+                asked = client.stream(
+                    "POST", "createLogStream", json={"old": False}, headers=reader
+                )
+                async with asked as got:
+                    await house.call("lichen.revokeToken", {"name": "read"})
+                    assert json.loads(await got.aread())["error"] == "refused"
+                leaving, staying = (asyncio.create_task(client.post("wait")) for _ in range(2))
+                assert [await steps.get(), await steps.get()] == ["begun"] * 2
+                leaving.cancel()
+                assert await steps.get() == "ended"
+            assert steps.get_nowait() == "ended"
+            with pytest.raises(httpx.TransportError):
+                await staying
+
+    visit(scene)
+
+
+def test_the_page_says_which_tokens_do_more_than_read(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        for scope in ("admin", "publish:post", "read-private"):
+            secret, token = await tokens.create_token(house.service.store.local, scope, 0, [scope])
+        page = (await house.get("/settings/data")).text
+        assert (page.count("Full control"), page.count("Publishes as you")) == (1, 1)
+        assert token.digest not in (await house.get(f"/settings/data.json?token={secret}")).text
 
     visit(scene)
 

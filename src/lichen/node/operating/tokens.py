@@ -3,7 +3,7 @@
 import asyncio
 import hashlib
 import secrets
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 import msgspec
 
@@ -38,6 +38,11 @@ class Token(msgspec.Struct, frozen=True):
         wider = READ_PRIVATE if scope == READ else scope.partition(":")[0]
         return not {scope, wider, ADMIN}.isdisjoint(self.scopes)
 
+    @property
+    def publishes(self) -> bool:
+        """Tell whether the token can publish some type of message."""
+        return any(scope.startswith((PUBLISH, ADMIN)) for scope in self.scopes)
+
     def require(self, scope: str) -> None:
         """Raise ApiError unless the token has a scope."""
         if not self.allows(scope):
@@ -70,6 +75,19 @@ def find_token(local: Local, secret: str, now_s: float) -> Token | None:
     digest = _digest(secret)
     valid = (each for each in all_tokens(local) if not each.is_expired(now_s))
     return next((each for each in valid if each.digest == digest), None)
+
+
+def watch_token(local: Local, token: Token) -> Callable[[float], bool]:
+    """Return a test whether a token is valid at a time, cheap enough for each item of a stream."""
+    seen, is_kept = None, False
+
+    def is_valid(now_s: float) -> bool:
+        nonlocal seen, is_kept
+        if (stored := local.setting(SETTING)) is not seen:
+            seen, is_kept = stored, token in all_tokens(local)
+        return is_kept and not token.is_expired(now_s)
+
+    return is_valid
 
 
 async def create_token(

@@ -3,31 +3,36 @@
 A session counts for nothing here. A method needs a token in the header ``Authorization``.
 """
 
+import asyncio
 import json
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Sequence
-from contextlib import aclosing
+from collections.abc import AsyncGenerator, Callable, Sequence
+from contextlib import aclosing, suppress
 from functools import partial
 from http import HTTPStatus
 
 from starlette.requests import Request
-from starlette.responses import JSONResponse, Response, StreamingResponse
+from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
+from starlette.types import Receive, Scope, Send
 
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.app import Binary, Item, Method, OwnCall
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.operating.health import health_of
-from lichen.node.operating.tokens import ADMIN, PUBLISH, READ, find_token
+from lichen.node.operating.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.node.page import OwnVisit
 from lichen.web.data.fetching import read_body
-from lichen.web.data.twins import ask_for_token, bearer_of, fault_response
+from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json_response
 from lichen.words import N_
 
 PUBLIC_METHODS = frozenset({"whoami", "get", "createLogStream", "createUserStream"})
 """These give messages as they were signed, unless an option asks for decryption."""
 DECRYPTING_OPTIONS = ("private", "unbox")
-NOT_STORED = {"cache-control": "no-store"}
+SILENCE_S = 1.0
+"""A silent stream gets its status after this time, and its token is checked as often."""
+ITEMS_PER_TURN = 64
+"""Items that are sent before other work gets its turn: a few milliseconds."""
 
 VisitOf = Callable[[Request], OwnVisit]
 
@@ -37,7 +42,7 @@ def api_routes(visit_of: VisitOf) -> list[Route]:
     return [
         Route("/-/health", partial(_answer_health, visit_of, needs_views=False)),
         Route("/-/ready", partial(_answer_health, visit_of, needs_views=True)),
-        Route("/api/v1/{method}", partial(_answer_call, visit_of), methods=["POST"]),
+        Route("/api/v1/{method}", partial(_answer_call, visit_of), methods=["GET", "POST"]),
     ]
 
 
@@ -54,7 +59,7 @@ def scope_for(name: str, args: Sequence[JsonValue]) -> str:
         kind = options[0].get("type") if len(args) == len(options) == 1 else None
         return f"{PUBLISH}:{kind}" if isinstance(kind, str) else PUBLISH
     decrypts = any(
-        each.get(key, False) is not False for each in options for key in DECRYPTING_OPTIONS
+        each.get(key) not in (None, False) for each in options for key in DECRYPTING_OPTIONS
     )
     return READ if name in PUBLIC_METHODS and not decrypts else ADMIN
 
@@ -64,19 +69,20 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
     token = find_token(visit.service.store.local, secret, visit.now)
     if token is None:
         return ask_for_token(visit)
+    if request.method != "POST":
+        refusal = ApiError("usage", N_("Call methods with POST."))
+        response = json_response(refusal, visit, HTTPStatus.METHOD_NOT_ALLOWED)
+        response.headers["allow"] = "POST"
+        return response
     try:
         args = _parse_arguments(await read_body(request))
         method = _method(visit, name)
         token.require(scope_for(name, args))
         items = method.run(OwnCall(visit.service, args))
-        if method.kind == "source":
-            lines = _lines(items, visit, secret)
-            return StreamingResponse(lines, headers=NOT_STORED, media_type="application/x-ndjson")
-        with store_faults():
-            body = b"".join([_line(item) async for item in items])
     except ApiError as fault:
         return fault_response(fault, visit)
-    return Response(body, headers=NOT_STORED, media_type="application/json")
+    is_valid = watch_token(visit.service.store.local, token)
+    return _Answer(items, visit, is_valid, is_stream=method.kind == "source")
 
 
 def _method(visit: OwnVisit, name: str) -> Method:
@@ -97,20 +103,72 @@ def _parse_arguments(body: bytes) -> list[JsonValue]:
     return value if isinstance(value, list) else [value]
 
 
-async def _lines(
-    items: AsyncGenerator[Item, None], visit: OwnVisit, secret: str
-) -> AsyncIterator[bytes]:
-    """Yield a line for each item while the token is valid. A fault is the last line."""
-    try:
-        with store_faults():
-            async with aclosing(items):
-                async for item in items:
-                    if find_token(visit.service.store.local, secret, time.time()) is None:
-                        yield bytes(ask_for_token(visit).body)
-                        return
-                    yield _line(item)
-    except ApiError as fault:
-        yield bytes(fault_response(fault, visit).body)
+class _Answer(Response):
+    """Runs a method until it ends, its caller leaves, or the token of its stream ends."""
+
+    def __init__(
+        self,
+        items: AsyncGenerator[Item, None],
+        visit: OwnVisit,
+        is_valid: Callable[[float], bool],
+        *,
+        is_stream: bool,
+    ) -> None:
+        super().__init__()
+        self._items = items
+        self._visit = visit
+        self._is_valid = is_valid
+        self._is_stream = is_stream
+        self._has_begun = False
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        work, left = asyncio.create_task(self._send_items(send)), asyncio.ensure_future(receive())
+        refusal: Response | None = ask_for_token(self._visit)
+        try:
+            while not (work.done() or left.done() or self._is_revoked()):
+                done, _ = await asyncio.wait(
+                    (work, left), timeout=SILENCE_S, return_when=asyncio.FIRST_COMPLETED
+                )
+                if self._is_stream and not done:
+                    await self._begin(send)
+        finally:
+            left.cancel()
+            work.cancel()
+        with suppress(asyncio.CancelledError):
+            refusal = await work
+        if refusal is not None and not self._has_begun:
+            await refusal(scope, receive, send)
+        else:
+            await self._begin(send)
+            await send({"type": "http.response.body", "body": refusal.body if refusal else b""})
+
+    def _is_revoked(self) -> bool:
+        return self._is_stream and not self._is_valid(time.time())
+
+    async def _send_items(self, send: Send) -> Response | None:
+        """Send a line for each item; return the refusal if there is one."""
+        count, piece = 0, {"type": "http.response.body", "more_body": True}
+        try:
+            with store_faults():
+                async with aclosing(self._items):
+                    async for item in self._items:
+                        if self._is_revoked():
+                            return ask_for_token(self._visit)
+                        await self._begin(send, item)
+                        await send({**piece, "body": _line(item)})
+                        if (count := count + 1) % ITEMS_PER_TURN == 0:
+                            await asyncio.sleep(0)
+        except ApiError as fault:
+            return fault_response(fault, self._visit)
+        return None
+
+    async def _begin(self, send: Send, first: Item = None) -> None:
+        if not self._has_begun:
+            self._has_begun = True
+            text = b"application/x-ndjson" if self._is_stream else b"application/json"
+            kind = b"application/octet-stream" if isinstance(first, Binary) else text
+            headers = [(b"content-type", kind), (b"cache-control", b"no-store")]
+            await send({"type": "http.response.start", "status": 200, "headers": headers})
 
 
 def _line(item: Item) -> bytes:

@@ -13,6 +13,7 @@ from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.operating import tokens
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
+from lichen.web.data.onlooker import Onlooker
 from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
 from lichen.words import N_
@@ -37,7 +38,7 @@ def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Sh
         "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
         "own_count": log.received(visit.peer.id),
         "count": log.count(),
-        "tokens": tokens.all_tokens(local),
+        "tokens": [] if isinstance(visit.peer, Onlooker) else tokens.all_tokens(local),
         "now_s": visit.now,
         "new_token": token,
         "origin": visit.origin,
