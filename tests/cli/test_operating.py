@@ -53,6 +53,14 @@ def test_a_service_from_install_to_uninstall(lichen: Any, home: Any, monkeypatch
     assert not Path(unit["path"]).exists()
 
 
+def test_installing_again_keeps_the_role_and_the_network(lichen: Any, home: Any) -> None:
+    lichen("whoami", *home)
+    lichen("service", "install", "--as-ssb-server", *home)
+    assert "--as-ssb-server" in lichen("service", "install", "--dry-run", *home).out
+    assert lichen("service", "install", "--network-key", "A" * 43 + "=", *home).code == 12
+    assert lichen("whoami", *home).code == 0
+
+
 def test_the_command_of_the_unit_reports_to_systemd(
     lichen: Any, home: Any, monkeypatch: Any
 ) -> None:

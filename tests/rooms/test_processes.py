@@ -46,6 +46,7 @@ def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) ->
     with room:
         assert room.address == address
         assert [(each["id"], each["note"]) for each in run(room, "members")] == [(feed, "choir")]
+        assert [len(run(room, "members", "--since", each)) for each in ("1d", "2999")] == [1, 0]
         room.renew_certificate()
         assert room.metric("members") == 1
         with pytest.raises(ApiError) as second:

@@ -18,7 +18,7 @@ from lichen.cli import settings
 from lichen.cli.settings import Plain, Setting
 from lichen.cli.words import WORDS, _
 from lichen.feed.texts import TextError, decode_text
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_faults
 from lichen.store.disk import flush_folder, make_folder, new_file
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import phrase_of
@@ -75,14 +75,15 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
     """Set values by name; None removes one. Not ``adds``: only if it is there. Raises ApiError."""
     path = Path(os.path.realpath(config_path(directory)))  # a link to the file stays a link
     try:
-        there = set(map(name_of, _parse(path, _read(path))))
+        there = {name_of(key): value for key, value in _parse(path, _read(path)).items()}
         changes = {
             name: value
             for name, value in changes.items()
-            if name in there or (adds and value is not None)
+            if repr(value) != repr(there.get(name)) and (adds or name in there)
         }
         if not changes:
             return
+        _refuse_other_network(directory, changes)
         make_folder(path.parent)
         with _locked(path.parent):
             text = _read(path)
@@ -99,10 +100,22 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
         raise _disk_fault(path, error) from error
 
 
+def _refuse_other_network(directory: Path, changes: Mapping[str, Plain]) -> None:
+    """Refuse a key with which the data directory would no longer open."""
+    from lichen.store.binding import Binding, read_binding, refuse_other  # noqa: PLC0415 (slow)
+
+    texts = (changes.get("network_key"), changes.get("hmac_key"))
+    network, hmac = (settings.parse_key(str(text)) if text else None for text in texts)
+    with store_faults():
+        if (network or hmac) and (bound := read_binding(directory)):
+            wanted = Binding(network or bound.network_key, hmac or bound.hmac_key)
+            refuse_other(directory, bound, wanted)
+
+
 def _convert(setting: Setting, value: object) -> object:
     if not isinstance(value, str | int):
         raise click.BadParameter(_("expected a text, a whole number, true or false"))
-    return setting.parse(str(value))
+    return setting.parse(str(value).strip())
 
 
 def _with_value(text: str, name: str, value: Plain) -> str:
@@ -127,7 +140,7 @@ def _read(path: Path) -> str:
     if not os.path.exists(path):  # noqa: PTH110 (a closed folder is reported when it is opened)
         return ""
     try:
-        return decode_text(path.read_bytes())
+        return decode_text(path.read_bytes()).replace("\xa0", " ")  # copied from a web page
     except TextError as error:
         raise _unusable(path, _("it is not UTF-8 text")) from error
     except OSError as error:

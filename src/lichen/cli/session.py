@@ -5,15 +5,17 @@ without a network. Either way the same methods answer.
 """
 
 import os
-from collections.abc import AsyncIterator, Mapping
+import sys
+from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
-from lichen.cli.output import Output
-from lichen.cli.settings import LAN_MODES, Plain
-from lichen.cli.words import WORDS
+from lichen.cli.output import Output, json_line
+from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 from lichen.node.logs import log
 
 if TYPE_CHECKING:
@@ -51,13 +53,21 @@ class Session:
         """Return what is set for this run; what is not set is left to the peer."""
         return self.settings_in(self.home)
 
-    def configured(self, home: "Home") -> Mapping[str, object]:
+    def configured(
+        self, home: "Home", warn: Callable[[str], None] | None = None
+    ) -> Mapping[str, object]:
         """Return what the config file of a data directory sets. Raises ApiError."""
         from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
 
         if home not in self._files:
-            self._files[home] = read_config(home.directory, self.out.warning)
+            self._files[home] = read_config(home.directory, warn or self._warn)
         return self._files[home]
+
+    def _warn(self, words: str) -> None:
+        """Warn also with ``--json``: a misspelt proxy must not go unnoticed."""
+        if self.out.is_json:
+            print(json_line({"warning": words}).decode(), end="", file=sys.stderr)  # noqa: T201
+        self.out.warning(words)
 
     def given(self, home: "Home | None" = None) -> dict[str, object]:
         """Return by name what flags, variables and the config file set. Raises ApiError."""
@@ -70,6 +80,15 @@ class Session:
 
         if value is not None:
             change_config(self.home.directory, {name: value}, adds=False)
+
+    def keep_choice(self, name: str, value: JsonValue) -> None:
+        """Do the same for what a running peer saves, as told by the web app or a program."""
+        if any(name == each.name for each in START):
+            try:
+                self.reconfigure(name, LAN_WORDS[str(value)] if name == "lan" else plain(value))
+            except ApiError as error:
+                words = _("The next start may undo this change of {name}.").format(name=name)
+                self._warn(f"{words} {error.told(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return what is set for a run in a data directory. Raises ApiError."""

@@ -8,6 +8,7 @@ import base64
 import binascii
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 import click
@@ -18,6 +19,7 @@ Plain = str | int | bool | None
 """A value as the config file and ``--json`` write it."""
 LAN_MODES = {"on": "announce", "quiet": "listen", "off": "off"}
 """What the peer calls each value of the setting ``lan``."""
+LAN_WORDS = {mode: word for word, mode in LAN_MODES.items()}
 
 
 def parse_key(text: str) -> bytes:
@@ -39,8 +41,9 @@ def plain(value: object) -> Plain:
 
 
 def _parse_lan(text: str) -> str:
-    word = {"true": "on", "1": "on", "false": "off", "0": "off"}.get(text.lower(), text.lower())
-    return click.Choice(LAN_MODES).convert(word, None, None)
+    with suppress(click.BadParameter):
+        return "on" if click.BOOL.convert(text, None, None) else "off"
+    return click.Choice(LAN_MODES).convert(text.lower(), None, None)
 
 
 def _check_proxy(text: str) -> str:
@@ -116,7 +119,7 @@ COMMON: tuple[Setting, ...] = (
 )
 VERIFY = Setting(
     "verify",
-    click.Choice(("chain", "all")),
+    click.Choice(("chain", "all"), case_sensitive=False),
     "HOW",
     _(
         "Signatures to check before a message is shown: all, or only those not covered by its "

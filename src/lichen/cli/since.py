@@ -83,15 +83,18 @@ class Since(NamedTuple):
 def parse_since(text: str, now_s: float) -> float:
     """Return the milliseconds that a span, date or timestamp means. Raises ``BadParameter``."""
     try:
-        return max(0.0, _parse_ms(text.strip().lower(), now_s))
+        return max(0.0, _parse_ms(text.strip(), now_s))
     except (ValueError, OverflowError, OSError) as error:
         words = _("{value} is not a time. Examples: {examples}")
-        examples = "30m, 12h, 2d, 1w, yesterday, 2026-03-01, 2026-03-01T18:00Z"
+        examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
         raise click.BadParameter(words.format(value=text, examples=examples)) from error
 
 
 def span_s(text: str) -> float | None:
     """Return the seconds of a span such as ``1d 12h``; None for any other text."""
+    if re.fullmatch(r"[\d.]+ *M *", text):
+        return None  # months in some programs, minutes in others
+    text = text.lower()
     spans = re.findall(_SPAN, text)
     if re.fullmatch(f"(?:{_SPAN})+", text) and all(unit in _UNITS_S for _count, unit in spans):
         return sum(float(count) * _UNITS_S[unit] for count, unit in spans)
@@ -99,8 +102,9 @@ def span_s(text: str) -> float | None:
 
 
 def _parse_ms(text: str, now_s: float) -> float:
-    if (seconds := span_s(text.removesuffix("ago"))) is not None:
+    if (seconds := span_s(re.sub(r"(?i)ago$", "", text))) is not None:
         return 1000 * (now_s - seconds)
+    text = text.lower()
     if stamp := re.fullmatch(r"@?((\d{10}|\d{13})(?:\.\d+)?)", text):
         return float(stamp[1]) * (1000 if len(stamp[2]) == 10 else 1)
     if text in {"today", "yesterday"}:

@@ -107,20 +107,16 @@ class Local:
         self._readers = readers
         self._submit = submit
         self._flush_log = flush_log
-        self._settings: dict[str, JsonValue] = {
-            name: msgspec.json.decode(value)
-            for name, value in db.execute("SELECT name, value FROM settings")
-        }
+        rows = db.execute("SELECT name, value FROM settings")
+        self._settings: dict[str, JsonValue] = {key: msgspec.json.decode(v) for key, v in rows}
         self._addresses = {
             address: SavedAddress(address, FeedId(peer), bool(autoconnect), failures, source)
             for address, peer, autoconnect, failures, source in db.execute(
                 "SELECT address, peer, autoconnect, failures, source FROM addresses"
             )
         }
-        self._pushes = {
-            BlobId(blob): _decode_peers(peers)
-            for blob, peers in db.execute("SELECT blob, peers FROM pushes")
-        }
+        rows = db.execute("SELECT blob, peers FROM pushes")
+        self._pushes = {BlobId(blob): _decode_peers(peers) for blob, peers in rows}
         self._distrusted = {
             FeedId(peer): None for (peer,) in db.execute("SELECT peer FROM distrusted")
         }
@@ -135,6 +131,8 @@ class Local:
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
         """Statements that the disk had no room for, in order, by what they are about."""
         self.desk = Desk(db, self._write, submit)
+        self.on_setting: Callable[[str, JsonValue], None] = lambda _name, _value: None
+        """Called when a setting gets another value."""
 
     # Settings
 
@@ -152,6 +150,8 @@ class Local:
         if value is None:
             self._settings.pop(name, None)
             return self._write("DELETE FROM settings WHERE name = ?", name)
+        if value != self._settings.get(name):
+            self.on_setting(name, value)
         self._settings[name] = value
         return self._write("REPLACE INTO settings VALUES(?,?)", name, text, is_durable=is_durable)
 

@@ -10,6 +10,8 @@ from lichen.cli import settings
 from lichen.cli.commands.scripting.configuring import DEFAULTS
 from lichen.cli.commands.scripting.redacting import redact
 from lichen.cli.exits import Exit
+from lichen.cli.output import Output
+from lichen.cli.session import Session
 from lichen.web.server import PORT_DEFAULT
 
 Lichen = Callable[..., Any]
@@ -151,3 +153,31 @@ def test_a_redacted_report_names_nobody(lichen: Lichen, home: Path) -> None:
 )
 def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
     assert redact({"feeds": [text]}, Path("/home/a b/data")) == {"feeds": [left]}
+
+
+def test_pasted_values_work_and_a_slip_is_told_to_scripts(lichen: Lichen, home: Path) -> None:
+    write(home, 'verify\xa0= "ALL "\nlan = "No"\nproxi = "off"'.encode())
+    assert [told(lichen, name)[0] for name in ("verify", "lan")] == ["all", "off"]
+    assert "Try: proxy" in lichen("whoami", "--json").fault["warning"]
+    report = lichen("doctor", "--redact")
+    assert "Try: proxy" in report.out
+    assert "my own" not in report.out + report.err
+
+
+def test_a_choice_that_the_file_cannot_take_gives_a_warning(home: Path, capfdbinary: Any) -> None:
+    write(home, b"hops = 1")
+    (home / "config.toml.new").mkdir()
+    session = Session(Output(is_json=False), {"home": home})
+    session.keep_choice("hops", 1)
+    assert not capfdbinary.readouterr().err
+    session.keep_choice("hops", 3)
+    assert b"may undo this change of hops" in capfdbinary.readouterr().err
+
+
+def test_a_backup_is_restored_beside_a_config_file(lichen: Lichen, home: Path) -> None:
+    file, backup = write(home, b"port = 8010"), str(home.parent / "backup")
+    lichen("whoami")
+    assert str(file) in lichen("backup", backup).err
+    other = write(home.parent / "other", b"port = 8011")
+    assert lichen("restore", backup, "--home", str(other.parent)).code == Exit.DONE
+    assert other.read_text() == "port = 8011"

@@ -37,7 +37,9 @@ def test_days_begin_at_local_midnight() -> None:
     assert parse_since("yesterday", NOW_S) == parse_since("today", NOW_S - 86_400)
 
 
-@pytest.mark.parametrize("text", ["", "2", "2x", "2026-02-30", "nan", "9999-12-31T23:00-05:00"])
+@pytest.mark.parametrize(
+    "text", ["", "2", "2x", "6M", "2026-02-30", "nan", "9999-12-31T23:00-05:00"]
+)
 def test_what_is_no_time_is_refused(text: str) -> None:
     with pytest.raises(click.BadParameter, match="2d"):
         parse_since(text, NOW_S)

@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
+from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import (
@@ -264,6 +265,8 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
         return
     words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
     out.text(with_counts(words, member(last, "manifest"), path=dest))
+    if (config := config_path(session.home.directory)).exists():
+        out.words(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if with_secret:
         out.words(_("Your key is in it: whoever can read this backup can write as you."))
     else:

@@ -33,7 +33,8 @@ from lichen.words import N_
 BLOBS_AT_ONCE = 20
 """Blobs between two signs of life."""
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
-_LOCKS = frozenset({LOCK_FILE, HEALER_FILE})
+_NO_DATA = frozenset({LOCK_FILE, HEALER_FILE, "config.toml"})
+"""A folder with only these files counts as empty."""
 
 
 class Restore:
@@ -66,7 +67,7 @@ class Restore:
                 with copying_to(self._directory):
                     yield from self._copy()
             except (StoreError, GeneratorExit):
-                empty_folder(self._directory, *_LOCKS)
+                empty_folder(self._directory, *_NO_DATA)
                 raise
 
     def _look(self) -> Iterator[Progress]:
@@ -91,7 +92,7 @@ class Restore:
             raise BackupDamaged(self._backup / LOG_FILE)
 
     def _refuse_unless_empty(self) -> None:
-        if any(path.name not in _LOCKS for path in self._directory.iterdir()):
+        if any(path.name not in _NO_DATA for path in self._directory.iterdir()):
             raise BackupRefused(
                 N_("The folder {path} is not empty.", path=self._directory),
                 N_("A backup can only be restored into an empty folder: choose one with --home."),

@@ -79,7 +79,9 @@ async def show_command(
         }
         plain = await client.call("market.accounts.statement", asked)
         assert isinstance(plain, dict), "a statement is an object"
-        plain["entries"] = since.keep(list_member(plain, "entries"), "atMs")
+        shown = since.keep(list_member(plain, "entries"), "atMs")
+        if shown != plain["entries"]:  # they are sorted by time, so later pages have none
+            plain |= {"entries": shown, "older": None}
         statement, names, out = msgspec.convert(plain, Statement), Names(client), session.out
         account = statement.account
         await names.learn(account.balances)

@@ -95,7 +95,8 @@ async def nearby_command(
     for each in found:
         out.value(each, _summary(each, names))
     if not found:
-        out.words(_('Nothing in this list. Add something: lichen market have "A ladder"'))
+        empty = _('Nothing in this list. Add something: lichen market have "A ladder"')
+        out.words(since.if_empty(empty))
     elif len(found) == options["limit"]:
         out.words(_("There may be more. Add: --after {id}").format(id=text_member(found[-1], "id")))
     for offer, told in map(_read, due):

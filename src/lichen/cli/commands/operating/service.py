@@ -5,12 +5,12 @@ import os
 import shlex
 import subprocess
 from collections.abc import Generator
-from contextlib import closing
+from contextlib import closing, suppress
 
 import click
 
 from lichen.cli import settings
-from lichen.cli.command import command, section
+from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.commands.operating.health import ask_health
 from lichen.cli.commands.operating.managers import Program, Unit, unit_for
 from lichen.cli.exits import Exit
@@ -27,7 +27,7 @@ from lichen.node.errors import ApiError, cannot_write
         "lichen service install --port 8010 --no-web",
         "lichen service install --dry-run",
     ),
-    exits=(Exit.LOCKED, Exit.NOT_INSTALLED),
+    exits=(*OPENS_DATA, Exit.NOT_INSTALLED),
     sets=settings.START,
 )
 @click.option(
@@ -42,7 +42,11 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
     Settings from flags and variables are saved in the config file. Run this command again to
     restart the service.
     """
-    unit = unit_for(session.home.directory, ["--as-ssb-server"] if as_ssb_server else [])
+    unit = unit_for(session.home.directory)
+    with suppress(OSError):  # a restart must not take the server away from its programs
+        as_ssb_server |= b"--as-ssb-server" in unit.path.read_bytes()
+    if as_ssb_server:
+        unit = unit_for(session.home.directory, ["--as-ssb-server"])
     if dry_run:
         record = {"name": unit.name, "path": str(unit.path), "text": unit.text}
         session.out.value({**record}, unit.text.rstrip())
@@ -72,8 +76,7 @@ def _save(session: Session, unit: Unit) -> None:
     from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
 
     given = {name: settings.plain(each) for name, each in session.given().items() if name != "home"}
-    if given:
-        change_config(session.home.directory, given)
+    change_config(session.home.directory, given)
     try:
         unit.path.parent.mkdir(parents=True, exist_ok=True)
         unit.path.write_bytes(os.fsencode(unit.text))

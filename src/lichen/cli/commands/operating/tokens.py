@@ -11,10 +11,10 @@ from lichen.feed.canonical import JsonValue
 
 
 def _parse_lifetime(text: str) -> float | None:
-    seconds = span_s(text.strip().lower())
+    seconds = span_s(text.strip())
     if seconds is None and text.lower() != "never":
         words = _("{value} is not a time. Examples: {examples}")
-        raise click.BadParameter(words.format(value=text, examples="12h, 30d, 1y, never"))
+        raise click.BadParameter(words.format(value=text, examples="12h, 30d, 6mo, 1y, never"))
     return seconds
 
 

@@ -220,7 +220,11 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
             session.out, redact(finding, session.home.directory) if is_redacted else finding
         )
 
+    def warn(words: str) -> None:
+        show({"check": "config", "verdict": "warn", "words": words, "remedy": ""})
+
     try:
+        session.configured(session.home, warn)
         answer = await session.call("lichen.doctor")
     except ApiError as error:
         message, hint = error.told(WORDS)

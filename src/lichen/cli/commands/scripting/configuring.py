@@ -1,7 +1,6 @@
 """``paths`` and ``config``: where the files are, what is set, and where each value comes from."""
 
 import re
-from pathlib import Path
 
 import click
 
@@ -9,13 +8,13 @@ from lichen.cli import settings
 from lichen.cli.command import command, section, usage_error
 from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
 from lichen.cli.session import Session, connect
-from lichen.cli.settings import LAN_MODES, Plain, Setting
+from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import store_faults
 from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
 from lichen.node.neighbours.saved import SAVED, read_saved
-from lichen.store.binding import LOG_FILE, Binding, read_binding, refuse_other
+from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
 from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE
 from lichen.store.lock import LOCK_FILE
@@ -113,8 +112,6 @@ async def set_command(session: Session, setting: str, value: str) -> None:
         parsed = found.parse(value.strip())
     except click.BadParameter as error:
         raise usage_error(f"{found.name}: {error.message}") from error
-    if isinstance(parsed, bytes):
-        _refuse_other_network(session.home.directory, found.name, parsed)
     await _change(session, found, settings.plain(parsed))
 
 
@@ -138,7 +135,6 @@ def _find(name: str) -> Setting:
 
 async def _change(session: Session, setting: Setting, value: Plain) -> None:
     name, directory = setting.name, session.home.directory
-    # What the web app can change too is kept in one place. A line in the file would undo its work.
     with store_faults():
         is_saved = name in SAVED and read_binding(directory) is not None
     change_config(directory, {name: value}, adds=not is_saved)
@@ -157,20 +153,12 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
         session.out.warning(words.format(name=setting.variable))
 
 
-def _refuse_other_network(directory: Path, name: str, key: bytes) -> None:
-    """Refuse a key with which the data directory would no longer open."""
-    with store_faults():
-        if bound := read_binding(directory):
-            keys = (key, bound.hmac_key) if name == "network_key" else (bound.network_key, key)
-            refuse_other(directory, bound, Binding(*keys))
-
-
 def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     """Return for each setting the value of the next start, the kind of its origin, and its name."""
     context, directory = click.get_current_context(), session.home.directory
     with store_faults():
         saved, bound = read_saved(directory), read_binding(directory)
-    saved["lan"] = {mode: word for word, mode in LAN_MODES.items()}.get(str(saved.get("lan")))
+    saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
     found: dict[str, tuple[Plain, str, str]] = {}
     for setting in settings.START:
         name = setting.name
