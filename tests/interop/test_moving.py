@@ -2,7 +2,9 @@
 
 import io
 import json
+import os
 import random
+import subprocess
 from pathlib import Path
 
 import install
@@ -13,8 +15,13 @@ from lichen_peer import split_line
 from peers import CALL_S_MAX, PeerError, wait_until
 from scenes import MakePeer
 
+from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file, generate_identity
+from lichen.feed.message import FeedState
+from lichen.node.home import Home, write_secret
+from lichen.node.moving.folder import LOGS
 from lichen.node.moving.logs import LogReader
+from lichen.store.checking.bipf import message_text
 
 SURE = "this key publishes only here and I have its newest message"
 CONTENTS = [
@@ -43,7 +50,9 @@ def read_damaged(log: Path) -> None:
         file = io.BytesIO(data[:place] + rng.randbytes(1) + data[place + 1 :])
         file.name = log.name
         reader = LogReader(file)
-        count = sum(len(block.numbers) for block in reader.blocks())
+        blocks = [*reader.blocks()]
+        assert all(message_text(each) for block in blocks for each in block.records)
+        count = sum(len(block.numbers) for block in blocks)
         assert count == len(CONTENTS) + 2 or (count and reader.unreadable), place
 
 
@@ -89,6 +98,38 @@ def test_a_folder_is_imported_exactly_and_stays_as_it_is(
     assert "to 5,000 are damaged or cut off" in partly.stderr
 
 
+def test_both_logs_are_read_and_an_own_message_without_its_feed_is_waited_for(
+    tmp_path: Path,
+) -> None:
+    me, old, home = generate_identity(bytes(32)), tmp_path / "old", tmp_path / "home"
+    records, state = [], None
+    for number in range(5):
+        content = b'{"type":"post","text":"half \\ud83c"}' if number == 1 else b'{"type":"old"}'
+        made = ClassicFormat().sign(content, me, state, 1e12)
+        state = FeedState(made.sequence, made.key)
+        records.append(
+            {"key": made.key, "value": json.loads(made.data), "timestamp": 1e12 + number}
+        )
+    others = [
+        {"key": key, "value": {"sequence": 1}, "timestamp": 1e12}
+        for key in ("ssb:message/bendybutt-v1/" + "A" * 43 + "=", "%" + "A" * 43 + "=.bbmsg-v1")
+    ]
+    newer = [*records[:3], *others, records[4] | {"ooo": True}]
+    script, lines = Path(__file__).parents[2] / "bench" / "moving.js", tmp_path / "lines"
+    environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
+    for name, held in zip(LOGS, (records[:2], newer), strict=True):
+        (old / name).parent.mkdir(parents=True)
+        lines.write_text("\n".join(map(json.dumps, held)))
+        subprocess.run([install.NODE, script, lines, old / name], env=environment, check=True)
+    write_secret(Home(old), me)
+
+    done = run_command(home, "import", str(old))
+    assert (done.returncode, "left out: 3" in done.stdout) == (0, True), done.stderr
+    assert [*map(json.loads, run_command(home, "export").stdout.splitlines())] == records[:3]
+    run_command(home, "allow-publishing", SURE)
+    assert "up to message 5" in run_command(home, "post", "a fork").stderr
+
+
 @pytest.mark.campaign
 @pytest.mark.parametrize("is_in_place", [False, True])
 def test_lichen_takes_the_place_of_ssb_server_and_keeps_it_from_starting(
@@ -98,7 +139,8 @@ def test_lichen_takes_the_place_of_ssb_server_and_keeps_it_from_starting(
     try:
         account.start_ssb_server()
         first = Client(account).call("publish", {"type": "post", "text": "old"})
-        blob = account.run(install.NODE, SSB_SERVER, "blobs.add", given=b"a file").strip()
+        adding = ("sh", "-c", 'printf "a file" | "$@"', "sh", install.NODE, SSB_SERVER, "blobs.add")
+        blob = account.run(*adding).strip()
         wait_until(lambda: Client(account).call("blobs.has", blob))
         account.close()
         log = (account.folder / "flume" / "log.offset").read_bytes()
@@ -110,8 +152,9 @@ def test_lichen_takes_the_place_of_ssb_server_and_keeps_it_from_starting(
         client = Client(
             account, f"unix:{account.folder}/socket~noauth:{first['value']['author'][1:45]}"
         )
-        with pytest.raises(PeerError, match="Nothing is published yet"):
+        with pytest.raises(PeerError, match="lichen allow-publishing"):
             client.call("publish", {"type": "post", "text": "too early"})
+        assert client.call("get", {"id": first["key"], "meta": True}) == first
         client.call("lichen.liftGuard")
         assert client.call("publish", {"type": "new"})["value"]["previous"] == first["key"]
         assert "never start ssb-server" in account.printed

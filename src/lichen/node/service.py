@@ -38,7 +38,7 @@ from lichen.node.meeting.friend_links import FriendLinks
 from lichen.node.meeting.guests import Guests
 from lichen.node.meeting.outward import Outward
 from lichen.node.meeting.rooms import Rooms
-from lichen.node.moving.predecessor import Predecessor, catch_up, find_predecessor
+from lichen.node.moving import predecessor
 from lichen.node.neighbours.candidates import Candidates
 from lichen.node.net.blobs import PeerBlobs
 from lichen.node.net.doors import Doors
@@ -82,7 +82,7 @@ class Service:
         self.is_new_identity = False
         self.is_stepping_aside = False
         self.doors: Doors | None = None
-        self.predecessor: Predecessor | None = None
+        self.predecessors: dict[str, predecessor.Predecessor] = {}
         self.store: Store
         self.keyring: Keyring
         self.shell: Shell
@@ -132,7 +132,7 @@ class Service:
         with store_faults(), ExitStack() as opened:
             self.store = self._open_store()
             opened.callback(self._close_store)
-            self.predecessor = find_predecessor(self)
+            self.predecessors = predecessor.find_predecessors(self)
             self.groups.memberships.begin()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
@@ -197,6 +197,8 @@ class Service:
     async def publish_sealed(self, texts: Sequence[bytes | Letter]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""
         if self.shell.is_guarded:
+            if self.settings.ssb_folder and predecessor.fork_warning(self):
+                raise ApiError("refused", predecessor.WAITING)
             raise ApiError(
                 "refused",
                 N_(
@@ -209,8 +211,7 @@ class Service:
                     "Publishing."
                 ),
             )
-        if self.predecessor is not None:
-            await catch_up(self, self.predecessor)
+        await predecessor.catch_up(self)
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[bytes | Letter]) -> list[Message]:
@@ -226,9 +227,7 @@ class Service:
             raise fault from error
         if messages:
             self.shell.ingested(self._own_progress(messages), None)
-            if self.predecessor is not None and not self.predecessor.has_published:
-                self.predecessor.has_published = True
-                await self.predecessor.save(self)
+            await predecessor.note_published(self)
         return messages
 
     def _own_progress(self, messages: list[Message]) -> IngestResult:

@@ -3,12 +3,14 @@
 import asyncio
 import hashlib
 import json
+import shutil
 import struct
 from base64 import b64encode
 from contextlib import aclosing
 from pathlib import Path
 from typing import Any
 
+import platformdirs
 import pytest
 from commanding import run_command
 
@@ -21,13 +23,16 @@ from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, write_secret
 from lichen.node.moving import logs
-from lichen.node.moving.config import read_config
+from lichen.node.moving.config import read_config, served_folder
 from lichen.node.moving.serving import refuse_other_server, serving
+from lichen.node.neighbours.candidates import PUBS
+from lichen.node.net import blob_room
 from lichen.store.binding import Binding, read_binding
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 
 ME = generate_identity(bytes(32))
+SURE = "this key publishes only here and I have its newest message"
 KEY = b64encode(bytes(range(32))).decode()
 
 
@@ -45,11 +50,12 @@ class OldFolder:
             end = struct.pack(">II", len(record), file.tell() + len(record) + 12)
             file.write(end[:4] + record + end)
 
-    def publish(self, count: int = 1) -> None:
+    def publish(self, count: int = 1, at: float = 1.5e12) -> None:
         for _ in range(count):
             made = ClassicFormat().create(b'{"type":"old"}', ME, self.state, 1e12)
             self.state = FeedState(made.sequence, made.key)
-            self.append(b'{"key":"%b","value":%b}' % (made.key.encode(), made.data))
+            members = (made.key.encode(), made.data, at)
+            self.append(b'{"key":"%b","value":%b,"timestamp":%r}' % members)
 
     def add_blob(self, data: bytes, damage: bytes = b"") -> BlobId:
         digest = hashlib.sha256(data).digest()
@@ -92,6 +98,7 @@ def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
             assert last["read"] == 40 - (0 if is_rewritten else first)
             assert (last["refused"], last["unreadable"], service.store.log.count()) == (0, [], 40)
             assert (await old.imported(service, onlyNew=True))["read"] == 0
+            assert service.store.log.at(ME.id, 40).received_ms < 1.5e12 + 1
 
     asyncio.run(scene())
 
@@ -111,8 +118,110 @@ def test_what_the_old_server_published_later_is_read_first_unless_it_is_a_fork(
             (note,) = (await old.imported(service))["notes"]
             assert note["words"].startswith("From message 4 on")
             assert not service.store.log.forked()
+            old.log.unlink()  # it starts anew, gets the feed from a peer, and publishes
+            for stored in service.store.log.run(ME.id, 1, 5, 10_000):
+                old.append(stored.data)
+                old.state = FeedState(stored.sequence, stored.key)
+            old.publish()
+            assert (await service.publish([{"type": "new"}]))[0].sequence == 7
 
     asyncio.run(scene())
+
+
+def test_programs_continue_after_the_times_of_receipt_that_they_know(
+    old: OldFolder, open_peer: Any
+) -> None:
+    at = 1.5e12
+    for each in (at, at, at + 2 / 1001, 9e15, 7.0, at + 5 + 1 / 3, at + 9):
+        old.publish(at=each)
+
+    async def scene() -> None:
+        async with open_peer(identity=ME) as service:
+            for _ in range(2):
+                await old.imported(service)
+            source = OfflineClient(service).source
+            times = [each["timestamp"] async for each in source("createLogStream", {})]
+            assert times == sorted(set(times))
+            assert (times[0], times[2], times[5]) == (at, at + 2 / 1001, at + 5 + 1 / 3)
+            rest = source("createLogStream", {"gt": times[5]})
+            assert [each["timestamp"] async for each in rest] == [at + 9]
+            assert not service.store.log.earlier_ms
+
+    asyncio.run(scene())
+
+
+def test_each_imported_folder_is_read_before_publishing(old: OldFolder, tmp_path: Path) -> None:
+    home, copy = tmp_path / "home", tmp_path / "copy"
+    old.publish()
+    shutil.copytree(old.path, copy)
+    assert run_command(home, "import", str(old.path), str(copy)).returncode == 0
+    run_command(home, "allow-publishing", SURE)
+    old.publish()
+    old.log.parent.rename(tmp_path / "away")
+    old.log.parent.symlink_to(tmp_path / "disk")
+    assert "log.offset" in run_command(home, "post", "too early").stderr
+    (tmp_path / "away").rename(tmp_path / "disk")
+    assert run_command(home, "post", "third").returncode == 0
+    assert run_command(home, "export").stdout.count("\n") == 3
+
+
+def test_messages_of_another_network_stay_out(old: OldFolder, open_peer: Any) -> None:
+    old.publish(2)
+    run_command(old.path, "allow-publishing", SURE)
+    (old.path / "config").write_text(json.dumps({"caps": {"shs": KEY}}))
+
+    async def scene() -> None:
+        async with open_peer("old", listens=False) as service:
+            with pytest.raises(ApiError, match="network key"):
+                await old.imported(service)
+            assert (await service.publish([{"type": "new"}]))[0].sequence == 1
+
+    asyncio.run(scene())
+
+
+def test_linked_blobs_get_room_and_no_command_changes_the_original(
+    old: OldFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, open_peer: Any
+) -> None:
+    def state() -> object:
+        found = {path: path.stat() for path in old.path.rglob("*")}
+        return secret.stat().st_ctime_ns, {
+            path: (each.st_mode, each.st_mtime_ns) for path, each in found.items()
+        }
+
+    async def scene() -> None:
+        async with open_peer("small", listens=False) as service:
+            await old.imported(service)
+            assert blob_room.quota_of(service) == 8
+            service.store.blobs.add(b"12345", 5)
+            assert service.store.blobs.remove(blob)
+
+    monkeypatch.setattr(blob_room, "QUOTA_BYTES", 3)
+    home, copy, secret = tmp_path / "peer", str(tmp_path / "copy"), old.path / "secret"
+    blob = old.add_blob(b"12345")
+    secret.chmod(0o644)  # as from an archive
+    before = state()
+    for command in (("import", str(old.path)), ("fsck", "--heal"), ("backup", copy)):
+        assert run_command(home, *command).returncode == 0
+    assert run_command(tmp_path / "restored", "restore", copy).returncode == 0
+    asyncio.run(scene())
+    assert state() == before
+
+
+def test_the_settings_of_the_account_count_for_its_folder_only(
+    old: OldFolder, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.delenv("XDG_DATA_HOME", raising=False)
+    monkeypatch.setenv("ssb_ws__port", "7")
+    (old.path / "config").write_text('{"port": 1, "host": "127.0.0.1"}')
+    (tmp_path / ".ssbrc").write_text(f"path = {old.path}\nport = 2")
+    assert served_folder() == old.path
+    assert read_config(old.path).listening == {"host": "127.0.0.1", "port": 2, "ws_port": 7}
+    assert read_config(tmp_path).listening == {}
+
+    run_command(platformdirs.user_data_path("lichen"), "import", str(old.path))
+    second = run_command(old.path, "start", "--as-ssb-server", "--no-lan")
+    assert (second.returncode, "already keeps its data" in second.stderr) == (6, True)
 
 
 def test_the_blobs_of_another_program_are_read_and_never_changed(
@@ -143,6 +252,8 @@ def test_the_blobs_of_another_program_are_read_and_never_changed(
 def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_peer: Any) -> None:
     home, address = tmp_path / "peer", f"net:127.0.0.1:{{}}~shs:{KEY}".format
     config = {"port": 8011, "caps": {"shs": KEY}, "friends": {"hops": 1}, "master": [ME.id]}
+    config |= {"local": False, "gossip": {"autoPopulate": False}, "plugins": [], "ws": {"port": ""}}
+    config |= {"connections": {"outgoing": {"onion": [{"transform": "shs"}]}}}
     gossip = [
         {"host": "127.0.0.1", "port": 1, "key": f"@{KEY}.ed25519", "source": "manual"},
         {"address": address(2), "source": "pub", "duration": {"mean": 5}},
@@ -158,6 +269,7 @@ def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_
     done = run_command(home, "import", str(old.path))
     assert (done.returncode, "Damaged blobs, left out: 1" in done.stdout) == (3, True)
     assert "these settings: master" in done.stderr
+    assert "lichen allow-publishing" in done.stderr
     assert (home / "config.toml").read_text() == "port = 8011\n"
     assert read_binding(home) == Binding(bytes(range(32)), None)
 
@@ -166,6 +278,8 @@ def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_
             saved = {each.address for each in service.store.local.addresses()}
             assert saved == set(map(address, (1, 2, 5)))
             assert (service.hops_max, service.rooms.find("").name) == (1, "Hall")
+            setting = service.store.local.setting
+            assert (service.lan.mode, setting(PUBS), setting("proxy")) == ("off", False, "tor")
 
     asyncio.run(scene())
 

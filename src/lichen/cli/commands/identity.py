@@ -6,6 +6,7 @@ person says in words that no newer message exists.
 """
 
 import os
+import shlex
 import stat
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -107,15 +108,16 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     the sentence from the example.
     """
     if words.strip().rstrip(".").casefold() != OVERRIDE_WORDS.casefold():
+        again = shlex.join(["lichen", "allow-publishing", *session.named_home])
         raise usage_error(
             _("To confirm, type exactly: {words}").format(words=OVERRIDE_WORDS),
-            f'lichen allow-publishing "{OVERRIDE_WORDS}"',
+            f'{again} "{OVERRIDE_WORDS}"',
         )
     await session.call("lichen.liftGuard", words)
     session.out.value({"isGuarded": False}, _("Publishing is allowed."))
 
 
-def read_secret(path: Path) -> "Identity":
+def read_secret(path: Path, *, must_be_private: bool = True) -> "Identity":
     """Read the secret file of another program. Raises ApiError."""
     from lichen.feed.identity import SecretError, parse_secret_file  # noqa: PLC0415 (slow)
     from lichen.node.home import keeps_permissions  # noqa: PLC0415
@@ -129,7 +131,7 @@ def read_secret(path: Path) -> "Identity":
         raise no_file(path, hint) from error
     except OSError as error:
         raise cannot_read(path, error, _("Specify a file that you can read.")) from error
-    if stat.S_IMODE(mode) & 0o077 and keeps_permissions(path):
+    if must_be_private and stat.S_IMODE(mode) & 0o077 and keeps_permissions(path):
         raise ApiError(
             Exit.REFUSED.slug,
             _("{path} can be read by other users.").format(path=path),

@@ -21,7 +21,7 @@ from lichen.node.api.lines import READ_FAULTS, Batch, Block, open_lines, read_bl
 from lichen.node.app import Item, OwnCall, finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.moving.folder import can_import
-from lichen.store.checking.work import Chained, chain_block
+from lichen.store.checking.work import Chained, chain_block, chain_records
 from lichen.store.ingest import IngestResult
 from lichen.words import N_
 
@@ -193,7 +193,7 @@ async def chain_blocks(
                 block, fault = None, error
             is_more = block is not None
             if block is not None:
-                under_way.append((block, _chain_block(service, block.lines)))
+                under_way.append((block, _chain_block(service, block)))
             continue
         oldest, chained = under_way.popleft()
         line += batch.add(oldest, await chained, line, service.format.parse, tally.refuse)
@@ -208,11 +208,15 @@ async def chain_blocks(
         raise fault
 
 
-def _chain_block(service: "Service", lines: bytes) -> asyncio.Future[Chained]:
-    future = service.store.chainer.chain_lines(lines)
+def _chain_block(service: "Service", block: Block) -> asyncio.Future[Chained]:
+    chainer, loop = service.store.chainer, asyncio.get_running_loop()
+    records = block.records
+    future = chainer.chain_records(records) if records else chainer.chain_lines(block.lines)
     if future is not None:
         return asyncio.wrap_future(future)
-    return asyncio.get_running_loop().run_in_executor(None, chain_block, lines, service.format)
+    if records:
+        return loop.run_in_executor(None, chain_records, records, service.format)
+    return loop.run_in_executor(None, chain_block, block.lines, service.format)
 
 
 async def _await_audit(service: "Service", tally: Tally, cuts: int) -> AsyncIterator[None]:

@@ -19,6 +19,7 @@ from lichen.feed.message import Candidate, MsgId, RawMessage, Rejected
 from lichen.feed.texts import MARK, SAMPLE_BYTES, UTF_8, find_encoding
 from lichen.feed.values import ValueCutter, is_one_a_line
 from lichen.node.errors import cannot_read
+from lichen.store.checking.bipf import message_text
 from lichen.store.checking.work import Chained
 
 READ_FAULTS = (OSError, EOFError, zlib.error)
@@ -35,6 +36,8 @@ class Block(msgspec.Struct):
 
     lines: bytes
     numbers: Sequence[int] = ()
+    records: Sequence[bytes] = ()
+    """Records of ssb-db2, instead of lines."""
 
 
 class Batch(msgspec.Struct):
@@ -61,7 +64,7 @@ class Batch(msgspec.Struct):
             self.lines += numbers
             self.read += len(found)
             return len(found)
-        lines = block.lines.split(b"\n")
+        lines = [*map(message_text, block.records)] or block.lines.split(b"\n")
         for place, message in enumerate(found):
             candidate: Candidate | Rejected | None = message
             key = chained.claimed.get(place)

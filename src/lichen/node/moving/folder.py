@@ -8,7 +8,7 @@ import errno
 import fcntl
 import os
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from lichen.node.errors import ApiError
@@ -25,11 +25,21 @@ _held: set[Path] = set()
 files of these folders must not be opened again."""
 
 
+def app_name() -> str:
+    """Return the name under which ssb-config (npm) looks for settings."""
+    return os.environ.get("ssb_appname") or "ssb"  # noqa: SIM112 (it is spelt so)
+
+
+def user_folder() -> Path:
+    """Return the home folder; unlike ``Path.home``, also for an account that has none."""
+    return Path(os.path.expanduser("~"))  # noqa: PTH111
+
+
 def usual_folder() -> Path:
-    """Return the folder that programs read, by the rules of ssb-config (npm)."""
-    name = os.environ.get("ssb_appname") or "ssb"  # noqa: SIM112 (it is spelt so)
+    """Return the folder that programs read, unless a config file names another."""
+    name = app_name()
     path = os.environ.get(f"{name}_path")
-    return Path(path).absolute() if path else Path.home() / f".{name}"
+    return Path(path).absolute() if path else user_folder() / f".{name}"
 
 
 def is_ssb_folder(folder: Path) -> bool:
@@ -43,10 +53,20 @@ def log_stamps(folder: Path) -> dict[str, str]:
     """Return for each log in a folder a text that changes whenever the log does."""
     stamps = {}
     for name in LOGS:
-        with suppress(OSError):
-            status = (folder / name).stat()
+        path = folder / name
+        try:
+            status = path.stat()
             stamps[name] = f"{status.st_size} {status.st_mtime_ns}"
+        except OSError as error:
+            # A log that is closed to us, or behind a broken link, is not absent: reading says why.
+            is_linked = any(map(_is_broken_link, (path, path.parent)))
+            if is_linked or error.errno not in (errno.ENOENT, errno.ENOTDIR):
+                stamps[name] = ""
     return stamps
+
+
+def _is_broken_link(path: Path) -> bool:
+    return os.path.lexists(path) and not os.path.exists(path)  # noqa: PTH110 (it never raises)
 
 
 def can_import(folder: Path) -> bool:

@@ -16,11 +16,17 @@ from lichen.node.moving.addresses import take_addresses
 from lichen.node.moving.config import Config, read_config
 from lichen.node.moving.folder import without_server
 from lichen.node.moving.messages import Reading, Report
-from lichen.node.moving.predecessor import SETTING, Predecessor, fork_warning, owner_of
+from lichen.node.moving.predecessor import (
+    SETTING,
+    WAITING,
+    Predecessor,
+    fork_warning,
+    owner_of,
+    save_predecessors,
+)
 from lichen.node.neighbours.candidates import PUBS
 from lichen.node.net import blob_room
 from lichen.node.net.transports import proxying
-from lichen.store.binding import read_binding, refuse_other
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import reading as reading_disk
 from lichen.words import N_
@@ -38,8 +44,8 @@ class Move:
     def __init__(self, service: "Service", path: Path, options: Mapping[str, JsonValue]) -> None:
         self._service, self._path = service, path
         self._is_repeated = not options.get("onlyNew")
-        known, folder = service.predecessor, str(path.resolve())
-        self._before = known if known and known.folder == folder else Predecessor(folder)
+        folder = str(path.resolve())
+        self._before = service.predecessors.get(folder) or Predecessor(folder)
         self._reading = Reading(service, self._before, options.get("verify") == "all")
         self.report: Report = self._reading.report
 
@@ -61,12 +67,12 @@ class Move:
             )
         if self._is_repeated and (words := fork_warning(self._service)):
             self._note(words)
+            if self._service.shell.is_guarded:
+                self._note(WAITING)
 
     async def _folder(self) -> AsyncIterator[None]:
         service, before, config = self._service, self._before, read_config(self._path)
-        bound = read_binding(service.home.directory)
-        if config.caps.shs and bound and service.doors:  # else it was opened with the right keys
-            refuse_other(service.home.directory, bound, config.binding)
+        config.refuse_other(service.home.directory)
         if before.is_complete and self._is_repeated:
             before.read_to = {}
         elif before.is_complete and before.is_read(service):
@@ -74,8 +80,8 @@ class Move:
         before.is_complete = False
         is_own = owner_of(self._path) == service.keyring.id
         if is_own:
-            service.predecessor = before
-            await before.save(service, is_durable=True)
+            service.predecessors[before.folder] = before
+            await save_predecessors(service, is_durable=True)
             await self._take_settings(config)
             self.report.addresses = take_addresses(service, self._path, self._note)
         async for _ in self._reading.read_folder():
@@ -84,16 +90,16 @@ class Move:
             yield
         before.is_complete = True
         if is_own:
-            await before.save(service, is_durable=True)
+            await save_predecessors(service, is_durable=True)
 
     async def _take_settings(self, config: Config) -> None:
         """Take over what was not chosen here."""
         service, local = self._service, self._service.store.local
         if config.friends.hops is not None and local.setting("hops") is None:
-            service.set_hops(min(max(config.friends.hops, 0), HOPS_MAX))
+            service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
         if config.local is False and not service.lan.is_chosen:
             await service.set_lan("off")
-        if config.gossip.get("autoPopulate") is False and local.setting(PUBS) is None:
+        if not config.uses_pubs and local.setting(PUBS) is None:
             service.candidates.set_pubs(False)
         if config.uses_only_tor and local.setting(proxying.SETTING) is None:
             await proxying.set_proxy(service, "tor")

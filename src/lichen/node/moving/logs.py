@@ -1,4 +1,4 @@
-"""The logs of JavaScript peers as blocks of JSON lines. Reading goes on after damage.
+"""The logs of JavaScript peers as blocks of messages. Reading goes on after damage.
 
 ``log.offset`` (flumelog-offset): each record is its length, its JSON, its length again and the
 place of its end, the numbers in four bytes, big endian. ``log.bipf`` (async-append-only-log): pages
@@ -12,7 +12,7 @@ from typing import BinaryIO
 
 from lichen.feed.lines import LINE_BYTES_MAX
 from lichen.node.api.lines import BLOCK_BYTES, Block
-from lichen.node.moving.bipf import message_text
+from lichen.store.checking.bipf import NotInFeed, received_ms
 
 PAGE_BYTES = 64 * 1024
 _FRAME_BYTES = 12
@@ -30,6 +30,10 @@ class LogReader:
         """Beginning and end of each stretch of bytes that holds no record."""
         self.skipped = 0
         """Records that are no part of a classic feed."""
+        self.skipped_to: dict[str, int] = {}
+        """For each author of those the highest sequence."""
+        self.times: dict[int, float] = {}
+        """The time of receipt of each line, 0 if it has none; the caller takes them out."""
 
     def blocks(self) -> Iterator[Block]:
         """Yield the messages. Raises OSError."""
@@ -55,51 +59,56 @@ class LogReader:
                 if length and end <= size and _length(data, end - 8)[0] == length:
                     record = data[at + 4 : end - 8]
                     if record[0] or any(record):
-                        lines.append(record)
+                        lines.append(record.replace(b"\n", b"\0"))  # only damage puts one there
                         ends.append(base + end)
+                        self.times[base + end] = _last_number(record)
                 else:
                     found = data.find(_RECORD_BEGINNING, at + 5)
                     end = limit if found < 0 else found - 4
                     self._lose(base + at, base + end)
                 at = end
             data, base = data[at:], base + at
-            yield from _block(lines, ends)
+            if lines:
+                yield Block(b"\n".join(lines), ends)
 
     def _read_pages(self) -> Iterator[Block]:
         base = self._start
-        lines: list[bytes] = []
+        records: list[bytes] = []
         ends: list[int] = []
         while page := self._file.read(PAGE_BYTES - base % PAGE_BYTES):
-            self._read_page(page, base, lines, ends)
+            self._read_page(page, base, records, ends)
             base += len(page)
-            if base % BLOCK_BYTES == 0:
-                yield from _block(lines, ends)
-                lines, ends = [], []
-        yield from _block(lines, ends)
+            if records and base % BLOCK_BYTES == 0:
+                yield Block(b"", ends, records)
+                records, ends = [], []
+        if records:
+            yield Block(b"", ends, records)
 
-    def _read_page(self, page: bytes, base: int, lines: list[bytes], ends: list[int]) -> None:
+    def _read_page(self, page: bytes, base: int, records: list[bytes], ends: list[int]) -> None:
         at, size = 0, len(page)
         while at + 2 < size:
             end = at + 2 + page[at] + (page[at + 1] << 8)
             if end == at + 2 or end > size:
                 break
             record = page[at + 2 : end]
-            try:
-                text = message_text(record) if record[0] or any(record) else b""
-            except ValueError:
+            found = received_ms(record) if record[0] else None
+            if isinstance(found, float):
+                records.append(record)
+                ends.append(base + end)
+                self.times[base + end] = found
+            elif isinstance(found, NotInFeed):
+                self.skipped += 1
+                highest = self.skipped_to.get(found.author, 0)
+                self.skipped_to[found.author] = max(highest, found.sequence)
+            elif any(record):
                 self._lose(base + at, base + end)
-            else:
-                if text:
-                    lines.append(text)
-                    ends.append(base + end)
-                elif text is None:
-                    self.skipped += 1
             at = end
         if page[at:].strip(b"\0"):
             self._lose(base + at, base + size)
 
 
-def _block(lines: list[bytes], ends: list[int]) -> Iterator[Block]:
-    if lines:  # only damage puts a line end into a record
-        whole = [line if 10 not in line else line.replace(b"\n", b"\0") for line in lines]
-        yield Block(b"\n".join(whole), ends)
+def _last_number(record: bytes) -> float:
+    try:
+        return float(record[record.rfind(b":") + 1 : -1])
+    except ValueError:
+        return 0.0

@@ -6,22 +6,25 @@ this log has the rest from elsewhere.
 
 import hashlib
 import os
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import ChainedMessage, FeedId, Message, Reason, Rejected
+from lichen.feed.message import Candidate, FeedId, Reason, Rejected
 from lichen.node.api.files import REJECTED_TOLD_MAX, Tally, chain_blocks, ingest_batches
 from lichen.node.api.lines import Batch
 from lichen.node.errors import cannot_read
 from lichen.node.moving.folder import log_stamps
 from lichen.node.moving.logs import LogReader
-from lichen.node.moving.predecessor import Predecessor
+from lichen.node.moving.predecessor import Predecessor, save_predecessors
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
+SAVED_EVERY_S = 2.0
+"""So much work is repeated after an interruption. Each save has the writer turn to the views."""
 MARK_BYTES = 1024
 """So many bytes before a place tell whether a log was rewritten: they include a signature."""
 
@@ -62,7 +65,12 @@ class Reading:
         self._service = service
         self._before = before
         self._verifies_all = verifies_all
+        self._save_at = 0.0
         self.report = Report()
+
+    @property
+    def _is_own(self) -> bool:
+        return self._before is self._service.predecessors.get(self._before.folder)
 
     async def read_folder(self) -> AsyncIterator[None]:
         """Read the logs of the folder; yields whenever the report has grown. Raises ApiError."""
@@ -72,7 +80,7 @@ class Reading:
         stamps = log_stamps(Path(before.folder))
         async for _ in self.read([Path(before.folder, name) for name in stamps]):
             yield
-        before.stamps = stamps
+        before.stamps, self._save_at = stamps, 0.0
         await self._save()
 
     async def read(self, paths: list[Path]) -> AsyncIterator[None]:
@@ -101,48 +109,76 @@ class Reading:
         size = os.fstat(file.fileno()).st_size
         service.store.chainer.start()
         chained = chain_blocks(service, reader.blocks(), report)
-        batches = (self._check_own(batch) async for batch in chained)
+        batches = (
+            self._keep_times(self._check_own(batch, reader), reader) async for batch in chained
+        )
         async for batch in ingest_batches(service, batches, report, self._verifies_all):
+            if report.duplicates or report.stops:  # the log has not taken their times
+                for each in batch.messages:
+                    service.store.log.earlier_ms.pop((each.author, each.sequence), None)
             if batch.lines:
                 end = batch.lines[-1]
                 before.read_to[name] = (end, _mark(file, end))
                 report.percent = 100 * end // max(size, end)
                 await self._save()
             yield
+        self._check_own(Batch(), reader)
         report.skipped += reader.skipped
         for first, end in reader.unreadable:
             report.unreadable.append({"file": file.name, "from": first, "to": end})
 
-    def _check_own(self, batch: Batch) -> Batch:
+    def _keep_times(self, batch: Batch, reader: LogReader) -> Batch:
+        """Give the log the old times of receipt: the owner's programs continue after them."""
+        times = [*map(reader.times.pop, batch.lines)]
+        if self._is_own:
+            names = [(each.author, each.sequence) for each in batch.messages]
+            self._service.store.log.earlier_ms.update(zip(names, times, strict=True))
+        return batch
+
+    def _check_own(self, batch: Batch, reader: LogReader) -> Batch:
         """Note how far the own feed goes, and leave out what contradicts the one here.
 
         The other branch may never have reached a peer. Stored, it would end the feed for certain.
         """
         service, before, own = self._service, self._before, self._service.keyring.id
         places = [place for place, each in enumerate(batch.messages) if each.author == own]
-        held, dropped = service.store.log.received(own), set()
+        held, dropped = service.store.log.received(own), []
+        before.own_sequence = max(
+            before.own_sequence,
+            reader.skipped_to.get(own, 0),
+            self.report.stops.get(own, (None, 0))[1],
+            *(batch.messages[place].sequence for place in places),
+        )
         for place in places:
             message = batch.messages[place]
-            before.own_sequence = max(before.own_sequence, message.sequence)
+            is_after = 0 < before.differs_from < message.sequence
+            if message.sequence <= held and not is_after:
+                self._compare(message)
             if 0 < before.differs_from <= message.sequence:
-                dropped.add(place)
-            elif message.sequence <= held and isinstance(message, ChainedMessage | Message):
-                ours = service.store.log.at(own, message.sequence)
-                if ours and ours.key != message.key and service.format.is_signed(own, message.data):
-                    before.differs_from = message.sequence
-                    dropped.add(place)
+                dropped.append(place)
         self.report.refused += len(dropped)
-        kept = [place for place in range(len(batch.lines)) if place not in dropped]
-        # Without the claimed ids: a changed text fails its signature, and would be told twice.
-        return Batch(
-            [batch.messages[at] for at in kept], [batch.lines[at] for at in kept], read=batch.read
-        )
+        for place in reversed(dropped):
+            del batch.messages[place], batch.lines[place]
+        batch.claimed = {}  # a changed text fails its signature, and would be told twice
+        return batch
+
+    def _compare(self, message: Candidate) -> None:
+        service, before = self._service, self._before
+        ours = service.store.log.at(message.author, message.sequence)
+        theirs = service.format.chain_text(message.data)
+        if ours is None or isinstance(theirs, Rejected):
+            return
+        if ours.key == theirs.key and before.differs_from == message.sequence:
+            before.differs_from = 0  # that log was fetched anew
+        elif ours.key != theirs.key and service.format.is_signed(theirs.author, theirs.data):
+            before.differs_from = message.sequence
 
     async def _save(self) -> None:
         log = self._service.store.log
         self._before.newest = next((each.key for each in log.before(log.last_no + 1, 1)), None)
-        if self._before is self._service.predecessor:
-            await self._before.save(self._service)
+        if self._is_own and time.monotonic() >= self._save_at:
+            self._save_at = time.monotonic() + SAVED_EVERY_S
+            await save_predecessors(self._service)
 
 
 def _mark(file: BinaryIO, end: int) -> str:

@@ -1,7 +1,7 @@
-"""The program that published with this key before, and what publishing has to wait for.
+"""The programs that published with this key before, and what publishing has to wait for.
 
-Its log may hold own messages that no peer has. So nothing is published while that program runs, or
-before its log was read to the end; if the log has changed since, the rest is read first.
+Their logs may hold own messages that no peer has. So nothing is published while such a program
+runs, or before its log was read to the end; if the log has changed since, the rest is read first.
 """
 
 import asyncio
@@ -18,16 +18,23 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.logs import log
 from lichen.node.moving.folder import log_stamps, without_server
 from lichen.store.blobs import has_javascript_log
+from lichen.store.errors import WrongNetwork
 from lichen.words import N_, Phrase
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-SETTING = "predecessor"
+SETTING = "predecessors"
+WAITING = N_(
+    "Nothing is published yet, also by programs: the imported folder could be an old copy, so "
+    "Lichen first asks two peers for your feed. If your key published only there, end the wait "
+    "with lichen allow-publishing."
+)
+"""Programs show an error without its hint, so the remedy is part of the text."""
 
 
 class Predecessor(msgspec.Struct):
-    """What is known of the old folder; a setting in ``local.db``."""
+    """What is known of an old folder; part of a setting in ``local.db``."""
 
     folder: str
     read_to: dict[str, tuple[int, str]] = {}
@@ -52,20 +59,23 @@ class Predecessor(msgspec.Struct):
         """Tell whether our log still has what was read."""
         return self.newest is None or service.store.log.get(self.newest) is not None
 
-    async def save(self, service: "Service", *, is_durable: bool = False) -> None:
-        """Write it down; only a durable write is waited for. Raises ApiError."""
-        written = service.store.local.set_setting(SETTING, to_json(self), is_durable=is_durable)
-        if is_durable:
-            with store_faults():
-                await asyncio.wrap_future(written)
+
+async def save_predecessors(service: "Service", *, is_durable: bool = False) -> None:
+    """Write them down; only a durable write is waited for. Raises ApiError."""
+    known = to_json([*service.predecessors.values()])
+    written = service.store.local.set_setting(SETTING, known, is_durable=is_durable)
+    if is_durable:
+        with store_faults():
+            await asyncio.wrap_future(written)
 
 
-def find_predecessor(service: "Service") -> Predecessor | None:
-    """Return the folder that was imported, or the own one if a JavaScript peer has used it."""
-    saved, directory = service.store.local.setting(SETTING), service.home.directory
-    if saved is not None:
-        return msgspec.convert(saved, Predecessor)
-    return Predecessor(str(directory.resolve())) if has_javascript_log(directory) else None
+def find_predecessors(service: "Service") -> dict[str, Predecessor]:
+    """Return by path the imported folders, and the own one if a JavaScript peer has used it."""
+    saved = service.store.local.setting(SETTING)
+    found = msgspec.convert(saved, list[Predecessor]) if saved else []
+    if has_javascript_log(service.home.directory):
+        found.insert(0, Predecessor(str(service.home.directory.resolve())))
+    return {each.folder: each for each in found}
 
 
 def owner_of(folder: Path) -> FeedId | None:
@@ -77,26 +87,53 @@ def owner_of(folder: Path) -> FeedId | None:
 
 def fork_warning(service: "Service") -> Phrase | None:
     """Return what a person must know before the first message; None afterwards."""
-    before = service.predecessor
-    if before is None or before.has_published or not has_javascript_log(Path(before.folder)):
-        return None
+    for before in service.predecessors.values():
+        if not before.has_published and has_javascript_log(Path(before.folder)):
+            return never_again(before.folder)
+    return None
+
+
+def never_again(folder: str) -> Phrase:
+    """Return the warning for a folder that has the own secret."""
     return N_(
         "Once you publish with Lichen, never start ssb-server or another SSB app on {path} again. "
         "It would lack your new messages and split (fork) your feed for good.",
-        path=before.folder,
+        path=folder,
     )
 
 
-async def catch_up(service: "Service", before: Predecessor) -> None:
-    """Return when every own message of the old folder is here. Raises ApiError."""
+async def note_published(service: "Service") -> None:
+    """End the warning."""
+    for before in service.predecessors.values():
+        if not before.has_published:
+            before.has_published = True
+            await save_predecessors(service)
+
+
+async def catch_up(service: "Service") -> None:
+    """Return when every own message of the old folders is here. Raises ApiError."""
+    for before in [*service.predecessors.values()]:
+        await _catch_up(service, before)
+    if words := fork_warning(service):
+        log.warning("first-message", words=str(words))
+
+
+async def _catch_up(service: "Service", before: Predecessor) -> None:
     folder, own = Path(before.folder), service.keyring.id
     async with service.alone(SETTING):
-        if not has_javascript_log(folder) or owner_of(folder) not in (own, None):
+        stamps, owner = log_stamps(folder), owner_of(folder)
+        is_closed = owner is None and not any(stamps.values())
+        if not stamps or is_closed or owner not in (own, None):
             return
         with without_server(folder), store_faults():
             if not before.is_read(service):
-                from lichen.node.moving.messages import Reading  # noqa: PLC0415 (rarely needed)
+                from lichen.node.moving.config import read_config  # noqa: PLC0415 (rarely needed)
+                from lichen.node.moving.messages import Reading  # noqa: PLC0415
 
+                try:
+                    read_config(folder).refuse_other(service.home.directory)
+                except WrongNetwork:
+                    return  # its messages must not reach this network
                 async for _ in Reading(service, before).read_folder():
                     pass
     if not before.differs_from and service.store.log.received(own) < before.own_sequence:
@@ -113,5 +150,3 @@ async def catch_up(service: "Service", before: Predecessor) -> None:
                 "flume and db2 away."
             ),
         )
-    if words := fork_warning(service):
-        log.warning("first-message", words=str(words))

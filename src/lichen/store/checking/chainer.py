@@ -21,9 +21,9 @@ import msgspec
 
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import Candidate, RawMessage
-from lichen.store.checking.process import BEGIN, LENGTH_BYTES, LINES, TEXTS
+from lichen.store.checking.process import BEGIN, LENGTH_BYTES, LINES, RECORDS, TEXTS
 from lichen.store.checking.signatures import cores
-from lichen.store.checking.work import Chained, chain_block, chain_texts
+from lichen.store.checking.work import Chained, chain_block, chain_records, chain_texts
 
 WORTH_MESSAGES = 64
 """Messages of a batch for which it is worth to ask: fewer are chained before an answer is back."""
@@ -96,6 +96,14 @@ class Chainer:
             if not self.is_ready:
                 return None
             return self._ask(LINES, block, lambda: chain_block(block, self._feed_format))
+
+    def chain_records(self, records: Sequence[bytes]) -> Future[Chained] | None:
+        """Do the same with records of ssb-db2."""
+        with self._changed:
+            if not self.is_ready:
+                return None
+            body = _write_texts(records)
+            return self._ask(RECORDS, body, lambda: chain_records(records, self._feed_format))
 
     def pass_on(
         self,

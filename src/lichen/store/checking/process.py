@@ -15,7 +15,7 @@ from typing import BinaryIO, Final
 import msgspec
 
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.store.checking.work import chain_block, chain_texts
+from lichen.store.checking.work import chain_block, chain_records, chain_texts
 
 BEGIN: Final = b"B"
 """The body is the HMAC key or empty, the answer empty."""
@@ -23,6 +23,8 @@ TEXTS: Final = b"T"
 """The body is a list of texts, the answer ``Chained``."""
 LINES: Final = b"L"
 """The body is a block of lines, the answer ``Chained``."""
+RECORDS: Final = b"R"
+"""The body is a list of records of ssb-db2, the answer ``Chained``."""
 LENGTH_BYTES: Final = 4
 
 _read_texts = msgspec.msgpack.Decoder(list[bytes]).decode
@@ -35,6 +37,7 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
     work: dict[bytes, Callable[[bytes], object]] = {
         TEXTS: lambda body: chain_texts(_read_texts(body), feed_format),
         LINES: lambda body: chain_block(body, feed_format),
+        RECORDS: lambda body: chain_records(_read_texts(body), feed_format),
     }
     while head := requests.read(LENGTH_BYTES):
         kind, body = requests.read(1), requests.read(int.from_bytes(head, "little"))

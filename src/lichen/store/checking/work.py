@@ -52,6 +52,14 @@ def chain_block(block: bytes, feed_format: FeedFormat) -> Chained:
     return Chained(messages, _verify_some(messages, feed_format, is_file=True), claimed)
 
 
+def chain_records(records: Sequence[bytes], feed_format: FeedFormat) -> Chained:
+    """Chain each record of ssb-db2. That is slow, so the writer checks signatures."""
+    from lichen.store.checking.bipf import message_text  # noqa: PLC0415 (rarely needed)
+
+    found = map(feed_format.chain_text, [*map(message_text, records)])
+    return Chained([each if isinstance(each, ChainedMessage) else None for each in found], [], {})
+
+
 def _verify_some(
     messages: Sequence[ChainedMessage | None], feed_format: FeedFormat, *, is_file: bool
 ) -> list[int]:

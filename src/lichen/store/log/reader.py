@@ -35,7 +35,7 @@ class Log:
 
     __slots__ = (
         "_ahead", "_clock", "_cuts", "_feed_nos", "_feeds", "_forked", "_last_no", "_marked",
-        "_readers", "_unaudited",
+        "_readers", "_unaudited", "earlier_ms",
     )  # fmt: skip
 
     def __init__(
@@ -51,6 +51,8 @@ class Log:
         self._cuts = 0
         self._last_no = 0
         self._ahead: tuple[Ahead, ...] = ()
+        self.earlier_ms: dict[tuple[FeedId, int], float] = {}
+        """By feed and sequence: when the owner's former program received what is being imported."""
         with self._readers.lend() as db:
             for number, feed, name, last in db.execute(
                 "SELECT feed_no, feed, format, (SELECT max(sequence) + 0"

@@ -9,12 +9,12 @@ is a place in the log.
 import math
 import time
 from bisect import bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 import msgspec
 
 RECEIVED_STEPS_PER_MS = 1000
-"""Receive times are whole numbers of such steps, and no two are the same: they order the log."""
+"""New receive times are whole numbers of such steps. No two are the same: they order the log."""
 
 
 class Ahead(msgspec.Struct, frozen=True, array_like=True):
@@ -59,6 +59,22 @@ def wall_clock_ms() -> float:
 def later(ms: float, steps: int) -> float:
     """Return the time so many steps after another."""
     return (round(ms * RECEIVED_STEPS_PER_MS) + steps) / RECEIVED_STEPS_PER_MS
+
+
+def kept_times(earlier: Iterable[float | None], last_ms: float, now_ms: float) -> Iterator[float]:
+    """Yield times of receipt for messages that another program received earlier, or not (None).
+
+    Programs continue after such a time, so it is kept exactly if it is after the last and not in
+    the future. Otherwise it becomes the next step, which leaves room for the times that follow.
+    """
+    for at_ms in earlier:
+        if at_ms is not None and last_ms < at_ms <= now_ms:
+            last_ms = at_ms
+        elif at_ms is not None and last_ms:
+            last_ms = later(last_ms, 1)
+        else:
+            last_ms = max(later(now_ms, 0), later(last_ms, 1))
+        yield last_ms
 
 
 def received_ms(ahead: Sequence[Ahead], number: int, noted_ms: float) -> float:

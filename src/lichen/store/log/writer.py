@@ -1,6 +1,6 @@
 """The write side of the log, for the writer thread: transactions, and the memory kept level."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
 import apsw
 
@@ -14,6 +14,7 @@ from lichen.store.log.stretches import Stretches, with_stretches, without
 from lichen.store.log.times import (
     RECEIVED_STEPS_PER_MS,
     encode_ahead,
+    kept_times,
     received_ms,
 )
 from lichen.store.schema import Schema, durable, immediate
@@ -132,16 +133,14 @@ class LogWriter:
             return
         log = self._log
         number = log._last_no
-        last_step = round(self._last_ms * RECEIVED_STEPS_PER_MS)
-        before = max(round(now_ms * RECEIVED_STEPS_PER_MS) - 1, last_step)
+        times = self._times(messages, now_ms)
         with durable(self._db) if is_durable else immediate(self._db):
             new_feeds = self._add_feeds(messages, forks)
             feed_nos = {**log._feed_nos, **new_feeds} if new_feeds else log._feed_nos
             rows: list[LogRow] = [
                 (
                     number + place, feed_nos[message.author], message.sequence,
-                    msg_key_bytes(message.key), (before + place) / RECEIVED_STEPS_PER_MS,
-                    message.data,
+                    msg_key_bytes(message.key), next(times), message.data,
                 )
                 for place, message in enumerate(messages, 1)
             ]  # fmt: skip
@@ -158,6 +157,14 @@ class LogWriter:
         # Before the clock: what it says then is never taken for audited.
         self._remember_stretches(stretches)
         self._remember(messages, forks, number + len(rows))
+
+    def _times(self, messages: Sequence[Kept], now_ms: float) -> Iterator[float]:
+        if earlier := self._log.earlier_ms:
+            known = [earlier.pop((each.author, each.sequence), None) for each in messages]
+            return kept_times(known, self._last_ms, now_ms)
+        last_step = round(self._last_ms * RECEIVED_STEPS_PER_MS)
+        first = max(round(now_ms * RECEIVED_STEPS_PER_MS), last_step + 1)
+        return (step / RECEIVED_STEPS_PER_MS for step in range(first, first + len(messages)))
 
     def is_ahead(self, now_ms: float) -> bool:
         """Tell whether the newest message was received well after now. From any thread."""

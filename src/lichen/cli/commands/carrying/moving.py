@@ -4,6 +4,7 @@ One key must have one log. So a folder in which Lichen already keeps data is use
 is never imported into a second data directory.
 """
 
+import os
 import shlex
 from pathlib import Path
 
@@ -18,10 +19,17 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
-from lichen.node.home import PORT_DEFAULT, Home, load_identity
-from lichen.node.moving.config import read_config
-from lichen.node.moving.folder import can_import, is_ssb_folder, usual_folder, without_server
-from lichen.node.moving.predecessor import fork_warning, owner_of
+from lichen.node.home import (
+    PORT_DEFAULT,
+    Home,
+    find_home,
+    load_identity,
+    make_private_directory,
+    write_secret,
+)
+from lichen.node.moving.config import read_config, served_folder
+from lichen.node.moving.folder import can_import, is_ssb_folder, without_server
+from lichen.node.moving.predecessor import WAITING, fork_warning, never_again, owner_of
 from lichen.node.moving.serving import refuse_other_server
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
@@ -36,19 +44,32 @@ async def move_in(session: Session, as_ssb_server: bool) -> tuple[Session, str |
     if as_ssb_server:
         session = await _prepare(session, folder)
     if can_import(folder):
-        await import_news(session, folder)
+        try:
+            await import_news(session, folder)
+        except ApiError as error:
+            if as_ssb_server or error.slug == Exit.LOCKED.slug:
+                raise
+            # Nobody asked for this import, and publishing has its own check.
+            words = _("{path} was not imported: {reason}")
+            warn_or_log(session.out, words.format(path=folder, reason=WORDS.tell(error.words)))
     return session, str(folder) if as_ssb_server else None
 
 
 def warn_at_start(out: Output, service: Service) -> None:
     """Say what somebody who comes from ssb-server has to know."""
-    if warning := fork_warning(service):
+    served, home = service.settings.ssb_folder, service.home
+    first = fork_warning(service)
+    # A served folder has the secret, also if ssb-server never ran there.
+    if warning := first or (served and never_again(served)):
         warn_or_log(out, WORDS.tell(warning))
     if service.shell.is_guarded:
-        warn_or_log(out, _("Publishing waits until two peers have been asked for this feed."))
-        out.warning(_("Connect to peers that know you, or: lichen allow-publishing"))
-    if service.settings.ssb_folder and service.doors:
-        folder = Path(service.settings.ssb_folder)
+        words = _("Publishing waits until two peers have been asked for this feed.")
+        warn_or_log(out, WORDS.tell(WAITING) if first else words)
+        if first and home != find_home():
+            command = shlex.join(["lichen", "allow-publishing", "--home", str(home.directory)])
+            out.warning(f"  {command}")
+    if served and service.doors:
+        folder = Path(served)
         port = read_config(folder).listening.get("port", PORT_DEFAULT)
         if port != service.doors.port:
             words = _("Programs will try port {port}. Set the port of this peer in {path}.")
@@ -57,13 +78,39 @@ def warn_at_start(out: Output, service: Service) -> None:
 
 def _find_folder(session: Session) -> tuple[Session, Path]:
     home = session.home.directory
-    folder = home if is_ssb_folder(home) else usual_folder()
-    is_usual = home == platformdirs.user_data_path("lichen")
-    if is_usual and (folder / LOG_FILE).exists() and owner_of(home) != owner_of(folder):
+    folder = home if is_ssb_folder(home) else served_folder()
+    usual, owner = platformdirs.user_data_path("lichen"), owner_of(folder)
+    if not _has_log(home) and _has_log(usual) and owner and owner_of(usual) == owner:
+        raise _kept_in(usual, _start_in(usual))
+    if home == usual and _has_log(folder) and owner_of(home) != owner:
+        folder = folder.resolve()
         words = _("Lichen already keeps its data in {path}.").format(path=folder)
         session.out.warning(f"{words} {_('Other commands need that folder as --home.')}")
         session = Session(session.out, session.given(Home(folder)) | {"home": folder})
     return Session(session.out, {**read_config(folder).listening, **_all(session)}), folder
+
+
+def _has_log(folder: Path) -> bool:
+    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False if it is closed to us)
+
+
+def _start_in(home: Path) -> str:
+    return f"lichen start --home {shlex.quote(str(home.resolve()))} --as-ssb-server"
+
+
+def _kept_in(home: Path, command: str) -> ApiError:
+    return ApiError(
+        Exit.REFUSED.slug,
+        _("Lichen already keeps its data in {path}.").format(path=home),
+        _("Run: {command}").format(command=command),
+    )
+
+
+def _refuse_second_log(home: Path, folder: Path) -> None:
+    if _has_log(folder) and folder.resolve() != home.resolve():
+        # A backup must not be started as it is: it lacks the newest own messages.
+        command = _start_in(folder) if is_ssb_folder(folder) else "lichen restore --help"
+        raise _kept_in(folder, command)
 
 
 def _all(session: Session) -> dict[str, object]:
@@ -72,33 +119,31 @@ def _all(session: Session) -> dict[str, object]:
 
 async def _prepare(session: Session, folder: Path) -> Session:
     """Take the secret of a folder, and return a session in its network. Raises ApiError."""
-    log = folder / LOG_FILE
-    if log.exists() and log.resolve() != (session.home.directory / LOG_FILE).resolve():
-        start = f"lichen start --home {shlex.quote(str(folder))} --as-ssb-server"
-        # A backup must not be started as it is: it lacks the newest own messages.
-        command = start if is_ssb_folder(folder) else "lichen restore --help"
-        raise ApiError(
-            Exit.REFUSED.slug,
-            _("Lichen already keeps its data in {path}.").format(path=folder),
-            _("Run: {command}").format(command=command),
-        )
+    _refuse_second_log(session.home.directory, folder)
     caps, secret = read_config(folder).caps, Home(folder).secret
     session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
     with without_server(folder):
-        if secret.exists():
-            theirs, ours = read_secret(secret), load_identity(session.home)
+        if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
+            theirs, ours = read_secret(secret, must_be_private=False), load_identity(session.home)
             if ours is None or ours.id != theirs.id:
-                await take_identity(session, theirs)
+                if ours or _has_log(session.home.directory):
+                    await take_identity(session, theirs)
+                else:  # nothing can refuse it, so the folder need not be opened twice
+                    make_private_directory(session.home.directory)
+                    write_secret(session.home, theirs)
                 session.out.words(f"{_('You are')} {theirs.id}")
+                if secret.stat().st_mode & 0o077:
+                    session.out.warning(_("{path} can be read by other users.").format(path=secret))
     return session
 
 
 async def prepare_import(session: Session, folder: Path) -> Session:
     """Take the secret of a folder, and save where its server listened. Raises ApiError."""
     if not can_import(folder):
+        named = read_config(folder).path
         raise usage_error(
             _("{path} has no file secret, flume/log.offset or db2/log.bipf.").format(path=folder),
-            "lichen import ~/.ssb",
+            f"lichen import {shlex.quote(named) if named else '~/.ssb'}",
         )
     session = await _prepare(session, folder)
     if Home(folder).secret.exists():

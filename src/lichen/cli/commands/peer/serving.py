@@ -137,7 +137,7 @@ async def _pour(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
-    if service.predecessor or service.settings.ssb_folder:
+    if service.predecessors or service.settings.ssb_folder:
         from lichen.cli.commands.carrying.moving import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
