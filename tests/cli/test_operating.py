@@ -1,5 +1,6 @@
 """``service``, ``health`` and ``token``. Scripts take the place of systemctl and journalctl."""
 
+import asyncio
 import os
 import plistlib
 import shlex
@@ -11,6 +12,8 @@ from typing import Any
 import pytest
 
 from lichen.cli.commands.operating import managers
+from lichen.cli.output import Output
+from lichen.cli.session import Session
 
 SYSTEMCTL = """#!/bin/sh
 case $2 in
@@ -79,6 +82,11 @@ def test_the_command_of_the_unit_reports_to_systemd(
                 assert [manager.recv(99) for _ in range(3)] == [b"READY=1", *[b"WATCHDOG=1"] * 2]
                 assert lichen("health", "--ready", *home).out == "ok\n"
                 assert lichen("service", "install", *home).code == 11
+                config = Path(home[1], "config.toml")
+                config.write_text("hops = 1\n")
+                program = Session(Output(is_json=False), {"home": home[1]})
+                asyncio.run(program.call("lichen.setHops", 3))
+                assert config.read_text() == "hops = 3\n", "the next start keeps the change"
             finally:
                 peer.terminate()
         assert peer.returncode == 0

@@ -7,11 +7,14 @@ from lichen.node.running import Face, Run
 
 
 class EmbeddedRun(Run):
-    """A run that leaves the signals to its program."""
+    """A run that leaves signals and the service manager to its program."""
 
     def end(self) -> None:
         """Ask the peer to close."""
         self._end()
+
+    def _on_serving(self) -> None:
+        return
 
     def _on_signals(self) -> None:
         return

@@ -79,7 +79,7 @@ class Run(msgspec.Struct):
                 if self.on_ready is not None:
                     self.on_ready(service)
                 async with at_work(service), self.face(service):
-                    notify_ready()
+                    self._on_serving()
                     await service.run_until_stopped()
         finally:
             await service.close()
@@ -115,6 +115,9 @@ class Run(msgspec.Struct):
             if self._ended.is_set():
                 return False
         return not self._ended.is_set()
+
+    def _on_serving(self) -> None:
+        notify_ready()
 
     def _on_signals(self) -> None:
         """Hear what asks to end; it counts also while one peer is closed and the next not open."""

@@ -127,7 +127,6 @@ class Service:
         Raises ApiError in words: locked by another process, wrong network key, damaged secret,
         unreadable or newer data.
         """
-        os.umask(0o077)
         make_private_directory(self.home.directory)
         with store_faults(), ExitStack() as opened:
             self.store = self._open_store()

@@ -60,7 +60,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
 
         session, folder = asyncio.run(move_in(session, as_ssb_server))
     given = session.given()
-    run = _Run(session.out, cast("int | None", given.get("web_port")), is_opened=is_opened)
+    run = _Run(session, cast("int | None", given.get("web_port")), is_opened=is_opened)
     apps = all_apps()
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
@@ -83,15 +83,17 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
 class _Run:
     """One run of the command; its peer may step aside in between, and be another one afterwards."""
 
-    def __init__(self, out: Output, web_port: int | None, *, is_opened: bool) -> None:
-        self.hearing = Hearing(out)
-        self._out = out
+    def __init__(self, session: Session, web_port: int | None, *, is_opened: bool) -> None:
+        self.hearing = Hearing(session.out)
+        self._out = session.out
+        self._keep_choice = session.keep_choice
         self._web_port = web_port
         self._is_opened = is_opened
         self._telling: list[asyncio.Task[None]] = []
 
     def ready(self, service: "Service") -> None:
-        """Begin to tell what the peer hears."""
+        """Begin to tell what the peer hears, and to keep the config file up to date."""
+        service.store.local.on_setting = self._keep_choice
         for task in self._telling:
             task.cancel()
         self._telling = [asyncio.get_running_loop().create_task(self._tell(service))]
