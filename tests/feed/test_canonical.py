@@ -200,6 +200,11 @@ def test_index_keys_are_seen(data: bytes, may_have: bool) -> None:
     assert has_index_keys(data) is may_have
 
 
+def test_an_unclosed_string_is_read_once() -> None:
+    with pytest.raises(JsonError, match="Unterminated"):  # a second reading would count brackets
+        canonicalize_exactly(b'"' + b'[\\"' * 1_000)
+
+
 def test_deep_nesting_is_a_json_error_on_both_ways() -> None:
     for opening, closing in ((b"[", b"]"), (b'{"a":', b"}")):
         deepest = opening * NESTING_MAX + b"0" + closing * NESTING_MAX

@@ -31,7 +31,8 @@ NESTING_MAX = 128
 _INTEGER_MAX = 2**53 - 1
 _ARRAY_INDEX_MAX = 2**32 - 2
 
-_BRACKETS_OR_STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"|[\[\]{}]', re.DOTALL)
+_BRACKETS_OR_STRING = re.compile(r'"(?:[^"\\]++|\\.)*+"?|[\[\]{}]', re.DOTALL)
+"""An unclosed string matches too, or it would be read again from each quote in it."""
 _DEPTH_STEPS = {"[": 1, "{": 1, "]": -1, "}": -1}
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _match_array_index = re.compile(r"(?:0|[1-9][0-9]{0,9})", re.ASCII).fullmatch
