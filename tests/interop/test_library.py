@@ -13,6 +13,7 @@ from lichen import Peer, connect
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.feed.refs import blob_id_from_bytes, msg_id_from_bytes
 from lichen.library import CallError, Client, MissingMethodError, NotFoundError, blocking
+from lichen.library.values import parse_message
 
 POST = {"type": "post", "text": "Grüße 🌿"}
 
@@ -33,6 +34,9 @@ async def use_messages(ssb: Client) -> None:
         assert [message.key async for message in stream] == expected
     async with ssb.messages("post", after_ms=root.received_ms, live=True) as live:
         assert (await anext(live)).key == keys[1]
+        assert (await ssb.publish(POST)).key == (await anext(live)).key
+    async with ssb.feed(own, after=3, live=True) as live:
+        assert (await anext(live)).sequence == 4
         assert (await ssb.publish(POST)).key == (await anext(live)).key
     key = (await ssb.publish({**POST, "recps": [own]})).key
     sealed, opened = await ssb.get(key), await ssb.get(key, private=True)
@@ -76,6 +80,13 @@ def test_ssb_server(tmp_path: Path) -> None:
         (folder / "socket").unlink()  # now by TCP
         async with connect(folder) as ssb, Peer(tmp_path / "lichen") as peer:
             await use_the_rest(ssb)
+            unfollowed = await peer.publish({"type": "note"})
+            await ssb.call("add", unfollowed.value)
+            assert [each.key async for each in ssb.feed(peer.id)] == [unfollowed.key]
+            own, last = await ssb.whoami(), await ssb.publish(POST)
+            asked = {"id": own, "seq": last.sequence + 1, "live": True, "keys": False}
+            async with ssb.source("createHistoryStream", asked) as bare:  # as other keys get it
+                assert (await ssb.publish(POST)).key == parse_message(await anext(bare)).key
             await peer.follow(await ssb.whoami())
             await ssb.dial(peer.address)
             assert (await anext(peer.messages("post", live=True))).content == POST

@@ -141,6 +141,13 @@ async def test_what_is_no_message_is_an_error(server: Server, body: bytes) -> No
         await task
 
 
+async def test_odd_timestamp_does_not_end_a_stream(server: Server) -> None:
+    task, call = await server.asked(anext(server.client.messages()))
+    value = b'{"author":"@","sequence":2,"previous":"%","timestamp":"noon","content":{}}'
+    server.say(SendItems(call, BodyType.JSON, [b'{"key":"","value":%b}' % value]))
+    assert (await task).claimed_ms == 0
+
+
 @pytest.mark.parametrize(("most", "words"), [(3, "larger"), (9, "other bytes")])
 async def test_wrong_blob_is_refused(server: Server, most: int, words: str) -> None:
     blob = blob_id_from_bytes(bytes(32))
@@ -153,9 +160,17 @@ async def test_wrong_blob_is_refused(server: Server, most: int, words: str) -> N
 
 
 async def test_wrong_arguments_are_not_sent(server: Server) -> None:
-    for value in (math.nan, b"bytes", {1}, "x" * (1 << 20)):
+    for value in (math.nan, b"bytes", {1}, 2**53 + 1, [-(2**53) - 1], "x" * (1 << 20)):
         with pytest.raises((TypeError, ValueError)):
             await server.client.publish({"type": "post", "value": value})
+    for recps in (None, "", ()):
+        content = {"type": "post", "recps": recps}
+        for publishing in (server.client.publish(content), server.client.publish_many([content])):
+            with pytest.raises(ValueError, match="recps"):
+                await publishing
+    closed = server.client.source("never")
+    closed.close()
+    assert await closed.collect() == []
     server.say(OpenCall(1, ("blobs", "createWants"), b"[]", CallKind.SOURCE))
     assert "not in list of allowed methods" in (await server.heard.get()).error
 

@@ -39,6 +39,16 @@ async def test_every_way_leads_to_the_peer(tmp_path: Path) -> None:
             await connect(peer.address, secret=tmp_path / "none").__aenter__()
     with pytest.raises(library.ConnectError, match="No server is running"):
         await connect(tmp_path).__aenter__()
+    with pytest.raises(ValueError, match="empty"):
+        await connect("").__aenter__()
+
+
+async def test_key_of_another_server_gets_no_second_log(tmp_path: Path) -> None:
+    for name in ("secret", "config"):
+        (tmp_path / name).touch()
+    with pytest.raises(library.StartError, match="fork"):
+        await Peer(tmp_path).__aenter__()
+    assert not (tmp_path / "log.db").exists()
 
 
 async def test_folder_is_held_for_the_block_only(tmp_path: Path) -> None:
@@ -65,7 +75,9 @@ async def test_process_stays_as_it_was(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     handler, umask = signal.getsignal(signal.SIGTERM), os.umask(0o022)
-    async with Peer(tmp_path):
+    async with Peer(tmp_path / "peer") as peer:
+        await peer.add_blob(b"bytes")
+        assert [str(each) for each in tmp_path.rglob("*") if each.stat().st_mode & 0o077] == []  # noqa: ASYNC240
         log.warning("trouble", count=2)
         assert signal.getsignal(signal.SIGTERM) == handler
     assert capsys.readouterr().out == ""
@@ -73,7 +85,7 @@ async def test_process_stays_as_it_was(
     assert os.umask(umask) == 0o022
 
 
-def test_blocking_peer(tmp_path: Path) -> None:
+def test_blocking_peer(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     before = set(threading.enumerate())
     with blocking.open_peer(tmp_path) as peer:
         keys = peer.publish_many([POST, POST])
@@ -82,6 +94,13 @@ def test_blocking_peer(tmp_path: Path) -> None:
         assert next(live).key == keys[0]
         with pytest.raises(library.MissingMethodError):
             peer.call("none")
+        assert peer.address.startswith("net:127.0.0.1:")
+        with pytest.raises(RuntimeError, match="asynchronous"):
+            peer.run(lambda inner: inner.follow(peer.whoami()))
+        with monkeypatch.context() as forked:
+            forked.setattr(peer, "_pid", 0)
+            with pytest.raises(library.DisconnectedError, match="another process"):
+                peer.whoami()
     with pytest.raises(library.DisconnectedError):
         next(live)
     with pytest.raises(library.ConnectError):

@@ -1,6 +1,7 @@
 """The library without ``async``: the same methods, run by an event loop in a thread of its own."""
 
 import asyncio
+import os
 import threading
 from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import CancelledError, Future
@@ -54,6 +55,14 @@ class Client:
         self._loop = loop
         self._lock = threading.Lock()
         self._is_closed = False
+        self._pid, self._thread = os.getpid(), threading.current_thread()
+
+    @property
+    def address(self) -> str:
+        """Return the multiserver address at which the peer of ``open_peer`` listens."""
+        if isinstance(self._inner, library.Peer):
+            return self._inner.address
+        raise AttributeError("Only the client of open_peer has an address.")
 
     def run(self, work: Callable[[library.Client], Awaitable[T]]) -> T:
         """Run an ``async`` function with the asynchronous client, and return its result."""
@@ -61,6 +70,10 @@ class Client:
         async def perform() -> T:
             return await work(self._inner)
 
+        if os.getpid() != self._pid:  # a forked process lacks the thread of the loop
+            raise DisconnectedError("The connection belongs to another process. Connect again.")
+        if threading.current_thread() is self._thread:
+            raise RuntimeError("Within run(), use the asynchronous client that it gives.")
         with self._lock:  # work that reaches a stopped loop would be waited for without end
             if self._is_closed:
                 raise DisconnectedError(_CLOSED)

@@ -2,7 +2,7 @@
 
 import asyncio
 import math
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from hashlib import sha256
 
@@ -11,6 +11,7 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_id_from_bytes, parse_blob_id, parse_feed_id, parse_msg_id
 from lichen.library.calls import Calls
+from lichen.library.channel import Call
 from lichen.library.errors import AnswerError, CallTimeoutError, MissingMethodError
 from lichen.library.streams import Stream
 from lichen.library.values import Item, Message, convert, parse_message
@@ -26,6 +27,14 @@ STORED_POLL_S = 0.02
 
 def _id_of(data: bytes | bytearray) -> BlobId:
     return blob_id_from_bytes(sha256(data).digest())
+
+
+def _checked(content: Mapping[str, object]) -> Mapping[str, object]:
+    if not isinstance(content, Mapping):
+        raise TypeError('A content is a mapping, such as {"type": "post", "text": "Hello"}.')
+    if not content.get("recps", True):  # with None, servers publish it in the clear
+        raise ValueError("recps names nobody. Leave it out to publish for everybody.")
+    return content
 
 
 class _Who(msgspec.Struct):
@@ -58,11 +67,11 @@ class Client(Calls):
 
     async def publish(self, content: Mapping[str, object]) -> Message:
         """Publish in the server's feed. The server encrypts a content that has ``recps``."""
-        return parse_message(await self.call("publish", content))
+        return parse_message(await self.call("publish", _checked(content)))
 
     async def publish_many(self, contents: Iterable[Mapping[str, object]]) -> list[MsgId]:
         """Publish in order. Lichen stores all or none; other servers get one after the other."""
-        batch = list(contents)
+        batch = [_checked(content) for content in contents]
         try:
             made = await self.call_as(list[_Published], "lichen.publishMany", batch)
         except MissingMethodError:
@@ -99,20 +108,23 @@ class Client(Calls):
     ) -> Stream[Message]:
         """Stream all messages, or those of a type, in the order of ``received_ms``."""
         name = "createLogStream" if type is None else "messagesByType"
-        return self._messages(
-            name, after_ms, type=type, limit=limit, reverse=reverse, live=live, private=private
-        )
+        call = (name, {"type": type, "gt": after_ms, "private": private})
+        return self._messages([call], after_ms, limit=limit, reverse=reverse, live=live)
 
     def feed(
         self, author: str, *, after: int = 0, limit: int | None = None, live: bool = False
     ) -> Stream[Message]:
         """Stream a feed in order, after a sequence. Servers offer this to other keys too."""
         feed = parse_feed_id(author)
-        return self._messages("createHistoryStream", id=feed, seq=after + 1, limit=limit, live=live)
+        # ssb-server's history stream leaves out stored feeds that it does not replicate.
+        calls = [("createUserStream", {"gt": after}), ("createHistoryStream", {"seq": after + 1})]
+        return self._messages(calls, id=feed, limit=limit, live=live)
 
     def links(self, target: str, *, rel: str | None = None, live: bool = False) -> Stream[Message]:
         """Stream the messages that link to an id, once for each link; ``rel``: in that member."""
-        return self._messages("links", dest=target, rel=rel, live=live, values=True)
+        if not target:  # it would mean all links
+            raise ValueError("target must not be empty.")
+        return self._messages([("links", {"dest": target, "rel": rel, "values": True})], live=live)
 
     async def add_blob(self, data: bytes) -> BlobId:
         """Store bytes as a blob, and return its id once the server has it."""
@@ -167,8 +179,17 @@ class Client(Calls):
         return [("blobs.get", blob)]
 
     def _messages(
-        self, name: str, after_ms: float | None = None, **options: object
+        self,
+        calls: Sequence[tuple[str, Mapping[str, object]]],
+        after_ms: float | None = None,
+        **options: object,
     ) -> Stream[Message]:
+        """Stream from the first of one or two calls that the server offers."""
+
+        def later(name: str, its: Mapping[str, object]) -> Callable[[], Call]:
+            given = {key: value for key, value in {**its, **options}.items() if value is not None}
+            return self._later(name, CallKind.SOURCE, (given | {"keys": True, "old": True},))
+
         def skips(item: Item) -> bool:
             if item == {"sync": True}:
                 return True
@@ -178,10 +199,8 @@ class Client(Calls):
                 after_ms is not None and isinstance(received, int | float) and received <= after_ms
             )
 
-        options |= {"gt": after_ms, "keys": True, "old": True}
-        given = {key: value for key, value in options.items() if value is not None}
-        if given["live"] and ("limit" in given or given.get("reverse")):
+        if options["live"] and (options.get("limit") is not None or options.get("reverse")):
             raise ValueError("A live stream has neither limit nor reverse; leave its loop instead.")
-        start = self._later(name, CallKind.SOURCE, (given,))
+        start, *instead = (later(*call) for call in calls)
         timeout_s = math.inf if options["live"] else self.timeout_s
-        return Stream(start, parse_message, timeout_s, skips)
+        return Stream(start, parse_message, timeout_s, skips, *instead)

@@ -53,6 +53,8 @@ async def connect(
     default the folder of the command ``lichen``. For an address, ``secret`` is the file of the key
     to connect with; without it the client is a stranger with a new key.
     """
+    if where == "":  # from an unset variable; the program would act as its user
+        raise ValueError("where must not be empty. Leave it out for the usual folder.")
     key = parse_key(network_key, "network_key")
     text = clean_pasted(where) if isinstance(where, str) else ""
     try:

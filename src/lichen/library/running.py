@@ -1,9 +1,14 @@
 """The run of an embedded peer. This module imports the store and the apps; no other here does."""
 
+import os
+
 from lichen.apps import load_apps
+from lichen.library.errors import StartError
 from lichen.node.home import Home
 from lichen.node.logs import log
+from lichen.node.moving.folder import is_ssb_folder
 from lichen.node.running import Face, Run
+from lichen.store.binding import LOG_FILE
 
 
 class EmbeddedRun(Run):
@@ -25,6 +30,13 @@ class EmbeddedRun(Run):
 
 
 def embedded_run(home: Home, face: Face) -> EmbeddedRun:
-    """Prepare a run with all apps, so that the folder is like any other. Raises ApiError."""
+    """Prepare a run with all apps, as in any other folder. Raises ApiError or StartError."""
+    folder, exists = home.directory, os.path.exists  # False if the folder is closed to us
+    if exists(home.secret) and not exists(folder / LOG_FILE) and is_ssb_folder(folder):
+        raise StartError(
+            f"{folder} is the folder of another SSB server. A second log for its key would fork "
+            "the feed. Use connect(), or move it with `lichen import`.",
+            "refused",
+        )
     log.to_logging()
     return EmbeddedRun(home, load_apps(), lambda _notice: None, None, face, lambda _words: None)

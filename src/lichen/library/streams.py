@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 from typing import Generic, Self
 
 from lichen.library.channel import Call
-from lichen.library.errors import CallError
+from lichen.library.errors import CallError, MissingMethodError
 from lichen.library.values import Item, T
 
 
@@ -12,6 +12,7 @@ class Stream(Generic[T]):
     """The items of a call, which starts at the first use and can be read once.
 
     Leaving ``async with`` ends the call. Without such a block, leaving ``async for`` does.
+    ``instead`` starts another call if the server lacks the first.
     """
 
     def __init__(
@@ -20,12 +21,15 @@ class Stream(Generic[T]):
         parse: Callable[[Item], T],
         timeout_s: float,
         skips: Callable[[Item], bool] = lambda _item: False,
+        instead: Callable[[], Call] | None = None,
     ) -> None:
         self._start = start
         self._parse = parse
         self._timeout_s = timeout_s
         self._skips = skips
+        self._instead = instead
         self._call: Call | None = None
+        self._is_closed = False
         self._is_in_block = False
 
     async def __aenter__(self) -> Self:
@@ -40,9 +44,8 @@ class Stream(Generic[T]):
         return self._items()
 
     async def __anext__(self) -> T:
-        call = self._started()
-        while await call.has_item(self._timeout_s):
-            item = call.take()
+        while not self._is_closed and await self._has_item():
+            item = self._started().take()
             if not self._skips(item):
                 return self._parse(item)
         raise StopAsyncIteration
@@ -53,6 +56,7 @@ class Stream(Generic[T]):
 
     def close(self) -> None:
         """End the call. A task that is reading sees a normal end."""
+        self._is_closed = True
         if self._call is not None:
             self._call.close()
 
@@ -60,6 +64,15 @@ class Stream(Generic[T]):
         if self._call is None:
             self._call = self._start()
         return self._call
+
+    async def _has_item(self) -> bool:
+        try:
+            return await self._started().has_item(self._timeout_s)
+        except MissingMethodError:
+            if self._instead is None or self._is_closed:
+                raise
+        self._call, self._instead = self._instead(), None
+        return await self._has_item()
 
     async def _items(self) -> AsyncIterator[T]:
         try:
@@ -77,5 +90,5 @@ class Duplex(Stream[Item]):
 
     async def send(self, item: object) -> None:
         """Send bytes or a JSON value; waits while the server does not read."""
-        if not await self._started().send(item, self._timeout_s):
+        if self._is_closed or not await self._started().send(item, self._timeout_s):
             raise CallError("The stream has ended.")

@@ -1,13 +1,16 @@
 """Python values to and from the bodies of muxrpc frames."""
 
 import json
+import re
 from collections.abc import Mapping
 from typing import Any, TypeVar
 
 import msgspec
 
-from lichen.feed.canonical import JsonError, JsonValue
+from lichen.feed.canonical import JsonError, JsonValue, encode_indented, encode_number
+from lichen.feed.formats.classic_rules import measure
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import msg_id_from_bytes
 from lichen.library.errors import AnswerError
 from lichen.node.api.calling import decode_item
 from lichen.wire.events import BodyType
@@ -16,6 +19,8 @@ from lichen.wire.limits import FRAME_BYTES_MAX
 Item = JsonValue | bytes
 """An answer, or an item of a stream, as the server sent it."""
 T = TypeVar("T")
+
+_search_long_number = re.compile(r"[:,\[]-?[0-9]{16}").search
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -26,7 +31,7 @@ class Message(msgspec.Struct, frozen=True):
     sequence: int
     previous: MsgId | None
     claimed_ms: float
-    """The time that the author gives; it can be wrong."""
+    """The time that the author gives; it can be wrong, and is 0 if it is no number."""
     received_ms: float | None
     """When the server stored it; None if the server does not say."""
     content: Mapping[str, JsonValue]
@@ -58,14 +63,17 @@ class _Value(msgspec.Struct):
     author: FeedId
     sequence: int
     previous: MsgId | None
-    timestamp: float
+    timestamp: Any  # ssb-validate checks its type only in the first message of a feed
     content: Any
     private: bool = False
     meta: dict[str, Any] | None = None
 
 
 def parse_message(item: Item) -> Message:
-    """Read ``{key, value, timestamp}``. Raises AnswerError."""
+    """Read ``{key, value, timestamp}``, or a value alone. Raises AnswerError."""
+    if isinstance(item, dict) and "signature" in item:  # ssb-replicate sends live messages so
+        _, digest = measure(encode_indented(item).encode())
+        item = {"key": msg_id_from_bytes(digest), "value": item}
     envelope = convert(item, _Envelope)
     value = convert(envelope.value, _Value)
     is_open = isinstance(value.content, dict)
@@ -74,7 +82,7 @@ def parse_message(item: Item) -> Message:
         value.author,
         value.sequence,
         value.previous,
-        value.timestamp,
+        value.timestamp if isinstance(value.timestamp, int | float) else 0,
         envelope.timestamp,
         value.content if is_open else {},
         not is_open or value.private or bool(value.meta and value.meta.get("private")),
@@ -103,7 +111,14 @@ def encode_json(value: object) -> bytes:
     text = json.dumps(
         value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain
     )
+    if _search_long_number(text):
+        json.loads(text, parse_int=_refuse_rounding)
     return text.encode("utf-8", "backslashreplace")  # a lone surrogate becomes its JSON escape
+
+
+def _refuse_rounding(digits: str) -> None:
+    if encode_number(int(digits)) != digits:
+        raise ValueError("Servers round integers beyond 2**53. Send this one as a string.")
 
 
 def _plain(value: object) -> object:
