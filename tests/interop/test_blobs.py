@@ -39,6 +39,9 @@ def test_pictures_are_fetched_both_ways(make_peer: MakePeer, kind: str, dialler:
     ours = lichen.add_blob(PICTURE[1:])
     assert ours == blob_of(PICTURE[1:])
     fetch(other, ours, PICTURE[1:])
+    for source, reader in ((other, lichen), (lichen, other)):
+        whole_parts = random.Random(source.feed).randbytes(1 << 17)  # ssb-blobs adds an empty frame
+        fetch(reader, source.add_blob(whole_parts), whole_parts)
     later = other.add_blob(SMALL)
     fetch(lichen, later, SMALL)
     assert lichen.call("status")["network"]["blob_faults"] == 0

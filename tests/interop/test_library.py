@@ -100,10 +100,10 @@ def test_ssb_server(tmp_path: Path) -> None:
 def test_stranger_reads_from_ssb_db2(make_peer: MakePeer) -> None:
     server = make_peer("modern")
     server.publish(POST)
-    blob = server.add_blob(b"bytes")
+    blob = server.add_blob(bytes(1 << 16))
     with blocking.connect(server.address) as ssb:
         assert next(ssb.feed(server.feed)).content == POST
         assert ssb.has_blob(blob)
-        assert ssb.get_blob(blob) == b"bytes"
+        assert ssb.get_blob(blob) == bytes(1 << 16)
         with pytest.raises(MissingMethodError):
             ssb.publish(POST)

@@ -152,8 +152,6 @@ async def test_odd_timestamp_does_not_end_a_stream(server: Server) -> None:
 async def test_wrong_blob_is_refused(server: Server, most: int, words: str) -> None:
     blob = blob_id_from_bytes(bytes(32))
     task, call = await server.asked(server.client.get_blob(blob, bytes_max=most))
-    server.say(Answer(call, BodyType.JSON, b"2"))  # its size
-    call = (await server.heard.get()).call
     server.say(SendItems(call, BodyType.BINARY, [b"wrong"]), EndCall(call))
     with pytest.raises(library.AnswerError, match=words):
         await task

@@ -110,7 +110,12 @@ def test_the_fourth_body_type_is_refused() -> None:
     assert reader.fault.reason == "frame-body-type"
 
 
-@pytest.mark.parametrize("flags", [1, STREAM, STREAM | END | 2, 255])
+def test_an_empty_item_is_skipped() -> None:
+    data = pack_header(STREAM, 0, 5) + pack_header(STREAM, 1, 5) + b"x"
+    assert FrameReader().receive_data(data) == [Frame(STREAM, 5, b"x")]
+
+
+@pytest.mark.parametrize("flags", [1, STREAM | END | 2, 255])
 def test_a_frame_without_body_is_the_goodbye(flags: int) -> None:
     reader = FrameReader()
     assert reader.receive_data(pack_header(flags, 0, 5)) == []

@@ -3,7 +3,6 @@
 import asyncio
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
 from hashlib import sha256
 
 import msgspec
@@ -154,29 +153,16 @@ class Client(Calls):
     async def get_blob(self, blob: str, *, bytes_max: int = BLOB_BYTES_MAX) -> bytes:
         """Return the bytes of a blob, checked against its id. Raises NotFoundError."""
         data = bytearray()
-        for name, asked in await self._blob_calls(parse_blob_id(blob)):
-            async with self.source(name, asked, timeout_s=self.timeout_s) as parts:
-                async for part in parts:
-                    data += convert(part, bytes)
-                    if len(data) > bytes_max:
-                        raise AnswerError(f"{blob} is larger than bytes_max ({bytes_max}).")
+        if parse_blob_id(blob) == _id_of(b""):  # JavaScript servers cannot give it
+            return b""
+        async with self.source("blobs.get", blob, timeout_s=self.timeout_s) as parts:
+            async for part in parts:
+                data += convert(part, bytes)
+                if len(data) > bytes_max:
+                    raise AnswerError(f"{blob} is larger than bytes_max ({bytes_max}).")
         if _id_of(data) != blob:
             raise AnswerError(f"The server sent other bytes than those of {blob}.")
         return bytes(data)
-
-    async def _blob_calls(self, blob: BlobId) -> list[tuple[str, object]]:
-        """Return the calls that give the bytes of a blob.
-
-        After a whole number of parts ssb-blobs sends an empty frame, which ends the connection.
-        """
-        if blob == _id_of(b""):
-            return []
-        with suppress(MissingMethodError):
-            size = await self.call("blobs.size", blob)
-            if isinstance(size, int) and size % BLOB_PART_BYTES == 0:
-                spans = ({"start": 0, "end": 1}, {"start": 1, "end": size + 1})
-                return [("blobs.getSlice", {"hash": blob, **span}) for span in spans]
-        return [("blobs.get", blob)]
 
     def _messages(
         self,

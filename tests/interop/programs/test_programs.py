@@ -116,7 +116,9 @@ def test_command_line_of_ssb_server(account: Account, client: Client) -> None:
     assert client.call("get", published["key"])["content"]["text"] == "From the shell"
     assert items("feed", "--reverse", "--limit", "1")[0]["key"] == published["key"]
     assert [each["key"] for each in items("links", "--source", FRIEND, "--rel", "vote")] == [VOTE]
-    text = "A line of a file\n" * 10_000
+    # After a multiple of 64 KiB it sends an empty frame, which ssb-server takes as a goodbye.
+    is_lichen = "lichen" in client.call("manifest")
+    text = "Sixteen letters\n" * (8192 if is_lichen else 8000)
     (account.home / "file.txt").write_text(text)
     assert run("blobs.add", "file.txt").strip() == blob_of(text)
     assert client.call("blobs.want", blob_of(text))
