@@ -1,8 +1,8 @@
 """Frames: how muxrpc's packets stand in a byte stream, and the few JSON bodies of fixed form.
 
 Rules: packet-stream-codec; muxrpc. A frame is nine bytes of header (flags, body length, request
-number) and a body. A frame without body is the goodbye whatever its flags say, as the JavaScript
-decoder has it; so an empty item cannot be sent.
+number) and a body. The JavaScript decoder takes any frame without body as the goodbye, so an empty
+item is never sent. A received one is skipped: ssb-blobs sends it after a multiple of 64 KiB.
 
 Refused before anything of it is kept: a frame longer than the limit, a body of the fourth type.
 """
@@ -91,6 +91,9 @@ class FrameReader:
         while size - offset >= HEADER_BYTES:
             flags, length, number = _header.unpack_from(data, offset)
             if not length:
+                if flags & (STREAM | END) == STREAM:
+                    offset += HEADER_BYTES
+                    continue
                 self.is_ended = True
                 break
             if length > FRAME_BYTES_MAX:

@@ -145,6 +145,7 @@ class Backup:
         self.manifest = manifest
 
     def _copy_database(self, name: str) -> Iterator[Progress]:
+        (self._to / name).touch(0o600)  # SQLite would follow the umask
         with (
             closing(open_for_looking(self._directory / name)) as old,
             closing(apsw.Connection(str(self._to / name))) as new,
