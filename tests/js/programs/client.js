@@ -4,15 +4,12 @@
 // came back: {value}, {items}, or either with {error}. A source is closed after `take` items.
 // `then` lists calls that are made once it has given `after` items.
 
-const { subscribe } = require("diagnostics_channel")
 const readline = require("readline")
 const { promisify } = require("util")
 const pull = require("pull-stream")
 const connect = require("ssb-client")
 
 console.log = console.error
-// muxrpc writes a call in pieces, of which the second would wait 40 ms.
-subscribe("net.client.socket", ({ socket }) => socket.setNoDelay())
 
 const CALL_MS_MAX = Number(process.env.LICHEN_CALL_S_MAX || 60) * 1000
 

@@ -92,6 +92,7 @@ class Doors:
         return link
 
     def _welcome_own(self, link: Link) -> None:
+        link.acknowledges_at_once = True
         link.owner = LocalSession(self._service, self._service.methods)
         self._programs.add(link)
 

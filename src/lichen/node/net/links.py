@@ -61,6 +61,9 @@ class Link(asyncio.Protocol):
         self.address = ""
         self.is_lost = False
         self.is_full = False
+        self.acknowledges_at_once = False
+        """JavaScript writes a call in pieces, and holds the second until TCP acknowledges the
+        first. Linux would do that after 40 ms."""
         self._connection = connection
         self._reason = ""
         self._remote_call_last = 0
@@ -107,10 +110,7 @@ class Link(asyncio.Protocol):
             self._transport.abort()
             return
         self._transport.set_write_buffer_limits(limits.WRITE_BYTES_HIGH, limits.WRITE_BYTES_LOW)
-        with suppress(AttributeError, OSError):  # a tunnel, a Unix socket, a system without it
-            transport.get_extra_info("socket").setsockopt(
-                socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, limits.UNSENT_BYTES_MAX
-            )
+        self._set_tcp_option("TCP_NOTSENT_LOWAT", limits.UNSENT_BYTES_MAX)
         if not self.address:
             name = transport.get_extra_info("peername")
             self.address = f"{name[0]}:{name[1]}" if isinstance(name, tuple) else ""
@@ -131,6 +131,8 @@ class Link(asyncio.Protocol):
             return
         self._hear(events)
         self.flush()
+        if self.acknowledges_at_once:
+            self._set_tcp_option("TCP_QUICKACK", 1)  # the system does not keep this one
         if self.queued_bytes > limits.QUEUED_BYTES_MAX:
             # Answers pile up: it asks and asks but does not read.
             self.abort("never-reads")
@@ -211,6 +213,11 @@ class Link(asyncio.Protocol):
             self._reason = self._reason or reason
             if self._transport is not None:
                 self._transport.abort()
+
+    def _set_tcp_option(self, name: str, value: int) -> None:
+        with suppress(AttributeError, OSError):  # a tunnel, a Unix socket, a system without it
+            own = self.transport.get_extra_info("socket")
+            own.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
 
     def _cut_off_later(self) -> None:
         """Give a peer little time to read what is left: it may never do so."""
