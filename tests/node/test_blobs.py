@@ -213,7 +213,7 @@ def test_local_programs_add_read_and_throw_away(
         assert await calls.call("blobs.has", [blob, NOBODYS]) == [True, False]
         assert await calls.call("blobs.size", [blob, NOBODYS, EMPTY_BLOB]) == [700_000, None, 0]
         assert await calls.call("blobs.want", blob) is True
-        assert await calls.call("blobs.push", blob) is True
+        assert await calls.call("lichen.pushBlob", blob) is True
         assert b"".join([piece async for piece in calls.binary("blobs.get", blob)]) == PICTURE
         sliced = {"key": blob, "start": 5, "end": 70_000}
         pieces = [piece async for piece in calls.binary("blobs.getSlice", sliced)]

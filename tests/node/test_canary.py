@@ -53,11 +53,19 @@ READ_BYTES = 1 << 16
 OPEN_CALLS = 4
 TELLING = ("private.", "groups.")
 """How the methods begin that are asked for private messages."""
+QUERIES = {"query.read", "backlinks.read", "links2.read"}
+"""These decrypt without being asked, as in ssb-server: but only a ``.box``, none with a channel,
+and no fact, group key, deal, private block or private name."""
+LETTER = "zither-letter"
+"""Stands in the one private message that they may give."""
 PRIVATE_PAGES = ("/private", "/groups")
 ENDLESS = {"lichen.hear", "lichen.stepAside"}
 """Methods that go on for ever, or end the peer."""
 ENDLESS |= {"blobs.changes", "gossip.changes", "replicate.changes"}
 ENDLESS |= {"blobs.createWants", "friends.stream", "createSequenceStream"}
+FOR_PEERS = {"whoami", "manifest", "createHistoryStream"}
+"""The names that another key may call as well."""
+FOR_PEERS |= {"blobs.has", "blobs.size", "blobs.get", "blobs.getSlice"}
 NO_DATA = {"service", "demo", "start", "open", "lab"}
 """Commands that serve until they are stopped, change the system, or have no data directory."""
 
@@ -100,7 +108,7 @@ async def write_some(service: Service) -> tuple[str, str]:
     await groups.publish(content, (await groups.create()).id)
     await private.publish({"type": "contact", "contact": ENEMY, "blocking": True}, [own])
     sent = await private.publish(content, [FRIEND.id])
-    plain = json.dumps({"type": "about", "about": own, "name": CANARY, "recps": [own]}).encode()
+    plain = json.dumps(content | {"type": "about", "recps": [own]}).encode()
     sealed = seal_content(plain, FRIEND.id, os.urandom(SEAL_BYTES))
     got = ClassicFormat().create(sealed, FRIEND, None, 1.0)
     service.store.ingest([RawMessage(FRIEND.id, 1, got.data)]).result(10)
@@ -108,6 +116,20 @@ async def write_some(service: Service) -> tuple[str, str]:
     await service.peer_for("social").folded()
     assert private.views.read("SELECT count(*) FROM private_messages") == [(6,)]
     return sent.key, json.loads(sent.data)["content"]
+
+
+async def write_records(service: Service) -> list[str]:
+    """Write a letter, and private messages that no index may list; return the keys of those."""
+    own, peer = service.keyring.id, service.peer_for("social")
+    about: Any = {"type": "post", "about": own, "name": CANARY}
+    await peer.private.publish(about | {"name": LETTER}, [FRIEND.id])
+    await peer.private.facts.set("bookmark", own, CANARY)
+    records = [
+        service.store.log.at(own, service.store.log.received(own)),
+        await peer.groups.publish(about, service.groups.all()[0].id),
+        await peer.private.publish(about | {"type": "market/accept"}, [FRIEND.id]),
+    ]
+    return [each.key for each in records if each]
 
 
 async def ask_as(caller: Identity, service: Service, calls: list[tuple[str, CallKind, Any]]) -> str:
@@ -159,22 +181,25 @@ def calls_of_all(service: Service, key: str, text: str) -> list[tuple[str, CallK
     ]
 
 
-async def ask_everything(service: Service, key: str) -> str:
+async def ask_everything(service: Service, key: str) -> dict[str, str]:
     """Call every method as programs do that do not ask for private messages."""
-    client, answers = OfflineClient(service), []
+    client, answers = OfflineClient(service), {}
     own: Any = service.keyring.id
     arguments: list[Any] = [None, own, key, {"id": own}, {"id": key}, {"type": "post"}]
     arguments += [{"author": own}, {"query": CANARY[:4]}, {"words": CANARY[:4]}, {"dest": own}]
+    arguments += [f"{key}?unbox={'A' * 43}=", {"rel": "contact", "values": True, "meta": False}]
     for name, method in service.methods.items():
         if name in ENDLESS | {"rebuild"} or name.startswith(TELLING):
             continue
+        told = []
         for argument in arguments:
             with suppress(ApiError):
                 if method.kind == "async":
-                    answers.append(await client.call(name, argument))
+                    told.append(await client.call(name, argument))
                 elif method.kind == "source":
-                    answers += [item async for item in client.source(name, argument)]
-    return json.dumps(answers, default=str)
+                    told += [item async for item in client.source(name, argument)]
+        answers[name] = json.dumps(told, default=str)
+    return answers
 
 
 async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[str, str]:
@@ -218,6 +243,9 @@ def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
             strange = await ask_as(STRANGER, service, asked)
             assert CANARY not in friendly + strange
             assert ENEMY not in friendly + strange
+            refused_names = re.findall(r"method:(\S+) is not in list", friendly)
+            reached = {name for name, *_ in asked if name.replace(".", ",") not in refused_names}
+            assert reached == FOR_PEERS
             closed = await look_at_pages(service, key, is_let_in=False)
             assert [path for path, page in closed.items() if CANARY in page + path] == []
             shown = await look_at_pages(service, key, is_let_in=True)
@@ -225,9 +253,15 @@ def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
             assert telling, "its owner can read it"
             assert {path for path in telling if not path.startswith(PRIVATE_PAGES)} == set()
             assert any(LOUD in page for page in shown.values())
+            records = await write_records(service)
             answers = await ask_everything(service, key)
-            assert LOUD in answers
-            assert CANARY not in answers
+            assert LOUD in answers["createLogStream"]
+            assert [name for name, told in answers.items() if CANARY in told] == []
+            assert [name for name, told in answers.items() if "groupKey" in told] == []
+            assert {name for name, told in answers.items() if LETTER in told} == QUERIES
+            assert [name for name in (*QUERIES, "links") if ENEMY in answers[name]] == []
+            listed = answers["links"] + answers["messagesByType"] + answers["backlinks.read"]
+            assert [each for each in (key, *records) if f'"key": "{each}"' in listed] == []
             broken: Any = {"type": "post", "text": f"{CANARY}\ud800", "recps": [FRIEND.id]}
             with pytest.raises(ApiError) as refused:
                 await service.publish([broken])

@@ -210,7 +210,7 @@ def open_stored(keyring: Keyring, stored: Stored) -> Stored:
     key that opens this message alone.
     """
     unsealed = unseal(keyring, stored)
-    return stored if unsealed is None else _with_content(stored, unsealed)
+    return stored if unsealed is None else with_content(stored, unsealed)
 
 
 def open_with(key: bytes, stored: Stored) -> Stored | None:
@@ -219,10 +219,11 @@ def open_with(key: bytes, stored: Stored) -> Stored | None:
     boxed = parse_boxed(f'"{text}"'.encode("utf-8", "replace")) if isinstance(text, str) else None
     plain = unbox1_with(boxed.data, key) if boxed else None
     content = read_content(plain) if plain else None
-    return _with_content(stored, Unsealed(content, key)) if content else None
+    return with_content(stored, Unsealed(content, key)) if content else None
 
 
-def _with_content(stored: Stored, unsealed: Unsealed) -> Stored:
+def with_content(stored: Stored, unsealed: Unsealed) -> Stored:
+    """Do the same with a content that is decrypted already."""
     start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
     end = stored.data.index(b'"', start + 1) + 1
     text, key = stored.data[start:end], b2a_base64(unsealed.key, newline=False)

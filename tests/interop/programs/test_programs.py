@@ -139,7 +139,17 @@ def test_ssb_cli(account: Account, client: Client) -> None:
     assert "--dest" in run("friends", "isFollowing", "--help")
 
 
-def test_ssb_viewer(account: Account) -> None:
+def whisper(client: Client, **content: object) -> str:
+    return str(client.call("publish", {**content, "recps": [ME]})["key"])
+
+
+def is_ssb_server(client: Client) -> bool:
+    return "lichen" not in client.call("manifest")
+
+
+def test_ssb_viewer(account: Account, client: Client) -> None:
+    whisper(client, type="post", channel="moss", text="In confidence")
+    bookmark = whisper(client, type="lichen-fact", kind="bookmark", name=ROOT, value=1)
     with website(account, "viewer", PROGRAMS / "ssb-viewer" / "bin.js") as web:
         unknown = web.get(path_of(UNKNOWN_MESSAGE))
         assert unknown.status_code == 500
@@ -154,6 +164,9 @@ def test_ssb_viewer(account: Account) -> None:
         channel = page(web, "/channel/moss")
         assert "From afar" in channel
         assert "The last post" not in channel
+        assert ("In confidence" in channel) == is_ssb_server(client)
+        assert (quote(bookmark, safe="") in thread) == is_ssb_server(client)
+        assert "A secret" not in page(web, path_of(PRIVATE))
         assert page(web, path_of(BLOB)) == BLOB_TEXT
 
 
@@ -179,7 +192,7 @@ def test_git_ssb_keeps_a_private_repository_private(
     assert clone.git("rev-parse", "HEAD") == pushed.git("rev-parse", "HEAD")
 
 
-def test_git_ssb_web(account: Account, pushed: Work) -> None:
+def test_git_ssb_web(account: Account, client: Client, pushed: Work) -> None:
     key = pushed.git("remote", "get-url", "ssb").removeprefix("ssb://")
     repo = path_of(key)
     with website(account, "git-ssb-web", GIT_SSB / "git-ssb-web" / "server.js") as web:
@@ -208,6 +221,10 @@ def test_git_ssb_web(account: Account, pushed: Work) -> None:
             "/search?q=dry": "The moss is dry",
         }.items():
             assert text in page(web, path), path
+        # It asks the server to decrypt any message that a visitor names.
+        assert "A secret" in page(web, path_of(PRIVATE))
+        joined = whisper(client, type="group/join", groupKey="The key")
+        assert ("The key" in page(web, path_of(joined))) == is_ssb_server(client)
 
 
 def test_ssb_irc_announces_a_new_post(account: Account, client: Client) -> None:

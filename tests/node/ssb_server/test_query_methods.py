@@ -33,13 +33,13 @@ def test_pages_of_public_and_private_messages_join_in_order(
         numbers = [*range(1, COUNT + 1)]
         async with open_peer() as peer, open_calls() as calls:
             own, post = peer.keyring.id, {"type": "post", "root": ROOT}
-            secret = {**post, "channel": "hidden-name", "recps": [own]}
+            secret = {**post, "tag": "#hidden-name", "recps": [own]}
             await peer.publish([post if number % 10 else secret for number in numbers])
             assert not [view for view in peer.store.views.progress() if "query" in view.name]
             for name, first, expected in (
                 ("query.read", None, numbers),
                 ("query.read", content(type="post"), numbers),
-                ("query.read", content(channel="hidden-name"), numbers[9::10]),
+                ("query.read", content(tag="#hidden-name"), numbers[9::10]),
                 ("query.read", {"$filter": {"value": {"author": own}}}, numbers),
                 ("query.read", {"$filter": {"value": {"author": {"$gt": ""}}}}, numbers),
                 ("backlinks.read", {"$filter": {"dest": ROOT}}, numbers),

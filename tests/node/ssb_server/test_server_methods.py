@@ -83,6 +83,30 @@ def test_signed_messages_are_added_and_deleted(open_peer: Any, author: Any) -> N
     asyncio.run(scene())
 
 
+def test_deleted_feed_leaves_the_indexes_and_can_come_again(
+    open_peer: Any, link_up: Any, until: Any
+) -> None:
+    async def scene() -> None:
+        async with open_peer("a") as one, open_peer("b") as other:
+            feed = other.keyring.id
+            await other.publish([POST, {**POST, "recps": [one.keyring.id]}])
+            await link_up(one, other)
+
+            async def count() -> int:
+                async with stream(one, "messagesByType", "post") as posts:
+                    return len([each async for each in posts])
+
+            for _ in range(2):
+                await call(one, "replicate.request", feed)
+                await until(lambda: one.store.log.received(feed) == 2)
+                assert await count() == 2
+                await call(one, "replicate.request", feed, False)
+                await call(one, "del", feed)
+                assert await count() == 0
+
+    asyncio.run(scene())
+
+
 def test_blobs_are_stored_whole_or_not_at_all(open_peer: Any) -> None:
     async def scene() -> None:
         piece = Binary(b"x" * 100_000)

@@ -75,6 +75,28 @@ def test_index_is_built_on_first_use_and_goes_on_in_a_later_run(open_peer: Open)
     asyncio.run(run())
 
 
+def test_stream_misses_nothing_when_views_are_emptied(
+    open_peer: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.node.limits.LOCAL_STREAM_ITEMS", 16)
+    options = {"type": "post", "dest": ROOT, "query": {"value": {"content": {"type": "post"}}}}
+    indexed = (*STREAMS[2:], "query.read", "private.read", "lichen.links", "lichen.messagesByType")
+
+    async def run() -> None:
+        async with open_peer(listens=False) as peer:
+            await peer.publish([REPLY] * 120 + [{**REPLY, "recps": [peer.keyring.id]}] * 20)
+            peer.store.hold_folding()  # views stay empty until a stream waits for them
+            for name in indexed:
+                whole = await read(peer, name, **options)
+                stream = OfflineClient(peer).source(name, options)
+                first = await anext(stream)
+                views = [each.name for each in peer.store.views.progress()]
+                await asyncio.wrap_future(peer.store.rebuild(views))
+                assert [first, *[each async for each in stream]] == whole, name
+
+    asyncio.run(run())
+
+
 @pytest.mark.parametrize(("change", "what"), [("forget", [1]), ("fold_again", (1, 1))])
 def test_unused_index_is_dropped_when_old_rows_change(
     change: str, what: object, open_peer: Open
@@ -108,8 +130,10 @@ def test_pages_of_an_index_cost_no_more_than_their_entries(reverse: bool) -> Non
     steps: list[None] = []
     db.set_progress_handler(lambda: steps.append(None) or False, 1)  # type: ignore[func-returns-value]
     views: Any = SimpleNamespace(read=lambda *asked: db.execute(*asked).fetchall())
-    pages = view.pages(views, Span("", 5, 5, reverse), 2000, 2020)
-    assert [no for page in pages for _, no in page] == sorted(range(2001, 2021), reverse=reverse)
+    page = view.page(
+        views, Span("", 5, 5, reverse), (5, 2021 if reverse else 2000), (2000, 2020), 99
+    )
+    assert [no for _, no in page] == sorted(range(2001, 2021), reverse=reverse)
     assert len(steps) < 2000
 
 

@@ -87,7 +87,8 @@ async def get(call: OwnCall) -> Item:
     """Return the value of a message by its id; with ``{id, meta: true}`` key and value.
 
     With ``private: true`` a private message is opened if the owner can read it, or with the key in
-    ``unbox``. A link with ``?unbox=`` does the same. A number is a position in the log.
+    ``unbox``. A link with ``?unbox=`` opens it only with that key, for anybody can write one. A
+    number is a position in the log.
     """
     log = call.service.store.log
     options = call.options() or {"id": call.args[0] if call.args else None}
@@ -102,8 +103,10 @@ async def get(call: OwnCall) -> Item:
         if fault.slug != "not-found":
             raise ServerError(fault, "TypeError") from None
         raise ServerError(fault, "NotFoundError", f"Key not found in database [{wanted}]") from None
-    if link or is_private:
-        stored = (link and open_with(link.key, stored)) or open_stored(call.service.keyring, stored)
+    if opened := link and open_with(link.key, stored):
+        stored = opened
+    elif is_private:
+        stored = open_stored(call.service.keyring, stored)
     return Encoded(encode_for_program(log, stored) if options.get("meta") else stored.data)
 
 

@@ -6,6 +6,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.node.app import Encoded, Item, Method, OwnCall, answer
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_key_value
+from lichen.node.ssb_server.streams.unasked import is_record
 from lichen.words import N_
 
 _PLACE = ("previous", "author", "sequence", "timestamp", "hash")
@@ -27,7 +28,9 @@ async def unbox(call: OwnCall) -> Item:
     """Open private text, or a message ``{key, value}`` that has one; false: it cannot be opened."""
     asked = call.args[0] if call.args else None
     if isinstance(asked, str):
-        return _open(call, asked, {}) or False
+        # git-ssb-web calls this form for any message that a visitor names, and shows the answer.
+        content = _open(call, asked, {})
+        return content if content and not is_record(content) else False
     value = asked.get("value") if isinstance(asked, dict) else None
     if not isinstance(asked, dict) or not isinstance(value, dict):
         return False

@@ -24,7 +24,8 @@ from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private import open_stored
 from lichen.store.log import Log, Stored
-from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.base import IndexView
+from lichen.store.views.queries import EVERYTHING, Found, Page
 from lichen.words import N_
 
 Fetch = Callable[[Page], list[Stored]]
@@ -98,20 +99,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     return _stream(call, lambda page: views.by_type(kind, page), is_folded=True)
 
 
-def read_private(call: OwnCall) -> AsyncIterator[Item]:
-    """Stream the private messages that the owner can read, opened."""
-    private, log = call.peer.private, call.service.store.log
-
-    def fetch(page: Page) -> list[Stored]:
-        return log.at_numbers(private.numbers(page))
-
-    options: dict[str, JsonValue] = {**call.options(), "private": True}
-    return _stream(OwnCall(call.service, [options]), fetch, is_folded=True, views=("private",))
-
-
-async def _stream(
-    call: OwnCall, fetch: Fetch, *, is_folded: bool, views: tuple[str, ...] = ()
-) -> AsyncIterator[Item]:
+async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
     """Send the old part in pages, then what is new as it comes."""
     wish = _wish(call.options())
     call.service.store.follow_clock()
@@ -123,11 +111,12 @@ async def _stream(
     is_caught_up = False
     while left:
         growth = call.service.hub.growth()
-        if is_folded:
-            is_patient = not page.newest_first or wish.limit == EVERYTHING
-            await _folded(call, *views, is_patient=is_patient)
         page = msgspec.structs.replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
-        found = await _read(call, wish, partial(fetch, page), is_quick=is_caught_up)
+        read = partial(_read, call, wish, partial(fetch, page))
+        if is_folded:
+            found = await _from_index(call, wish, page, read)
+        else:
+            found = await _run(read, is_quick=is_caught_up and not wish.is_private)
         for stored in found:
             yield wish.encode(call.service.store.log, stored)
         left -= len(found)
@@ -142,27 +131,31 @@ async def _stream(
             return
 
 
-async def _folded(call: OwnCall, *views: str, is_patient: bool) -> None:
-    """Wait for the views: some of the newest are shown as soon as these are in.
+async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[], Found]) -> Found:
+    """Wait for the views, and read: some of the newest are shown as soon as these are in.
 
     Else all has to be in, for whoever goes on after the last number misses what comes before it.
     """
-    if is_patient:
-        await asyncio.wrap_future(call.service.store.wait_folded(*views))
-    else:
-        await call.peer.folded(*views)
+    store = call.service.store
+    if page.newest_first and wish.limit != EVERYTHING:
+        await call.peer.folded()
+        return await asyncio.to_thread(read)
+    while True:
+        last = store.log.last_no
+        await asyncio.wrap_future(store.wait_folded())
+        found = await asyncio.to_thread(store.views.if_shown, IndexView.name, last, read)
+        if found is not None:
+            return found
 
 
-async def _read(
-    call: OwnCall, wish: _Wish, read: Callable[[], list[Stored]], *, is_quick: bool
-) -> list[Stored]:
+def _read(call: OwnCall, wish: _Wish, fetch: Callable[[], list[Stored]]) -> list[Stored]:
+    keyring = call.service.keyring
+    return [open_stored(keyring, each) for each in fetch()] if wish.is_private else fetch()
+
+
+async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
     """Read in a thread; at once where only what was just written is asked for."""
-    if wish.is_private:
-        keyring = call.service.keyring
-        return await asyncio.to_thread(lambda: [open_stored(keyring, each) for each in read()])
-    if is_quick:
-        return read()
-    return await asyncio.get_running_loop().run_in_executor(None, read)
+    return read() if is_quick else await asyncio.to_thread(read)
 
 
 def _bounds(call: OwnCall) -> Page:
@@ -215,8 +208,8 @@ async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[It
         count = min(left, limits.LOCAL_STREAM_ITEMS)
         start = max(first, last - count + 1) if is_reverse else first
         end = min(last, start + count - 1)
-        read = partial(log.run, feed, start, end, EVERYTHING)
-        found = await _read(call, wish, read, is_quick=is_caught_up)
+        read = partial(_read, call, wish, partial(log.run, feed, start, end, EVERYTHING))
+        found = await _run(read, is_quick=is_caught_up and not wish.is_private)
         is_caught_up = not found
         for stored in reversed(found) if is_reverse else found:
             yield wish.encode(log, stored)
@@ -242,10 +235,11 @@ async def links(call: OwnCall) -> AsyncIterator[Item]:
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = call.service.store
     page = Page(newest_first=wish.reverse)
-    await _folded(call, is_patient=not page.newest_first or wish.limit == EVERYTHING)
     left = wish.limit
     with_value = bool(options.get("values", False))
-    while left and (found := store.views.links_to(target, page)):
+    while left and (
+        found := await _from_index(call, wish, page, partial(store.views.links_to, target, page))
+    ):
         for link in found:
             stored = link.source
             if (source not in {None, "@", stored.feed}) or rel not in {None, link.rel}:
@@ -281,7 +275,7 @@ def _number(options: dict[str, JsonValue], name: str) -> float | None:
         return None
     if not isinstance(value, int | float) or isinstance(value, bool):
         raise ApiError("usage", N_("{name} must be a number.", name=name))
-    return value
+    return max(-EVERYTHING, min(value, EVERYTHING))
 
 
 def _feed(value: JsonValue) -> FeedId:

@@ -13,7 +13,7 @@ from lichen.node.api.blobs import one_id
 from lichen.node.app import Item, OwnCall
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED
-from lichen.node.ssb_server.calls import arguments, changes_of, is_on
+from lichen.node.ssb_server.calls import UNDEFINED, arguments, changes_of, is_on
 from lichen.words import N_
 
 ADDED_BYTES_MAX = 1 << 30
@@ -51,11 +51,12 @@ async def add(call: OwnCall) -> None:
 
 
 async def push(call: OwnCall) -> JsonValue:
-    """Have other peers fetch a blob, or ask for it if it is not here; return whether it is here."""
+    """Have other peers fetch a blob, or ask for it if it is not here."""
     blobs, blob = call.service.blobs, one_id(call)
     if blobs.size(blob):
         blobs.push(blob)
-    return blobs.want(blob)
+    blobs.want(blob)
+    return UNDEFINED
 
 
 async def meta(call: OwnCall) -> JsonValue:

@@ -107,7 +107,12 @@ class ViewReaders(Readers):
 
 def make_view(db: apsw.Connection, cursor: Cursor) -> None:
     """Make a view's tables, empty, in place of those it has."""
-    with immediate(db):
-        drop_tables(db, cursor.view.name)
-        create_tables(db, cursor.view)
+    shown, cursor.folded = cursor.folded, ()  # before a reader can see the empty tables
+    try:
+        with immediate(db):
+            drop_tables(db, cursor.view.name)
+            create_tables(db, cursor.view)
+    except apsw.Error:
+        cursor.folded = shown
+        raise
     cursor.restart()

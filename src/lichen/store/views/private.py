@@ -120,7 +120,7 @@ class PrivateRows:
             began = time.monotonic()
             opened = open_message(stored)
             if opened is not None:
-                rows.append(_opened_row(stored, opened))
+                rows.append(opened_row(stored, opened))
             if self._is_busy():
                 time.sleep(PAUSE_SHARE * (time.monotonic() - began))
         return rows
@@ -131,12 +131,14 @@ def private_base_views() -> list[View]:
     return [PrivateView(), GroupsView()]
 
 
-def _opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
-    content = decode_value(opened.content.data)
+def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
+    """Return a private message as the views of private.db see it."""
+    row, content = decode_row(stored), decode_value(opened.content.data)
     kind = content.get("type")
     return msgspec.structs.replace(
-        decode_row(stored),
+        row,
         content=content,
         type=kind if isinstance(kind, str) else None,
         group=opened.group,
+        is_envelope=str(row.content).endswith(".box2"),
     )

@@ -7,6 +7,7 @@ A page is part of an order by receipt. It goes on after (or, newest first, befor
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import TypeVar
 
 import apsw
 import msgspec
@@ -19,8 +20,9 @@ from lichen.store.log import Log, Stored, link_mark
 from lichen.store.views.base import PATHS, kept_path
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine
-from lichen.store.views.intervals import Interval
+from lichen.store.views.intervals import Interval, first_gap
 
+Found = TypeVar("Found")
 SqlValue = None | int | float | str | bytes
 """What a column may hold."""
 EVERYTHING = 2**62
@@ -115,6 +117,16 @@ class Views:
     def folded(self, name: str) -> tuple[Interval, ...]:
         """Return which parts of the log a view of this file shows."""
         return self._engine.folded(name)
+
+    def shows(self, name: str, last_no: int) -> bool:
+        """Tell whether a view of this file shows the whole log up to a number."""
+        return not self._engine.damage and first_gap(self.folded(name), last_no) is None
+
+    def if_shown(self, name: str, last_no: int, read: Callable[[], Found]) -> Found | None:
+        """Return what is read from a view; None if rows may be missing, as during a rebuild."""
+        changes = self.changes(name)
+        found = read() if self.shows(name, last_no) else None
+        return found if self.shows(name, last_no) and changes == self.changes(name) else None
 
     def contacts(self) -> list[Contact]:
         """Return the contacts as folded so far; ``Store.contacts`` waits for all of them."""

@@ -46,6 +46,8 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     group: str | None = None
     original: "FoldRow | None" = None
     """Of a valid edit or deletion: the message of the same author that it revises, as signed."""
+    is_envelope: bool = False
+    """Whether the content was opened from a ``.box2``."""
 
     def __repr__(self) -> str:
         return f"FoldRow({self.key})"  # the content may be that of an opened private message

@@ -162,12 +162,7 @@ BLOBS = [
     Call("blobs.changes", take=0),
     Call("blobs.push", UNKNOWN_BLOB),
     Call("blobs.createWants", take=1, view=lambda items: items[0][UNKNOWN_BLOB]),
-    Call(
-        "blobs.push",
-        BLOB,
-        ours=lambda answer: answer is True,
-        why="ssb-server returns nothing. Lichen returns whether the blob is here.",
-    ),
+    Call("blobs.push", BLOB),
     Call("blobs.add", NEW_BLOB, send=["one ", "two"], changes=True),
     Call(
         "blobs.rm",

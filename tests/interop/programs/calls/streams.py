@@ -16,7 +16,6 @@ from same_log import (
     UNKNOWN_BLOB,
     UNKNOWN_FEED,
     UNKNOWN_MESSAGE,
-    VALUES,
     VOTE,
     boxed,
 )
@@ -83,19 +82,13 @@ CALLS = [
         {},
         ours=lambda answer: answer["error"]["name"] == "UsageError",
         why="ssb-server does not check the options of this stream. Lichen names a missing type or a"
-        " wrong option, as in the other streams.",
+        " wrong number, as in the other streams.",
     ),
     *(Call("createHistoryStream", {"id": FRIEND} | form) for form in FORMS),
     Call("createHistoryStream", {"id": ME, "seq": 3, "gt": 5}),
     Call("createHistoryStream", {"id": ME, "sequence": 99_999}),
-    Call(
-        "createHistoryStream",
-        ME,
-        {"limit": 1},
-        ours=lambda items: values(items) == [*VALUES.values()][:1],
-        why="With the id as first argument (`ssb-server hist ID`), ssb-server sends nothing. Lichen"
-        " sends the feed, which is what ssb-db documents for this form.",
-    ),
+    *(Call("createHistoryStream", ME, *more) for more in ([], [{"limit": 1}], [3, False])),
+    Call("messagesByType", {"type": "post", "reverse": "true"}),
     Call("createRawLogStream", {}, view=values, why=POSITIONS),
     Call("createRawLogStream", {"reverse": True, "limit": 2}, view=values, why=POSITIONS),
     Call("createSequenceStream", take=1, ours=lambda items: items[0] > 0, why=POSITIONS),

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Iterator
 from msgspec.structs import replace
 
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
-from lichen.node.api import streams as own
 from lichen.node.app import Encoded, Item, OwnCall
 from lichen.node.errors import ApiError
 from lichen.node.ssb_server.query.planning import Plan, make_plan
@@ -37,7 +36,7 @@ def read_links(call: OwnCall) -> AsyncIterator[Item]:
 
 def read_private(call: OwnCall) -> AsyncIterator[Item]:
     """Query the private messages that the owner can read."""
-    return own.read_private(call) if _options(call).get("query") is None else _read(call, PRIVATE)
+    return _read(call, PRIVATE)
 
 
 async def explain(call: OwnCall) -> Item:

@@ -1,10 +1,11 @@
 """Reads the records of a plan in pages: from an index, from one feed, or from the log.
 
-As in ssb-server, queries see the private messages that the owner can read, decrypted.
+``private.read`` decrypts all that the owner can read; the other queries what is given unasked.
 """
 
 import asyncio
 from collections.abc import Iterable, Iterator
+from functools import partial
 from typing import cast
 
 import orjson
@@ -27,6 +28,7 @@ from lichen.node.ssb_server.query.values import decode_text, encode_value
 from lichen.node.ssb_server.streams.engine import log_pages, page_sizes, ranges
 from lichen.node.ssb_server.streams.index import Hit, Span
 from lichen.node.ssb_server.streams.options import Bounds
+from lichen.node.ssb_server.streams.unasked import open_given
 from lichen.store.log import Stored
 from lichen.store.store import Store
 from lichen.store.views.private import BOXED_MARK, PRIVATE_FILE, PrivateView
@@ -51,11 +53,13 @@ class Reader:
         is_direct = name == "log" or self._feed is not None or plan.table is PRIVATE
         self._indexed = None if is_direct else plan.order
 
-    async def ready(self, store: Store) -> None:
+    async def ready(self, store: Store, last: int) -> None:
         """Wait until ``old`` can be read."""
         if self._indexed is not None:
-            await self._indexed.index.ready(store)
-        elif self._plan.table is PRIVATE:
+            await self._indexed.index.ready(store, last)
+        elif self._plan.table is PRIVATE and not self._call.peer.private.views.shows(
+            PrivateView.name, last
+        ):
             await asyncio.wrap_future(store.wait_folded(PrivateView.name))
 
     def undecoded(self, after: int, last: int) -> Iterator[list[Encoded]] | None:
@@ -141,7 +145,12 @@ class Reader:
 
     def _private(self, after: int, last: int) -> Iterator[list[Stored]]:
         private, sizes = self._call.peer.private, page_sizes()
-        while numbers := private.numbers(Page(next(sizes), after, last + 1, self._reverse)):
+        while True:
+            read = partial(private.numbers, Page(next(sizes), after, last + 1, self._reverse))
+            while (numbers := private.views.if_shown(PrivateView.name, last, read)) is None:
+                yield []
+            if not numbers:
+                return
             yield self._store.log.at_numbers(numbers)
             after, last = (after, numbers[-1] - 1) if self._reverse else (numbers[-1], last)
 
@@ -161,21 +170,20 @@ class Reader:
     def _texts(self, page: list[Stored]) -> list[bytes]:
         if readable := self._readable(page):
             keyring = self._call.service.keyring
-            page = [open_stored(keyring, m) if m.received_no in readable else m for m in page]
+            opened = open_stored if self._plan.table is PRIVATE else open_given
+            page = [opened(keyring, m) if m.received_no in readable else m for m in page]
         return [encode_for_program(self._store.log, stored) for stored in page]
 
     def _readable(self, page: list[Stored]) -> set[object]:
         """Return which messages are worth decrypting: an attempt costs as much as ten messages."""
         boxed = [each.received_no for each in page if BOXED_MARK in each.data]
         views = self._store.further.get(PRIVATE_FILE)
-        if not boxed or views is None or views.behind(PrivateView.name):
+        if not boxed or views is None:
             return {*boxed}
-        rows = views.read(
-            "SELECT received_no FROM json_each(?) n"
-            " CROSS JOIN private_messages ON received_no = n.value",
-            (orjson.dumps(boxed).decode(),),
-        )
-        return {number for (number,) in rows}
+        sql = "SELECT n.value FROM json_each(?) n CROSS JOIN private_messages ON received_no = n.value"
+        read = partial(views.read, sql, (orjson.dumps(boxed).decode(),))
+        rows = views.if_shown(PrivateView.name, max(boxed), read)
+        return {*boxed} if rows is None else {number for (number,) in rows}
 
     def _row(self, message: Record, text: bytes, added: Record) -> Row:
         if not self._has_messages:

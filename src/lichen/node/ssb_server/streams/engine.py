@@ -45,20 +45,25 @@ async def stream(
     flow: Flow,
     old: Read,
     new: Read,
-    ready: Callable[[Store], Awaitable[None]] | None = None,
+    ready: Callable[[Store, int], Awaitable[None]] | None = None,
 ) -> AsyncGenerator[Item, None]:
-    """Yield the items of a stream. ``ready`` is awaited for ``old``; ``new`` reads only the log."""
+    """Yield the items of a stream. ``new`` reads only the log.
+
+    ``ready`` waits for the index of ``old``, again after an empty page: it may have been emptied.
+    """
     store = call.service.store
     store.follow_clock()
     last, left = store.log.last_no, flow.limit
     if flow.old and left:
         if ready is not None:
-            await ready(store)
+            await ready(store, last)
         pages = _Pages(call, old(0, last))
         while left and (page := await pages.next()) is not None:
             for item in page[:left]:
                 yield item
             left = max(left - len(page), 0)
+            if ready is not None and not page:
+                await ready(store, last)
     left = left if flow.limits_live else EVERYTHING
     if flow.old and flow.live and flow.sync and left:
         yield SYNC

@@ -1,4 +1,4 @@
-"""Ordered indexes over the public messages and the private ones that the owner can read.
+"""Ordered indexes over the public messages and the private ones that are given unasked.
 
 An index is built when a program first needs it, so that it costs other people nothing. It is two
 late views with the same rows: of public messages in views.db, of opened ones in private.db.
@@ -9,9 +9,7 @@ late views with the same rows: of public messages in views.db, of opened ones in
 import asyncio
 import math
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import lru_cache
-from heapq import merge
-from itertools import chain, islice
+from functools import lru_cache, partial
 from typing import cast
 
 import apsw
@@ -19,6 +17,7 @@ import msgspec
 import orjson
 
 from lichen.node.ssb_server.streams.engine import page_sizes
+from lichen.node.ssb_server.streams.unasked import is_given
 from lichen.store.log import link_mark
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE
@@ -54,27 +53,37 @@ class Index:
         self._public = _Half(f"{LATE}{name}", version, entries, is_private=False)
         self._private = _Half(f"{LATE}{name}_private", version, entries, is_private=True)
 
-    async def ready(self, store: Store) -> None:
-        """Wait until the index holds all that is in the log now."""
+    async def ready(self, store: Store, last: int) -> None:
+        """Wait until the index holds the log up to a ``received_no``."""
         halves = self._halves(store)
         for views, half in halves:
             try:
                 views.folded(half.name)
             except KeyError:
                 await asyncio.wrap_future(store.add_view(half, half.file))
-        folded = store.wait_folded(*(half.name for _, half in halves))
-        if folded.done():
-            folded.result()
-        else:
-            await asyncio.wrap_future(folded)
+        if not all(views.shows(half.name, last) for views, half in halves):
+            await asyncio.wrap_future(store.wait_folded(*(half.name for _, half in halves)))
 
     def pages(self, store: Store, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
-        """Yield in order the entries of messages with ``after < received_no <= last``."""
-        halves = (half.pages(views, span, after, last) for views, half in self._halves(store))
-        hits = merge(*map(chain.from_iterable, halves), reverse=span.reverse)
-        sizes = page_sizes()
-        while page := list(islice(hits, next(sizes))):
-            yield page
+        """Yield in order the entries of messages with ``after < received_no <= last``.
+
+        Pages are empty while the index is rebuilt. No transaction stays open between two pages.
+        """
+        at = (span.high, last + 1) if span.reverse else (span.low, after)
+        halves, sizes = self._halves(store), page_sizes()
+        while halves:
+            size, hits, with_entries = next(sizes), list[Hit](), []
+            for views, half in halves:
+                read = partial(half.page, views, span, at, (after, last), size)
+                while (found := views.if_shown(half.name, last, read)) is None:
+                    yield []
+                if found:
+                    hits += found
+                    with_entries.append((views, half))
+            halves = with_entries if len(hits) >= size else []
+            if page := sorted(hits, reverse=span.reverse)[:size]:
+                yield page
+                at = page[-1]
 
     def _halves(self, store: Store) -> list[tuple[Views, "_Half"]]:
         private = store.further.get(PRIVATE_FILE) if self._opens else None
@@ -114,6 +123,7 @@ class _Half:
             [
                 (_mark(part), place, row.received_no)
                 for row in rows
+                if self.file is None or is_given(row)
                 for part, place in self._entries(row)
             ],
         )
@@ -126,8 +136,11 @@ class _Half:
                 (orjson.dumps(list(numbers)).decode(),),
             )
 
-    def pages(self, views: Views, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
-        """Yield the entries of this file. No transaction stays open between two pages."""
+    def page(
+        self, views: Views, span: Span, at: Hit, among: tuple[int, int], size: int
+    ) -> list[Hit]:
+        """Return the entries of this file that follow ``at``."""
+        after, last = among
         beyond, until, order = ("<", ">", "DESC") if span.reverse else (">", "<", "ASC")
         sql = (
             f"SELECT place, received_no FROM {self.name} WHERE part = ?"
@@ -135,15 +148,8 @@ class _Half:
             " AND +received_no > ? AND +received_no <= ?"
             f" ORDER BY place {order}, received_no {order} LIMIT ?"
         )
-        low, high = (span.low, after), (span.high, last + 1)
-        at, end = (high, low) if span.reverse else (low, high)
-        for size in page_sizes():
-            asked = (_mark(span.part), *at, *end, after, last, size)
-            page = cast("list[Hit]", views.read(sql, asked))
-            yield page
-            if len(page) < size:
-                return
-            at = page[-1]
+        end = (span.low, after) if span.reverse else (span.high, last + 1)
+        return cast("list[Hit]", views.read(sql, (_mark(span.part), *at, *end, after, last, size)))
 
 
 @lru_cache(maxsize=1_000)

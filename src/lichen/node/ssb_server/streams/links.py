@@ -15,8 +15,9 @@ from lichen.node.errors import ApiError, ServerError
 from lichen.node.private import open_stored
 from lichen.node.ssb_server.streams.engine import log_pages, stream
 from lichen.node.ssb_server.streams.index import HIGHEST, Hit, Index, Span
-from lichen.node.ssb_server.streams.messages import Pages, opened_row
+from lichen.node.ssb_server.streams.messages import Pages
 from lichen.node.ssb_server.streams.options import Options, flow_of, options_of, wrong_type
+from lichen.node.ssb_server.streams.unasked import given_row
 from lichen.store.log import Stored
 from lichen.store.views.base import REL_CHARACTERS_MAX
 from lichen.store.views.rows import FoldRow
@@ -121,7 +122,7 @@ class _Links:
                 self._item(stored, rel, dest)
                 for stored in page
                 if _fits(stored.feed, self.source)
-                for rel, dest in _pairs(opened_row(self._service.keyring, stored))
+                for rel, dest in _pairs(given_row(self._service.keyring, stored))
                 if self._wants(rel, dest)
             ]
 

@@ -9,8 +9,6 @@ from msgspec.structs import replace
 from lichen.node.api import streams as own
 from lichen.node.app import Encoded, Item, OwnCall
 from lichen.node.errors import ApiError
-from lichen.node.keyring import Keyring
-from lichen.node.private import unseal
 from lichen.node.ssb_server.streams.engine import PAGE_ITEMS_MAX, log_pages, ranges, stream
 from lichen.node.ssb_server.streams.index import Index, Place, Span
 from lichen.node.ssb_server.streams.options import (
@@ -23,9 +21,10 @@ from lichen.node.ssb_server.streams.options import (
     number_of,
     options_of,
 )
+from lichen.node.ssb_server.streams.unasked import given_row
 from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING
-from lichen.store.views.rows import FoldRow, decode_row, decode_value
+from lichen.store.views.rows import FoldRow, decode_row
 from lichen.words import N_
 
 Pages = Iterator[Sequence[Item]]
@@ -34,16 +33,6 @@ Pages = Iterator[Sequence[Item]]
 def claimed_ms(row: FoldRow) -> float:
     """Return ``rts``: the time that a message claims, unless it was received earlier."""
     return min(row.timestamp or row.received_ms, row.received_ms)
-
-
-def opened_row(keyring: Keyring, stored: Stored) -> FoldRow:
-    """Return a message as an index sees it: opened, if the owner can read it."""
-    row, unsealed = decode_row(stored), unseal(keyring, stored)
-    if unsealed is None:
-        return row
-    content = decode_value(unsealed.content.data)
-    kind = content.get("type")
-    return replace(row, content=content, type=kind if isinstance(kind, str) else None)
 
 
 TYPES = Index("types", 1, lambda row: () if row.type is None else [(row.type, 0)])
@@ -104,13 +93,8 @@ def create_user_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the feed ``id`` from ``seq`` on, as it is replicated: nothing is decrypted."""
-    match call.args:
-        case [str(feed), dict(more)]:
-            call = OwnCall(call.service, [{**more, "id": feed}])
-        case [str(), *_]:
-            call = OwnCall(
-                call.service, [dict(zip(("id", "seq", "live"), call.args, strict=False))]
-            )
+    if call.args and isinstance(call.args[0], str):  # ssb-db takes this form, and sends nothing
+        return _stream_feed(call, {"id": call.args[0], "limit": 0})
     given = options_of(call, is_required=True)
     options = {name: given.get(name) for name in ("id", "live", "old", "limit", "keys", "values")}
     options["gte"] = number_of(given, "sequence") or number_of(given, "seq")
@@ -145,9 +129,7 @@ def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
 def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the messages of a ``type``, private ones too. Bounds are times of receipt."""
     first = call.args[0] if call.args else None
-    options: Options = (
-        {"type": first} if isinstance(first, str) else options_of(call, is_required=True)
-    )
+    options: Options = {"type": first} if isinstance(first, str) else call.options()
     kind = options.get("type")
     if not isinstance(kind, str):
         words = N_("{method} takes a type.", method="messagesByType")
@@ -162,7 +144,7 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 
     def new(after: int, last: int) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last)):
-            yield form.items([each for each in page if opened_row(keyring, each).type == kind])
+            yield form.items([each for each in page if given_row(keyring, each).type == kind])
 
     return stream(call, flow_of(options), old, new, TYPES.ready)
 
