@@ -186,6 +186,7 @@ def test_only_the_true_message_is_taken_out_of_order(open_peer: Any, author: Any
         key = other.messages[1].key
         same_id = second | {"content": {"type": "post", "text": "Ł"}}
         async with open_peer(listens=False) as peer:
+            wrong: object
             for wrong in ({key: first}, {key: same_id}, {key: -2}, {}, [], None):
                 assert parse_answer(peer, key, json.dumps(wrong).encode()) is None
             assert parse_answer(peer, key, json.dumps({key: second}).encode())

@@ -79,7 +79,7 @@ def test_stream_misses_nothing_when_views_are_emptied(
     open_peer: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.node.limits.LOCAL_STREAM_ITEMS", 16)
-    options = {"type": "post", "dest": ROOT, "query": {"value": {"content": {"type": "post"}}}}
+    options: Any = {"type": "post", "dest": ROOT, "query": {"value": {"content": {"type": "post"}}}}
     indexed = (*STREAMS[2:], "query.read", "private.read", "lichen.links", "lichen.messagesByType")
 
     async def run() -> None:

@@ -180,7 +180,7 @@ class Reader:
         views = self._store.further.get(PRIVATE_FILE)
         if not boxed or views is None:
             return {*boxed}
-        sql = "SELECT n.value FROM json_each(?) n CROSS JOIN private_messages ON received_no = n.value"
+        sql = "SELECT value FROM json_each(?) CROSS JOIN private_messages ON received_no = value"
         read = partial(views.read, sql, (orjson.dumps(boxed).decode(),))
         rows = views.if_shown(PrivateView.name, max(boxed), read)
         return {*boxed} if rows is None else {number for (number,) in rows}
