@@ -60,4 +60,6 @@ def run(arguments: Sequence[str]) -> int:
 def main() -> None:
     """Run the command line and leave with its exit code."""
     gc.set_threshold(OBJECTS_NEW_MAX)
-    sys.exit(run(sys.argv[1:]))
+    code = run(sys.argv[1:])
+    gc.freeze()  # all is closed; collecting the modules at exit would take a fifth of a command
+    sys.exit(code)

@@ -5,6 +5,7 @@ every fetch, so it imports the store and the apps only if no peer runs.
 """
 
 import asyncio
+import gc
 import os
 import shutil
 import subprocess
@@ -40,6 +41,7 @@ def main() -> None:
         sys.exit(130)
     except BrokenPipeError:  # git has ended
         sys.exit(1)
+    gc.freeze()  # git waits for the exit, so the modules are not collected
 
 
 def _serve(url: str) -> None:
