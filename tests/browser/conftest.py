@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, expect
+from sizes import IS_FULL
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
@@ -27,10 +28,13 @@ def browser() -> Iterator[Browser]:
 def make_web_peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebPeer]:
     """Return a function that starts a peer with a web app; all of them end with the tests."""
     folder = tmp_path_factory.mktemp("peers")
+    templates = tmp_path_factory.mktemp("templates")
     started: list[WebPeer] = []
 
     def make(kind: type[WebPeer] = WebPeer, **settings: Any) -> WebPeer:
         peer = kind(folder / f"peer-{len(started)}", **settings)
+        if kind is WebPeer and not IS_FULL:
+            peer.program = (str(TESTS / "browser" / "cached_peer.py"), str(templates))
         started.append(peer)
         return peer.start()
 

@@ -1,26 +1,35 @@
 """Looking through the page that is open: axe finds nothing, nothing is wider than the window.
 
 A page is loaded once and looked at wide and light, then narrow and dark, by all rules. At full size
-the contrasts of the other two combinations are checked too.
+the contrasts of the other two combinations are checked too, and each text is measured by itself.
 """
 
 from pathlib import Path
 
 import axe_playwright_python
 from playwright.sync_api import Page
-from sizes import sized
+from sizes import IS_FULL, sized
 from windows import NARROW, WIDE
 
 AXE = (Path(axe_playwright_python.__file__).parent / "axe.min.js").read_text("utf-8")
+SHARE_CONTRASTS = Path(__file__).with_name("contrasts.js").read_text("utf-8")
+DEFINE_AXE = f"void (window.loadAxe = function () {{ {AXE}\n}})"
+"""As a script for each new document, axe is sent and compiled once for a window."""
 RUN_AXE = """async (rules) => {
   // A button under the mouse is still changing its colour after the light was changed.
   for (const each of document.getAnimations()) if (each instanceof CSSTransition) each.finish();
   const only = rules ? { runOnly: { type: "rule", values: rules } } : {};
-  const result = await axe.run(document, { resultTypes: ["violations"], ...only });
+  // Axe judges no contrast of a covered text, and this transparent box covers a whole list.
+  const covers = document.querySelectorAll(".fresh-line");
+  for (const cover of covers) cover.style.blockSize = 0;
+  const result = await axe.run(
+    document, { resultTypes: ["violations"], selectors: false, ...only });
+  for (const cover of covers) cover.style.blockSize = "";
   return {
     violations: result.violations.map(
       ({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map((node) => node.html.slice(0, 200))}`),
     contrasts: result.passes.find(({ id }) => id === "color-contrast")?.nodes.length ?? 0,
+    paints: result.paints ?? [],
   };
 }"""
 NARROWEST = {"width": 305, "height": 640}
@@ -33,11 +42,23 @@ TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
     .map((element) => element.outerHTML.slice(0, 200)).slice(0, 5)
     .concat([`${document.documentElement.scrollWidth} > ${innerWidth}`])"""
 
+_passed_paints: set[str] = set()
+
+
+def load_axe(page: Page) -> None:
+    """Give the open document axe."""
+    if not page.evaluate("Boolean(window.loadAxe)"):
+        page.add_init_script(DEFINE_AXE)
+        page.evaluate(DEFINE_AXE)
+    page.evaluate("void loadAxe()")
+    if not IS_FULL:
+        page.evaluate(SHARE_CONTRASTS, "\n".join(_passed_paints))
+
 
 def look_through(page: Page) -> None:
     """Look at the page that is open in every light and width."""
     if not page.evaluate("Boolean(window.axe?.run)"):
-        page.evaluate(AXE)
+        load_axe(page)
     for size, main_light in ((WIDE, "light"), (NARROW, "dark")):
         page.set_viewport_size(size)
         assert page.evaluate(TOO_WIDE) == []
@@ -45,8 +66,9 @@ def look_through(page: Page) -> None:
             page.emulate_media(color_scheme=light, reduced_motion="reduce")
             # What else there is to find does not depend on the light.
             found = page.evaluate(RUN_AXE, None if light == main_light else ["color-contrast"])
-            assert found["violations"] == [], (page.url, size, light)
-            assert found["contrasts"] > 0, "the contrasts were not looked at"
+            assert found["violations"] == [], (page.url, size, light, found["violations"])
+            assert found["contrasts"] or found["paints"], "the contrasts were not looked at"
+            _passed_paints.update(found["paints"])
     for size in (NARROWEST, ZOOMED):
         page.set_viewport_size(size)
         assert page.evaluate(TOO_WIDE) == []

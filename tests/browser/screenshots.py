@@ -58,14 +58,14 @@ def main() -> int:
 
 def _take_all(browser: Browser, village: Village, newcomer: WebPeer) -> None:
     for theme in THEMES:
-        window = Window(browser, village.peer, color_scheme=theme)
+        window = Window(browser, village.peer, is_plain=False, color_scheme=theme)
         for name, path in CLOSED_PLACES.items():
             _take(window, name, path, theme)
         window.come_in()
         for name, place in PLACES.items():
             _take(window, name, path_of(place, village), theme)
         window.close()
-        window = Window(browser, newcomer, color_scheme=theme).come_in()
+        window = Window(browser, newcomer, is_plain=False, color_scheme=theme).come_in()
         for name, path in (("welcome", "/welcome"), ("people-empty", "/people")):
             _take(window, name, path, theme)
         if theme == THEMES[-1]:
@@ -73,7 +73,7 @@ def _take_all(browser: Browser, village: Village, newcomer: WebPeer) -> None:
             window.page.get_by_role("button", name="Go to Home").click()
         window.close()
     for theme in THEMES:
-        window = Window(browser, newcomer, color_scheme=theme).come_in()
+        window = Window(browser, newcomer, is_plain=False, color_scheme=theme).come_in()
         for name, path in (("home-empty", "/"), ("network-empty", "/network")):
             _take(window, name, path, theme)
         window.close()

@@ -33,8 +33,15 @@ FLAGS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
-    "--js-flags=--max-opt=1",  # no page stays open long enough to gain from optimised code
+    # No page stays open long enough to gain from optimised code; axe makes much garbage.
+    "--js-flags=--max-opt=1 --no-flush-bytecode --min-semi-space-size=32 --single-threaded-gc",
 )
+PLAIN = """{
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync("html { background-image: none }");
+  document.adoptedStyleSheets.push(sheet);
+}"""
+"""The faint lines behind a page are slow without a GPU, and axe judges no contrast on a picture."""
 NARROW = {"width": 360, "height": 740}
 WIDE = {"width": 1280, "height": 900}
 
@@ -78,12 +85,16 @@ class Window:
     refusal by the page's own policy, a dialog, a request to somewhere else.
     """
 
-    def __init__(self, browser: Browser, peer: WebPeer, **settings: Any) -> None:
+    def __init__(
+        self, browser: Browser, peer: WebPeer, *, is_plain: bool = True, **settings: Any
+    ) -> None:
         self.peer = peer
         self.faults: list[str] = []
         self.has_scripts = settings.get("java_script_enabled", True)
         self.context = browser.new_context(viewport=WIDE, locale="en-GB", **settings)
         self.context.set_default_timeout(PATIENCE_MS)
+        if is_plain:
+            self.context.add_init_script(PLAIN)
         self.context.on("request", self._see_request)
         self.context.on("page", self._watch)
         self.page: Page = self.context.new_page()

@@ -1,0 +1,26 @@
+"""A contrast that passed before hides no fault."""
+
+import pytest
+from looking import look_through
+from windows import MakeWebPeer, OpenWindow
+
+FAULTS = (
+    "text.style.color = '#ccc'",
+    "text.parentElement.style.background = '#444'",
+    "text.parentElement.style.opacity = 0.2",
+    "text.style.color = '#111'",  # only in the dark
+)
+
+
+def test_a_faint_post_is_found(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
+    peer = make_web_peer()
+    peer.publish({"type": "post", "text": "Bread is ready."})
+    peer.wait_until_ready(60)
+    window = open_window(peer)
+    window.go("/")
+    look_through(window.page)
+    for fault in FAULTS:
+        window.go("/")
+        window.page.get_by_text("Bread is ready.").evaluate(f"(text) => {{ {fault} }}")
+        with pytest.raises(AssertionError, match="color-contrast"):
+            look_through(window.page)
