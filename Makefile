@@ -82,10 +82,14 @@ NEAREST += $(patsubst %,node/test_%.py,calls home lan)
 # distributed, matplotlib, numba, numpy, scipy
 NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
 	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told
+# The same calls of the libraries as in the other cases of these tests.
+REPEATED := $(patsubst %,web/test_guard.py::test_nobody_without_a_session_reaches_a_page[%],long invented) \
+	web/test_languages.py::test_every_page_in_every_language[pseudo]
 
 # Old libraries may use what new ones beside them deprecate.
 lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.toml allows
-	$(LOWEST)/bin/pytest $(PARALLEL) -W ignore::DeprecationWarning $(addprefix tests/,$(NEAREST))
+	$(LOWEST)/bin/pytest $(PARALLEL) -W ignore::DeprecationWarning $(addprefix tests/,$(NEAREST)) \
+		$(patsubst %,--deselect 'tests/%',$(REPEATED))
 
 interop: setup js ## tests against real JavaScript peers
 	$(BIN)/pytest $(PARALLEL) tests/interop
@@ -162,6 +166,10 @@ bench-market: setup ## measure the market: folding and statement of 100,000 even
 .PHONY: campaign-full
 campaign-full: ## all of `make test`, with the large tests at their full size
 	LICHEN_FULL_SIZE=1 $(MAKE) test
+
+.PHONY: campaign-marked
+campaign-marked: setup js chromium ## every test that is marked `campaign`
+	$(BIN)/pytest -m campaign --timeout 0
 
 .PHONY: bench-git
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run

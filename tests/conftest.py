@@ -4,12 +4,13 @@ They read English, whatever the machine speaks: the command line chooses when it
 """
 
 import asyncio
+import fcntl
 import gc
 import os
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -71,6 +72,31 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
         report.outcome = "failed"
         report.longrepr = f"CI must be able to run this: {report.longrepr}"
     return report
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[None]:
+    with path.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(
+    collector: pytest.Collector,
+) -> Generator[None, pytest.CollectReport, pytest.CollectReport]:
+    """Let one worker at a time import a file: the first compiles, the others find the bytecode."""
+    if not isinstance(collector, pytest.Module):
+        return (yield)
+    with _locked(collector.path):
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems() -> Generator[None, None, None]:
+    """Take turns here too: Hypothesis parses all our modules for constants, and caches them."""
+    with _locked(Path(__file__)):
+        return (yield)
 
 
 def pytest_make_parametrize_id(val: object, argname: str) -> str | None:

@@ -59,7 +59,10 @@ def queries(*rooms: str) -> Iterator[tuple[str, str]]:
     for room in rooms:
         place = SOURCE / room
         for file in sorted(place.rglob("*.py")) if place.is_dir() else [place]:
-            tree = ast.parse(file.read_text())
+            source = file.read_text()
+            if "SELECT" not in source and "WITH" not in source:
+                continue
+            tree = ast.parse(source)
             inner = {
                 id(part)
                 for node in ast.walk(tree)

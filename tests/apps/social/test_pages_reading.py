@@ -345,12 +345,14 @@ def test_hostile_messages_are_only_messages(visit: Visit, writer: Any) -> None:
         home = f"/people/{segment_of(anna.id)}"
         paths = ["/", "/?before=30", "/?before=15", home, f"{home}?before=20"]
         paths += [f"/{place}/{segment_of(key)}" for key in keys for place in ("thread", "message")]
+        channels = set()
         for path in paths:
             page = await house.get(path)
             assert page.status_code == 200, page.text
             assert "\x00" not in page.text
-            for channel in re.findall(r'href="(/channel/[^"]*)"', page.text):
-                assert (await house.get(channel)).status_code == 200, channel
+            channels.update(re.findall(r'href="(/channel/[^"]*)"', page.text))
+        for channel in channels:
+            assert (await house.get(channel)).status_code == 200, channel
 
     visit(scene)
 
