@@ -14,7 +14,7 @@ import msgspec
 from lichen.feed.refs import msg_key_bytes
 from lichen.store.log import Log
 from lichen.store.views.intervals import Interval, count, with_interval, without_interval
-from lichen.store.views.rows import EarlyView, TitledView, TypedView, View
+from lichen.store.views.rows import View
 
 PACE_S = 10.0
 """Over how long the pace of folding is measured: short enough to follow what else is going on."""
@@ -63,9 +63,10 @@ class Cursor:
 
     def __init__(self, view: View) -> None:
         self.view = view
-        self.types = view.types if isinstance(view, TypedView) else None
-        self.title = view.title if isinstance(view, TitledView) else view.name
-        self.is_early = isinstance(view, EarlyView) and view.is_early
+        # Of TypedView, TitledView and EarlyView; isinstance is slow for a protocol.
+        self.types: frozenset[str] | None = getattr(view, "types", None)
+        self.title: str = getattr(view, "title", view.name)
+        self.is_early: bool = self.types is not None and getattr(view, "is_early", False)
         self.folded: tuple[Interval, ...] = ()
         self.reached: tuple[Interval, ...] = ()
         self.changes = 0
