@@ -225,7 +225,8 @@ class Service:
                 fault.hint = N_("Free up disk space, then publish it again.")
             raise fault from error
         if messages:
-            self.shell.ingested(self._own_progress(messages), None)
+            is_public = all(message.content.startswith(b"{") for message in messages)
+            self.shell.ingested(self._own_progress(messages), None, is_public=is_public)
             await predecessor.note_published(self)
         return messages
 

@@ -109,8 +109,10 @@ class Shell:
             for listener in self.blob_listeners:
                 listener(event)
 
-    def ingested(self, result: IngestResult, connection: ConnectionId | None) -> None:
-        """Tell brain and listeners what a batch, an import or an own message came to."""
+    def ingested(
+        self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
+    ) -> None:
+        """Tell brain and listeners what a batch came to; ``is_public``: it has nothing to open."""
         if self._is_stopped:
             return
         self.deliver(
@@ -129,7 +131,8 @@ class Shell:
         )
         for grown in result.progress:
             if grown.feed == self.keyring.id:
-                self._look_for_secrets(grown.first, grown.last)
+                if not is_public:
+                    self._look_for_secrets(grown.first, grown.last)
                 self.deliver(events.ReceiptsWanted())
         if result.progress:
             self.hub.log_grew()

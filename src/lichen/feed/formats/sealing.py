@@ -26,6 +26,7 @@ def N_(text: str, /) -> str:  # noqa: N802 (gettext's name for it)
     return text
 
 
+RECPS_MARK: Final = b'"recps"'
 SEAL_BYTES: Final = NONCE_BYTES + 2 * KEY_BYTES
 """Random bytes that sealing one content takes."""
 _NO_GROUP = N_("you are not in the private group that it is for")
@@ -57,7 +58,7 @@ def seal_content(content: bytes, own: FeedId, entropy: bytes) -> bytes:
     missed here, for its name is written with escapes, ``FeedFormat.create`` refuses.
     """
     assert len(entropy) == SEAL_BYTES, "keys are never made of less"
-    if b'"recps"' not in content:
+    if RECPS_MARK not in content:
         return content
     try:
         value = parse_json(content)
