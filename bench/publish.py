@@ -9,47 +9,54 @@ import statistics
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
-from figures import Row, cpu_s, percentile, print_table
-from peers import Peer
+from figures import Row, medians, percentile, print_table
 from sync import make_peer
 
-KINDS = ("lichen", "modern")
 BATCHED = 5_000
 ROUNDS = 5
+RUNS = 7
 SINGLE = 300
 PAGE = bytes(4096)
+CONTENTS = [{"type": "post", "text": f"message {number} of many"} for number in range(BATCHED)]
+WAYS: dict[str, Callable[[Any], object]] = {
+    "lichen": lambda peer: peer.call("lichen.publishMany", CONTENTS),
+    "lichen, 500 a call": lambda peer: peer.publish_many(CONTENTS),
+    "modern": lambda peer: peer.publish_many(CONTENTS),
+}
+"""Unless the name says otherwise, a peer gets all contents in one call."""
 
 
 def measure(folder: Path) -> list[Row]:
-    """Return the median rate of batches and the times of single messages for each kind of peer."""
+    """Return the medians of new peers that take turns. Later rounds favour V8, which warms up."""
     folder.mkdir(parents=True, exist_ok=True)
-    rows = [_measure(make_peer(kind, folder / f"publish-{kind}")) for kind in KINDS]
+    runs = [{way: _measure(way, folder) for way in WAYS} for _ in range(RUNS)]
+    rows = [Row("publishing", way, medians([run[way] for run in runs])) for way in WAYS]
     return [*rows, Row("publishing", "the disk alone", _times(_flush(folder)))]
 
 
-def _measure(peer: Peer) -> Row:
-    contents = [{"type": "post", "text": f"message {number} of many"} for number in range(BATCHED)]
+def _measure(way: str, folder: Path) -> dict[str, float]:
+    peer = make_peer(way.partition(",")[0], Path(tempfile.mkdtemp(dir=folder)) / "peer")
     try:
         peer.start()
-        peer.publish_many(contents[:100])
-        rates, cpu_before_s = [], cpu_s(peer.pid)
+        peer.publish_many(CONTENTS[:100])
+        rates = []
         for _ in range(ROUNDS):
             began = time.monotonic()
-            peer.publish_many(contents)
+            WAYS[way](peer)
             rates.append(BATCHED / (time.monotonic() - began))
-        cpu_us = (cpu_s(peer.pid) - cpu_before_s) * 1e6 / (ROUNDS * BATCHED)
         times = []
         for number in range(SINGLE):
             began_ns = peer.publish({"type": "post", "text": f"message {number} alone"})
             times.append((time.monotonic_ns() - began_ns) / 1e6)
     finally:
         peer.kill()
-    batched = {"batched_per_s": statistics.median(rates), "cpu_us_each": cpu_us}
-    return Row("publishing", peer.kind, {**batched, **_times(times)})
+    return {"batched_per_s": rates[0], "later_per_s": statistics.median(rates[1:]), **_times(times)}
 
 
 def _times(times: list[float]) -> dict[str, float]:

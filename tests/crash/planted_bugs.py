@@ -115,7 +115,12 @@ def names_of_blobs_are_not_flushed(patch: Patch) -> None:
 
 def own_messages_are_told_before_they_are_written(patch: Patch) -> None:
     def publish_all(
-        tasks: Sequence[Any], feed_format: Any, log: LogWriter, threads: Any, now_ms: float
+        tasks: Sequence[Any],
+        feed_format: Any,
+        log: LogWriter,
+        threads: Any,
+        now_ms: float,
+        _chainer: Any,
     ) -> None:
         for task in tasks:
             head = publish._head_of(task.asked.identity.id, feed_format, log)

@@ -2,7 +2,9 @@
 
 import json
 import math
+import time
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +14,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.feed.message import Message
+from lichen.feed.message import ChainedMessage, Message, as_verified
+from lichen.store.checking.chainer import Chainer
+from lichen.store.checking.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
+from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     ContentRefused,
     OwnFeedForked,
@@ -155,6 +160,35 @@ def test_message_that_does_not_verify_is_never_written(
     with pytest.raises(StoreWriteFailed, match="does not verify"):
         publish(store, author(1), "hello")
     assert store.log.last_no == 0
+
+
+@pytest.mark.parametrize("has_process", [True, False])
+def test_one_bad_signature_anywhere_fails_a_large_batch(
+    author: MakeAuthor, has_process: bool
+) -> None:
+    ada, form = author(1), ClassicFormat()
+    ada.posts(LARGE_MESSAGES + 7)
+    with (
+        closing(Chainer(form, is_alone=not has_process)) as chainer,
+        closing(SignatureThreads()) as threads,
+    ):
+        chainer.start()
+        while has_process and not chainer.is_ready:
+            time.sleep(0.01)
+
+        def holds(messages: list[Message]) -> bool:
+            back = ReadBack(form, threads, chainer, len(messages))
+            for message in messages:
+                back.add(message)
+            return back.holds()
+
+        assert holds(ada.messages)
+        for place in (*range(0, LARGE_MESSAGES, PIECE_MESSAGES - 1), -1):
+            chained = form.chain_text(ada.spoil(ada.messages[place]).data)
+            assert isinstance(chained, ChainedMessage), "only its signature is wrong"
+            spoiled = [*ada.messages]
+            spoiled[place] = as_verified(chained)
+            assert not holds(spoiled), place
 
 
 def test_own_messages_are_flushed_before_anyone_hears(store: Store, author: MakeAuthor) -> None:

@@ -27,6 +27,8 @@ from lichen.feed.message import (
     Rejected,
     check_place,
 )
+from lichen.store.checking.chainer import Chainer
+from lichen.store.checking.readback import ReadBack
 from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     DAMAGED,
@@ -73,6 +75,7 @@ def publish_all(
     log: LogWriter,
     threads: SignatureThreads,
     now_ms: float,
+    chainer: Chainer | None = None,
 ) -> list[Message]:
     """Make the messages of all tasks, which are one person's, and write them as one batch.
 
@@ -84,7 +87,7 @@ def publish_all(
         try:
             if head is None:
                 head = _head_of(task.asked.identity.id, feed_format, log)
-            made.append((task, _make(task.asked, feed_format, head, threads)))
+            made.append((task, _make(task.asked, feed_format, head, threads, chainer)))
         except StoreError as error:
             task.future.set_exception(error)
     everything = [message for _, messages in made for message in messages]
@@ -111,29 +114,29 @@ def next_timestamp(now_ms: float, last_ms: float) -> float:
 
 
 def _make(
-    asked: Publication, feed_format: FeedFormat, head: _Head, threads: SignatureThreads
+    asked: Publication,
+    feed_format: FeedFormat,
+    head: _Head,
+    threads: SignatureThreads,
+    chainer: Chainer | None = None,
 ) -> list[Message]:
     made: list[Message] = []
     state, timestamp = head.state, head.timestamp
     now_ms = max(asked.now_ms, head.now_ms)
-    signatures = threads.begin()
-    try:
-        for index, content in enumerate(asked.contents):
-            now_ms = timestamp = next_timestamp(now_ms, timestamp)
-            try:
-                sealed = _seal(content, asked.identity.id, state)
-                message = feed_format.create(sealed, asked.identity, state, timestamp)
-            except ContentError as error:
-                raise ContentRefused(index, Phrase(error.template, error.values)) from error
-            chained = _chain(message.data, feed_format, state)
-            if isinstance(chained, Rejected):
-                raise StoreWriteFailed(_UNVERIFIED)
-            signatures.add(index, feed_format, chained)
-            made.append(message)
-            state = FeedState(message.sequence, message.key)
-    finally:
-        verdicts = signatures.finish()
-    if any(verdicts[index] != message for index, message in enumerate(made)):
+    back = ReadBack(feed_format, threads, chainer, len(asked.contents))
+    for index, content in enumerate(asked.contents):
+        now_ms = timestamp = next_timestamp(now_ms, timestamp)
+        try:
+            sealed = _seal(content, asked.identity.id, state)
+            message = feed_format.create(sealed, asked.identity, state, timestamp)
+        except ContentError as error:
+            raise ContentRefused(index, Phrase(error.template, error.values)) from error
+        if isinstance(check_place(message, state), Rejected):
+            raise StoreWriteFailed(_UNVERIFIED)
+        back.add(message)
+        made.append(message)
+        state = FeedState(message.sequence, message.key)
+    if not back.holds():
         raise StoreWriteFailed(_UNVERIFIED)
     head.state, head.timestamp, head.now_ms = state, timestamp, now_ms
     return made
@@ -145,14 +148,6 @@ def _seal(content: bytes | Letter, own: FeedId, state: FeedState | None) -> byte
         return content if is_public else seal_content(content, own, os.urandom(SEAL_BYTES))
     previous = None if state is None else state.key
     return seal_letter(content, own, previous, os.urandom(KEY_BYTES))
-
-
-def _chain(
-    data: bytes, feed_format: FeedFormat, state: FeedState | None
-) -> ChainedMessage | Rejected:
-    """Take a message apart from its bytes, as if a stranger had sent them."""
-    chained = feed_format.chain_text(data)
-    return chained if isinstance(chained, Rejected) else check_place(chained, state)
 
 
 def _head_of(feed: FeedId, feed_format: FeedFormat, log: LogWriter) -> _Head:

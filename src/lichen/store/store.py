@@ -305,9 +305,8 @@ class Store:
                 task.future.set_exception(error)
             else:
                 ready.append(task)
-        made = publish_all(
-            ready, self.formats[OWN_FORMAT], self._log_writer, self._threads, self._now_ms()
-        )
+        own, now_ms = self.formats[OWN_FORMAT], self._now_ms()
+        made = publish_all(ready, own, self._log_writer, self._threads, now_ms, self.chainer)
         for task in ready:
             if task.asked.contents:
                 self.faults.note(task.future.exception())

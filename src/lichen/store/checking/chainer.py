@@ -21,12 +21,20 @@ import msgspec
 
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import Candidate, RawMessage
-from lichen.store.checking.process import BEGIN, LENGTH_BYTES, LINES, RECORDS, TEXTS
+from lichen.store.checking.process import BEGIN, LENGTH_BYTES, LINES, RECORDS, TEXTS, VERIFY
 from lichen.store.checking.signatures import cores
-from lichen.store.checking.work import Chained, chain_block, chain_records, chain_texts
+from lichen.store.checking.work import (
+    Chained,
+    chain_block,
+    chain_records,
+    chain_texts,
+    verify_texts,
+)
 
 WORTH_MESSAGES = 64
 """Messages of a batch for which it is worth to ask: fewer are chained before an answer is back."""
+VERIFYING_MAX = 2
+"""Requests that keep the process busy. With more, the writer would wait for it in the end."""
 IDLE_S = 10.0
 """After so long without a request the process is let go: its 30 MB are worth more elsewhere."""
 STOP_S_MAX = 2.0
@@ -104,6 +112,15 @@ class Chainer:
                 return None
             body = _write_texts(records)
             return self._ask(RECORDS, body, lambda: chain_records(records, self._feed_format))
+
+    def verify(self, texts: Sequence[bytes]) -> Future[Chained] | None:
+        """Have texts chained and verified, if the process has time. None: do it yourself."""
+        with self._changed:
+            is_busy = len(self._owed) + len(self._waiting) >= VERIFYING_MAX
+            if is_busy or self._is_closing or not self.is_ready:
+                return None
+            body = _write_texts(texts)
+            return self._ask(VERIFY, body, lambda: verify_texts(texts, self._feed_format))
 
     def pass_on(
         self,

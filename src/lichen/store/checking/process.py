@@ -15,12 +15,14 @@ from typing import BinaryIO, Final
 import msgspec
 
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.store.checking.work import chain_block, chain_records, chain_texts
+from lichen.store.checking.work import chain_block, chain_records, chain_texts, verify_texts
 
 BEGIN: Final = b"B"
 """The body is the HMAC key or empty, the answer empty."""
 TEXTS: Final = b"T"
 """The body is a list of texts, the answer ``Chained``."""
+VERIFY: Final = b"V"
+"""The same, with every signature checked."""
 LINES: Final = b"L"
 """The body is a block of lines, the answer ``Chained``."""
 RECORDS: Final = b"R"
@@ -36,6 +38,7 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
     feed_format = ClassicFormat()
     work: dict[bytes, Callable[[bytes], object]] = {
         TEXTS: lambda body: chain_texts(_read_texts(body), feed_format),
+        VERIFY: lambda body: verify_texts(_read_texts(body), feed_format),
         LINES: lambda body: chain_block(body, feed_format),
         RECORDS: lambda body: chain_records(_read_texts(body), feed_format),
     }

@@ -46,6 +46,14 @@ def chain_texts(texts: Sequence[bytes], feed_format: FeedFormat) -> Chained:
     return Chained(messages, _verify_some(messages, feed_format, is_file=False), {})
 
 
+def verify_texts(texts: Sequence[bytes], feed_format: FeedFormat) -> Chained:
+    """Chain each text, and check every signature."""
+    found = map(feed_format.chain_text, texts)
+    messages = [each if isinstance(each, ChainedMessage) else None for each in found]
+    signed = (each and feed_format.is_signed(each.author, each.data) for each in messages)
+    return Chained(messages, [place for place, holds in enumerate(signed) if holds], {})
+
+
 def chain_block(block: bytes, feed_format: FeedFormat) -> Chained:
     """Chain each line of a block of lines."""
     messages, claimed = chain_lines(block, feed_format)
