@@ -22,7 +22,7 @@ from lichen.feed.identity import generate_identity
 from lichen.node.home import Home, write_secret
 from lichen.node.moving.folder import LOGS
 
-RUNS = 3
+RUNS = 9
 SCRIPT = Path(__file__).with_suffix(".js")
 LINES = "JSON lines"
 

@@ -78,6 +78,7 @@ class Move:
         elif before.is_complete and before.is_read(service):
             return
         before.is_complete = False
+        service.store.chainer.start()  # it is then ready sooner for the log
         is_own = owner_of(self._path) == service.keyring.id
         if is_own:
             service.predecessors[before.folder] = before

@@ -65,7 +65,7 @@ class Reading:
         self._service = service
         self._before = before
         self._verifies_all = verifies_all
-        self._save_at = 0.0
+        self._save_at = time.monotonic() + SAVED_EVERY_S
         self.report = Report()
 
     @property
