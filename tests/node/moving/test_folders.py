@@ -3,6 +3,7 @@
 import asyncio
 import hashlib
 import json
+import math
 import shutil
 import struct
 from base64 import b64encode
@@ -22,8 +23,9 @@ from lichen.node import limits
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, write_secret
-from lichen.node.moving import logs
+from lichen.node.moving import logs, messages
 from lichen.node.moving.config import read_config, served_folder
+from lichen.node.moving.predecessor import find_predecessors
 from lichen.node.moving.serving import refuse_other_server, serving
 from lichen.node.neighbours.candidates import PUBS
 from lichen.node.net import blob_room
@@ -77,13 +79,19 @@ def old(tmp_path: Path) -> OldFolder:
     return OldFolder(tmp_path / "old")
 
 
+@pytest.fixture
+def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(logs, "BLOCK_BYTES", 1000)
+    monkeypatch.setattr(logs, "LINE_BYTES_MAX", 1000)
+    monkeypatch.setattr(limits, "IMPORT_BATCH", 5)
+
+
+@pytest.mark.usefixtures("small_batches")
 @pytest.mark.parametrize("is_rewritten", [False, True])
 def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
     old: OldFolder, open_peer: Any, monkeypatch: pytest.MonkeyPatch, is_rewritten: bool
 ) -> None:
-    monkeypatch.setattr(logs, "BLOCK_BYTES", 1000)
-    monkeypatch.setattr(logs, "LINE_BYTES_MAX", 1000)
-    monkeypatch.setattr(limits, "IMPORT_BATCH", 5)
+    monkeypatch.setattr(messages, "SAVED_EVERY_S", math.inf)  # only the interruption saves
     old.append(bytes(88))  # deleted
     old.publish(40)
 
@@ -99,6 +107,22 @@ def test_an_interrupted_import_continues_unless_the_log_was_rewritten(
             assert (last["refused"], last["unreadable"], service.store.log.count()) == (0, [], 40)
             assert (await old.imported(service, onlyNew=True))["read"] == 0
             assert service.store.log.at(ME.id, 40).received_ms < 1.5e12 + 1
+
+    asyncio.run(scene())
+
+
+@pytest.mark.usefixtures("small_batches")
+def test_progress_is_saved_on_the_way_in_case_of_a_crash(
+    old: OldFolder, open_peer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(messages, "SAVED_EVERY_S", 0)
+    old.publish(40)
+
+    async def scene() -> None:
+        async with open_peer(identity=ME) as service, aclosing(old.importing(service)) as records:
+            await anext(records)
+            (saved,) = find_predecessors(service).values()
+            assert 0 < saved.read_to["log.offset"][0] < old.log.stat().st_size
 
     asyncio.run(scene())
 

@@ -6,6 +6,7 @@ by the next one. The secret is the caller's business: it is needed before a peer
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -28,6 +29,7 @@ from lichen.node.neighbours.candidates import PUBS
 from lichen.node.net import blob_room
 from lichen.node.net.transports import proxying
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.errors import StoreClosed
 from lichen.store.errors import reading as reading_disk
 from lichen.words import N_
 
@@ -54,8 +56,13 @@ class Move:
         async with self._service.alone(SETTING):
             with without_server(self._path):
                 is_folder = self._path.is_dir()
-                async for _ in self._folder() if is_folder else self._reading.read([self._path]):
-                    yield
+                steps = self._folder() if is_folder else self._reading.read([self._path])
+                try:
+                    async for _ in steps:
+                        yield
+                finally:
+                    with suppress(StoreClosed):
+                        await self._reading.save()
         if self._before.differs_from and self.report.read:
             self._note(
                 N_(

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 SAVED_EVERY_S = 2.0
-"""So much work is repeated after an interruption. Each save has the writer turn to the views."""
+"""So much work is repeated after a crash. Each save has the writer turn to the views."""
 MARK_BYTES = 1024
 """So many bytes before a place tell whether a log was rewritten: they include a signature."""
 
@@ -80,8 +80,9 @@ class Reading:
         stamps = log_stamps(Path(before.folder))
         async for _ in self.read([Path(before.folder, name) for name in stamps]):
             yield
-        before.stamps, self._save_at = stamps, 0.0
-        await self._save()
+        before.stamps = stamps
+        self._note_newest()
+        await self.save()
 
     async def read(self, paths: list[Path]) -> AsyncIterator[None]:
         """Do the same with some logs."""
@@ -120,7 +121,9 @@ class Reading:
                 end = batch.lines[-1]
                 before.read_to[name] = (end, _mark(file, end))
                 report.percent = 100 * end // max(size, end)
-                await self._save()
+                self._note_newest()
+                if time.monotonic() >= self._save_at:
+                    await self.save()
             yield
         self._check_own(Batch(), reader)
         report.skipped += reader.skipped
@@ -173,11 +176,14 @@ class Reading:
         elif ours.key != theirs.key and service.format.is_signed(theirs.author, theirs.data):
             before.differs_from = message.sequence
 
-    async def _save(self) -> None:
+    def _note_newest(self) -> None:
         log = self._service.store.log
         self._before.newest = next((each.key for each in log.before(log.last_no + 1, 1)), None)
-        if self._is_own and time.monotonic() >= self._save_at:
-            self._save_at = time.monotonic() + SAVED_EVERY_S
+
+    async def save(self) -> None:
+        """Write down how far the logs were read, so that the next import continues there."""
+        self._save_at = time.monotonic() + SAVED_EVERY_S
+        if self._is_own:
             await save_predecessors(self._service)
 
 
