@@ -43,6 +43,14 @@ SEEDS = [
     LACKING.encode(),
     PICTURE,
 ]
+ARGUMENTS = [
+    [{"id": BLOB, "start": 0, "end": 5, "max": 100, "size": 9}],
+    [{"id": lab_feed_id(0), "seq": 1, "limit": 5, "live": True, "old": True, "keys": False}],
+    [{"version": 3, "format": "classic", "timeout": 1000}],
+    [{"origin": lab_feed_id(2), "portal": lab_feed_id(1), "target": lab_feed_id(0)}],
+    {BLOB: -1, lab_feed_id(0): 2},
+]
+"""Good arguments and items, in which a test changes types: spoilt bytes are rarely still JSON."""
 CONNECTION = ConnectionId(1)
 
 

@@ -3,9 +3,10 @@
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """
 
+import json
 import os
 import runpy
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -15,6 +16,7 @@ from sizes import sized
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "150")))
 GOSSIP = runpy.run_path(str(Path(__file__).parent / "gossip_targets.py"))
+ODD_VALUES = (None, True, -1, 0.5, 1e300, 2**64 - 1, "", "\ud800", [], [[]], {}, {"id": {}})
 
 
 @st.composite
@@ -33,3 +35,21 @@ def damaged(draw: st.DrawFn) -> bytes:
 @given(data=damaged())
 def test_nothing_is_raised(target: Callable[[bytes], None], data: bytes) -> None:
     target(data)
+
+
+def mistyped(value: object) -> Iterator[object]:
+    """Yield a value with each of its parts in turn replaced by each odd value."""
+    yield from (*ODD_VALUES, [value, value])
+    if isinstance(value, dict):
+        for name, member in value.items():
+            yield from (value | {name: odd} for odd in mistyped(member))
+    elif isinstance(value, list):
+        for place, member in enumerate(value):
+            yield from ([*value[:place], odd, *value[place + 1 :]] for odd in mistyped(member))
+
+
+@pytest.mark.parametrize("target", GOSSIP["TARGETS"], ids=lambda target: target.__name__)
+def test_no_wrong_type_raises(target: Callable[[bytes], None]) -> None:
+    for arguments in GOSSIP["ARGUMENTS"]:
+        for each in mistyped(arguments):
+            target(json.dumps(each).encode())

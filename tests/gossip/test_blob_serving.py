@@ -157,6 +157,8 @@ def test_a_stranger_may_ask_for_few_at_once(peer: Any) -> None:
         ("size", BLOB, len(DATA)),
         ("size", [MANY[1], BLOB], [None, len(DATA)]),
         ("has", [], []),
+        ("has", {"id": []}, []),
+        ("size", {"id": [MANY[1], BLOB]}, [None, len(DATA)]),
     ],
 )
 def test_has_and_size(peer: Any, name: str, argument: Any, answer: Any) -> None:

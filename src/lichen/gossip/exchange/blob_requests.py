@@ -69,9 +69,9 @@ def encode_wants(wants: Mapping[BlobId, int]) -> bytes:
 def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
     """Read the ids of blobs.has or blobs.size, and whether they were a list; a text: refused."""
     values = _first(args)
-    is_list = isinstance(values, list)
     if isinstance(values, dict):
         values = values.get("id")
+    is_list = isinstance(values, list)
     asked = values if isinstance(values, list) else [values]
     if len(asked) > BLOBS_PER_HAS_MAX:
         return "too many ids"
