@@ -75,6 +75,9 @@ def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) ->
             with pytest.raises(ApiError) as refused:
                 await house.call(f"mirror.{method}", {"ids": [feed]})
             assert refused.value.slug == "refused"
+        with pytest.raises(ApiError) as refused:
+            await house.call("mirror.add", {"ids": [C, B]})
+        assert refused.value.message.startswith(B)
         anna.write(type="mirror", feeds=dict.fromkeys([A, B, bo.id]))
         await house.receive(anna)
         former = sum(len(message.data) for message in bo.messages)

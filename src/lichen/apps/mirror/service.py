@@ -19,8 +19,10 @@ from lichen.words import N_
 async def add(call: Call) -> JsonValue:
     """Mirror the feeds ``{ids}``; with ``{list: true}``, follow their lists. All or none."""
     peer, feeds, choices = call.peer, _feeds(call), lists.choices_of(call.peer)
-    if any(lists.is_blocked(peer, feed) for feed in feeds):
-        raise ApiError("refused", STATES["blocked"])
+    for feed in feeds:
+        if lists.is_blocked(peer, feed):
+            words = N_("{id} cannot be mirrored: one of you blocks the other.", id=feed)
+            raise ApiError("refused", words)
     member = "lists" if call.options().get("list") else "feeds"
     chosen = tuple(dict.fromkeys([*getattr(choices, member), *feeds]))
     if member == "lists" and len(chosen) > LISTS_MAX:
