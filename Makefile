@@ -40,11 +40,11 @@ HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[
 # Each job prints its output whole when it ends, if this make can do that.
 WHOLE := --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
-# Two suites at a time, the longest first: one computes while the other waits for a peer.
+# Two jobs at a time, the longest suite first: one computes while the other waits for a peer or
+# a download.
 test: setup ## everything: rules, unit tests, JavaScript peers, a real browser
-	@$(MAKE) $(WHOLE) --jobs 4 lint js chromium $(if $(HAS_LOWEST),$(LOWEST)/ready)
 	@echo "The tests take some minutes. Each suite prints its result when it ends."
-	@$(MAKE) $(WHOLE) --jobs 2 unit browser interop $(if $(HAS_LOWEST),lowest)
+	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop $(if $(HAS_LOWEST),lowest)
 	@echo "All tests passed."
 
 lint: setup ## style, types and the borders between rooms
