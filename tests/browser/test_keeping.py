@@ -11,6 +11,12 @@ from windows import MakeWebPeer, OpenWindow, WebPeer
 from lichen.node.paths import segment_of
 
 STRIP = "[data-peer]"
+SLOW_LOCKS = """{
+  const request = navigator.locks.request.bind(navigator.locks);
+  const answered = new Promise((resolve) => (window.answerLocks = resolve));
+  navigator.locks.request = (...asked) => answered.then(() => request(...asked));
+}"""
+"""A busy browser: it answers no request for a lock until ``answerLocks()`` is called."""
 
 
 @pytest.fixture(scope="module")
@@ -83,6 +89,47 @@ def test_two_windows_write_two_drafts(open_window: OpenWindow, peer: WebPeer) ->
         window.go("/write")
     assert words(window.page) == ""
     assert [own_posts(peer, text) for text in ("one thought goes on", "another")] == [1, 1]
+
+
+def test_a_slow_browser_is_not_taken_for_a_second_window(
+    open_window: OpenWindow, peer: WebPeer
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    page.add_init_script(SLOW_LOCKS)
+    page.clock.install()
+    window.go(f"/people/{segment_of(peer.feed)}/edit")
+    place = page.locator("#edit [name=draft]")
+    given = place.input_value()
+    page.clock.run_for(10_000)
+    assert place.input_value() == given
+    page.get_by_label("Your name").fill("Somebody")
+    page.evaluate("answerLocks()")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("heading", name="Somebody", exact=True)).to_be_visible()
+
+
+def test_a_window_that_takes_a_draft_over_keeps_the_focus(
+    open_window: OpenWindow, peer: WebPeer
+) -> None:
+    window = open_window(peer)
+    window.go("/write")
+    window.page.get_by_label("Your text").fill("begun here")
+    expect(window.page.get_by_text("Draft saved on this computer.")).to_be_visible()
+    other = window.context.new_page()
+    other.goto(f"{peer.origin}/write")
+    text = other.get_by_label("Your text")
+    expect(text).to_have_value("")
+    text.click()
+    window.page.close()
+    window.page = other
+    expect(text).to_have_value("begun here")
+    used = other.locator("[data-size-used]")
+    before = int(used.inner_text())
+    other.keyboard.type(", ended")
+    assert words(other) == "begun here, ended"
+    expect(used).to_have_text(str(before + len(", ended")))
+    window.forget_draft()
 
 
 def test_what_is_said_to_a_peer_that_has_stopped_is_sent_when_it_is_back(

@@ -16,6 +16,7 @@ const DRAFT_BYTES_MAX = 65536;
 const wordsOf = (form) => [...form.elements].filter((field) => field.matches("textarea, input:not([type=hidden], [type=file], [data-describes])"));
 const textOf = (form) => JSON.stringify(wordsOf(form).map(({ value }) => value));
 const isTouched = (form) => wordsOf(form).some(({ value, defaultValue }) => value !== defaultValue);
+const isInUse = (form) => isTouched(form) || [...form.elements].some((field) => field.files?.length || field.checked !== field.defaultChecked);
 const purposeOf = (place) => place.split(" ")[0];
 const keyOf = (form) => `${PREFIX}${form.dataset.keep} ${form.elements.draft.value}`;
 
@@ -69,15 +70,27 @@ async function catchUp(form, isOld) {
     if (isKept) isBehind = true;
     else if (!isTouched(form)) fill(form, left); // too long for the peer, say
   }
-  if (!isBehind || isTouched(form)) return form;
+  if (!isBehind || isInUse(form)) return form;
   // While a page that one goes back to still loads, the browser would answer from its cache.
   const response = await fetch(location.href, { cache: "reload" });
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   const renewed = page.getElementById(form.id);
-  if (!renewed || isTouched(form)) return form;
+  if (!renewed || isInUse(form)) return form;
+  replace(form, renewed);
+  return renewed;
+}
+
+// The focus stays in its field, or the next keys would go nowhere.
+function replace(form, renewed) {
+  const old = form.contains(document.activeElement) ? document.activeElement : null;
   form.replaceWith(document.adoptNode(renewed));
   renewed.elements.text?.dispatchEvent(new Event("renewed", { bubbles: true }));
-  return renewed;
+  const isAlike = ({ name, type }) => name === old?.name && type === old.type;
+  const field = [...renewed.elements].find((each) => isAlike(each) && each.value === old.value) ?? wordsOf(renewed).find(isAlike);
+  field?.focus({ preventScroll: true });
+  if (!Number.isInteger(field?.selectionStart)) return;
+  if (field.value === old.value) field.setSelectionRange(old.selectionStart, old.selectionEnd);
+  else field.setSelectionRange(field.value.length, field.value.length);
 }
 
 function fill(form, left) {
@@ -85,11 +98,19 @@ function fill(form, left) {
   form.elements.draft.value = left.get("draft");
 }
 
-// Waits for the lock of a place, and holds it until this page is closed if it is still wanted then.
-function hold(place, isWanted) {
-  if (navigator.locks) navigator.locks.request(PREFIX + place, () => isWanted() && new Promise(() => {}));
-  else isWanted();
+// Takes the lock of a place until this page is closed. Tells whether it was free.
+function take(place) {
+  return new Promise((resolve) => {
+    if (!navigator.locks) return resolve(true);
+    navigator.locks.request(PREFIX + place, { ifAvailable: true }, (lock) => {
+      resolve(lock !== null);
+      return lock && new Promise(() => {});
+    });
+  });
 }
+
+// Waits for the lock of a place, and holds it until this page is closed if it is still wanted then.
+const hold = (place, isWanted) => navigator.locks.request(PREFIX + place, () => isWanted() && new Promise(() => {}));
 
 // Notes the place that this tab writes to; tells whether its page before this one did.
 function isOfThisTab(place) {
@@ -106,7 +127,7 @@ function moveAway(form) {
   const word = [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
   form.elements.draft.value = `${purposeOf(form.elements.draft.value)} ${word}`;
   isOfThisTab(form.elements.draft.value);
-  hold(form.elements.draft.value, () => true);
+  take(form.elements.draft.value);
 }
 
 function keep(form) {
@@ -119,10 +140,12 @@ function keep(form) {
   let held = null; // the button of a form that waits for the peer
   let last = settle(); // one step after the other
 
-  function settle() {
+  async function settle() {
     form.elements.was?.remove();
     const place = form.elements.draft.value;
     const isOwn = isOfThisTab(place);
+    // A busy browser is slow to grant a free lock, so time alone does not tell that it is held.
+    if (await take(place)) return (isSettled = true);
     return new Promise((resolve) => {
       const late = setTimeout(() => resolve(beginAnew(isOwn)), isOwn ? OWN_LOCK_MS : LOCK_MS);
       hold(place, () => {

@@ -2,25 +2,23 @@
 
 import { unitsBeside } from "./files.js";
 
-for (const text of document.querySelectorAll("textarea[data-size-base]")) {
-  const form = text.form;
-  const bar = form.querySelector("[data-size-bar]");
-  const used = form.querySelector("[data-size-used]");
-  const { channel, warning } = form.elements;
-  if (!bar) continue;
+// A message is signed as JSON, where some characters take more room than one, and a channel is a
+// line of its own. The base holds the channel that the page came with.
+const lineOf = (name) => (name.trim() ? JSON.stringify(name.trim().replace(/^#/, "")).length + 17 : 0);
+const warningOf = (words) => (words.trim() ? JSON.stringify(words.trim()).length + 24 : 0);
 
-  // A message is signed as JSON, where some characters take more room than one, and a channel is a
-  // line of its own. The base holds the channel that the page came with.
-  const lineOf = (name) => (name.trim() ? JSON.stringify(name.trim().replace(/^#/, "")).length + 17 : 0);
-  const warningOf = (words) => (words.trim() ? JSON.stringify(words.trim()).length + 24 : 0);
-  form.addEventListener("input", () => {
-    const units =
-      Number(text.dataset.sizeBase) +
-      (JSON.stringify(text.value).length - 2) +
-      (unitsBeside(text.value) - unitsBeside(text.defaultValue)) +
-      (warning ? warningOf(warning.value) - warningOf(warning.defaultValue) : 0) +
-      (channel ? lineOf(channel.value) - lineOf(channel.defaultValue) : 0);
-    bar.value = units;
-    used.textContent = units.toLocaleString(document.documentElement.lang);
-  });
-}
+// The document listens, because keep.js may replace a form.
+document.addEventListener("input", ({ target: { form } }) => {
+  const text = form?.querySelector("textarea[data-size-base]");
+  const bar = form?.querySelector("[data-size-bar]");
+  if (!text || !bar) return;
+  const { channel, warning } = form.elements;
+  const units =
+    Number(text.dataset.sizeBase) +
+    (JSON.stringify(text.value).length - 2) +
+    (unitsBeside(text.value) - unitsBeside(text.defaultValue)) +
+    (warning ? warningOf(warning.value) - warningOf(warning.defaultValue) : 0) +
+    (channel ? lineOf(channel.value) - lineOf(channel.defaultValue) : 0);
+  bar.value = units;
+  form.querySelector("[data-size-used]").textContent = units.toLocaleString(document.documentElement.lang);
+});
