@@ -4,9 +4,11 @@ import errno
 import hashlib
 import os
 import stat
+import threading
 from base64 import b64encode
 from collections.abc import Callable
 from pathlib import Path
+from typing import IO
 
 import pytest
 from hypothesis import given, settings
@@ -174,6 +176,48 @@ def test_file_that_changed_is_not_served_and_can_be_added_again(
     assert not path.exists()
     assert blobs.add(DATA, MAX) == blob
     assert blobs.read(blob) == DATA
+
+
+@pytest.mark.parametrize("before", ["never here", "lost", "damaged"])
+def test_a_read_that_fails_keeps_the_blob_that_arrives_meanwhile(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, before: str
+) -> None:
+    blobs, path = Blobs.open(tmp_path), path_of(tmp_path, DATA)
+    if before != "never here":
+        blobs.add(DATA, MAX)
+        path.unlink()
+    if before == "damaged":
+        path.write_bytes(b"other bytes")
+
+    def open_and_be_overtaken(file: Path, mode: str) -> IO[bytes]:
+        monkeypatch.undo()
+        try:
+            return file.open(mode)
+        finally:
+            blobs.add(DATA, MAX)
+
+    monkeypatch.setattr(Path, "open", open_and_be_overtaken)
+    with pytest.raises(BlobMissing):
+        blobs.read(blob_of(DATA))
+    assert blobs.total_bytes == len(DATA)
+    assert blobs.read(blob_of(DATA)) == DATA
+
+
+def test_removing_waits_for_a_blob_that_is_being_placed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    blobs = Blobs.open(tmp_path)
+    removing = threading.Thread(target=blobs.remove, args=(blob_of(DATA),))
+
+    def flush_slowly(folder: Path) -> None:
+        if folder == path_of(tmp_path, DATA).parent:
+            removing.start()
+            removing.join(0.05)
+
+    monkeypatch.setattr("lichen.store.blobs.flush_folder", flush_slowly)
+    assert blobs.add(DATA, MAX) == blob_of(DATA), "the disk has not failed"
+    removing.join()
+    assert (blobs.count, blobs.total_bytes, path_of(tmp_path, DATA).exists()) == (0, 0, False)
 
 
 def test_names_that_are_no_blobs_are_left_alone(tmp_path: Path) -> None:

@@ -43,8 +43,8 @@ class Blobs:
     """The blobs of one data directory; for any thread. What touches files may take its time."""
 
     __slots__ = (
-        "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_sizes",
-        "_total_bytes",
+        "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_naming",
+        "_sizes", "_total_bytes",
     )  # fmt: skip
 
     def __init__(self, directory: Path) -> None:
@@ -52,6 +52,8 @@ class Blobs:
         self._given = directory
         self._directory = written_folder(directory)
         self._lock = threading.Lock()
+        self._naming = threading.RLock()
+        """Held while a file gets or loses a blob's name; unlike ``_lock``, over disk waits."""
         self._sizes: dict[BlobId, int] = {}
         self._checked: dict[BlobId, tuple[int, int]] = {}
         """Size and time of files that were hashed in this run."""
@@ -136,7 +138,8 @@ class Blobs:
         with writing():
             link_or_copy(source.resolve(), scratch)
             path.parent.mkdir(mode=0o700, exist_ok=True)
-            self._count(blob, scratch.replace(path))
+            with self._naming:
+                self._count(blob, scratch.replace(path))
         return True
 
     def flush_names(self) -> None:
@@ -159,13 +162,14 @@ class Blobs:
                 mark = (status.st_size, status.st_mtime_ns)
                 if mark != self._checked.get(blob):
                     if hashlib.file_digest(file, _ALGORITHM).digest() != blob_key_bytes(blob):
-                        self.remove(blob)
+                        self._remove_unless_renewed(blob, status)
                         raise BlobMissing(blob)
                     self._checked[blob] = mark
                 file.seek(start)
                 return file.read(-1 if end is None else max(0, end - start))
         except FileNotFoundError as error:
-            self.remove(blob)
+            if blob in self._sizes:
+                self._remove_unless_renewed(blob, None)
             raise BlobMissing(blob) from error
         except OSError as error:
             raise StoreReadFailed(reason_of(error)) from error
@@ -182,13 +186,22 @@ class Blobs:
 
     def remove(self, blob: BlobId) -> bool:
         """Throw a blob away; tell whether it was here. Raises ``StoreWriteFailed``."""
-        with self._lock:
-            size = self._sizes.pop(blob, None)
-            self._total_bytes -= size or 0
-            self._checked.pop(blob, None)
-        with writing():
+        with self._naming, writing():
+            with self._lock:
+                size = self._sizes.pop(blob, None)
+                self._total_bytes -= size or 0
+                self._checked.pop(blob, None)
             remove_file(self._given, blob, self._directory)
         return size is not None
+
+    def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
+        """Throw away a blob whose file was bad or missing, unless another file has come since."""
+        with self._naming, writing():
+            with suppress(FileNotFoundError):
+                now = self._path(blob).stat()
+                if bad is None or not os.path.samestat(now, bad):
+                    return
+            self.remove(blob)
 
     def _path(self, blob: BlobId) -> Path:
         path = _file_in(self._directory, blob)
@@ -204,9 +217,10 @@ class Blobs:
             folder.mkdir(mode=0o700, exist_ok=True)
             flush_folder(folder.parent)
             self._flushed.add(folder.name)
-        draft.replace(path)
-        flush_folder(folder)
-        self._count(blob, path)
+        with self._naming:
+            draft.replace(path)
+            flush_folder(folder)
+            self._count(blob, path)
 
     def _count(self, blob: BlobId, path: Path) -> None:
         status = path.stat()
