@@ -70,11 +70,11 @@ $(LOWEST)/ready: requirements-lowest.lock pyproject.toml
 NEAREST := feed wire/test_boxstream.py wire/test_discovery.py wire/test_handshake.py
 # apsw
 NEAREST += $(patsubst %,store/test_%.py,beside disk failures local log migrations opening released views) \
-	$(patsubst %,store/keeping/test_%.py,backup check heal) apps/test_plans.py apps/social/test_search.py
+	$(patsubst %,store/keeping/test_%.py,backup heal) apps/test_plans.py apps/social/test_search.py
 # jinja2, markdown-it-py, nh3, python-multipart, starlette, uvicorn
 NEAREST += text web apps/social/test_pages_files.py
 # babel, click
-NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands languages output terminal tree)
+NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno
 NEAREST += node/transports node/attachments node/test_qr.py
 # platformdirs, psutil, structlog
@@ -83,8 +83,9 @@ NEAREST += $(patsubst %,node/test_%.py,calls home lan)
 NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
 	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told
 # The same calls of the libraries as in the other cases of these tests.
-REPEATED := $(patsubst %,web/test_guard.py::test_nobody_without_a_session_reaches_a_page[%],long invented) \
-	web/test_languages.py::test_every_page_in_every_language[pseudo]
+REPEATED := $(patsubst %,web/test_guard.py::test_nobody_without_a_session_reaches_a_page[%,long invented empty ended another) \
+	web/test_languages.py::test_every_page_in_every_language web/test_safety.py::test_any_text_is_inert \
+	cli/test_tree.py::test_wrong_option_is_one_object_with_json
 
 # Old libraries may use what new ones beside them deprecate.
 lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.toml allows

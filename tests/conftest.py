@@ -33,7 +33,7 @@ from lichen.web import server as web
 
 sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
 
-from sizes import sized  # noqa: E402 (found by the line above)
+from sizes import IS_FULL, sized  # noqa: E402 (found by the line above)
 
 # Look for garbage rarely: a full collection visits the objects of thousands of tests.
 gc.set_threshold(20_000)
@@ -62,6 +62,17 @@ ANSWER_LIMITS = (
     "lichen.apps.social.search.service.FOLD_S_MAX",
     "lichen.apps.social.pages.finding.SLOW_S_MAX",
 )
+MEMORY = Path("/dev/shm")
+MEMORY_BYTES_MIN = 4 << 30
+
+
+def pytest_configure() -> None:
+    """Keep temporary folders in memory where there is room: tests flush thousands of databases."""
+    if IS_FULL or not os.access(MEMORY, os.W_OK):
+        return
+    status = os.statvfs(MEMORY)
+    if status.f_bavail * status.f_frsize >= MEMORY_BYTES_MIN and not status.f_flag & os.ST_NOEXEC:
+        os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", str(MEMORY))
 
 
 @pytest.hookimpl(wrapper=True)

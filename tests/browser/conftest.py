@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, expect
-from sizes import IS_FULL
+from sizes import IS_FULL, sized
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
@@ -57,6 +57,7 @@ def open_window(browser: Browser) -> Iterator[OpenWindow]:
     opened: list[Window] = []
 
     def open_one(peer: WebPeer, *, is_let_in: bool = True, **settings: Any) -> Window:
+        settings.setdefault("reduced_motion", sized("reduce", "no-preference"))
         window = Window(browser, peer, **settings)
         opened.append(window)
         return window.come_in() if is_let_in else window

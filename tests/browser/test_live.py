@@ -13,6 +13,7 @@ import pytest
 from looking import look_through
 from peers import wait_until
 from playwright.sync_api import Route, expect
+from sizes import sized
 from village import Person, Village, bring
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
@@ -153,7 +154,7 @@ def free_udp_port() -> int:
         return int(probe.getsockname()[1])
 
 
-@pytest.mark.parametrize("page", ["/welcome", "/network"])
+@pytest.mark.parametrize("page", sized(["/welcome"], ["/welcome", "/network"]))
 def test_somebody_at_the_door_is_let_in_only_when_asked(
     open_window: OpenWindow,
     make_web_peer: MakeWebPeer,

@@ -7,6 +7,7 @@ import pytest
 from looking import look_through
 from places import CLOSED_PLACES, PLACES, path_of
 from playwright.sync_api import Browser, expect
+from sizes import sized
 from village import Person, Village, bring, now_ms
 from windows import MakeWebPeer, OpenWindow, Window
 
@@ -47,9 +48,24 @@ WORDY_PLACES = {
     "profile-wordy": "/people/{wordy}",
     "search-wordy": f"/search?q={LONG[:60]}*%20OR%20code",
 }
+ALIKE = {
+    "people-followers": "people",
+    "people-nearby": "people",
+    "people-end": "people-called-nobody",
+    "private-nobody-chosen": "private-too-many",
+    "private-with-one": "private-with-two",
+    "search-found": "search-words",
+    "search-japanese": "search-words",
+    "settings": "settings-saved",
+    "thread-side": "thread",
+    "no-page": "fault",
+}
+"""Places whose template is seen in another place; they are looked at only at the full size."""
 
 
-@pytest.mark.parametrize("name", [*PLACES, *WORDY_PLACES])
+@pytest.mark.parametrize(
+    "name", [name for name in PLACES | WORDY_PLACES if name not in sized(ALIKE, {})]
+)
 def test_page(window: Window, village: Village, name: str) -> None:
     window.go(path_of((PLACES | WORDY_PLACES)[name], village))
     for folded in window.page.locator("details > summary").all():

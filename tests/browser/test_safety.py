@@ -28,7 +28,7 @@ PAYLOADS = [
 ]
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
-OWN_PAGE_EVERY = sized(8, 1)
+OWN_PAGE_EVERY = sized(24, 1)
 """Lists show every payload. Of the pages that show a single one, every so many is read."""
 OPENED_EVERY = 20
 PACKED = 6
@@ -186,7 +186,7 @@ def test_names_of_people(scene: Scene) -> None:
     scene.open(f"/people/{segment_of(scene.window.peer.feed)}")
     people = [segment_of(Person(number + 100).id) for number in range(len(PAYLOADS))]
     scene.read([f"/people/{feed}" for feed in people[::OWN_PAGE_EVERY]])
-    scene.read([f"/people/{feed}/edit" for feed in people[::10]])
+    scene.read([f"/people/{feed}/edit" for feed in people[:: sized(30, 10)]])
 
 
 def test_raw_messages(scene: Scene) -> None:

@@ -12,7 +12,7 @@ from peers import Peer, wait_until
 from scenes import SYNC_S_MAX, MakePeer, assert_same_feed, make_contents, wait_for_connection
 from sizes import sized
 
-KINDS = ("modern", "legacy", "legacy-without-ebt")
+KINDS = ("modern", *sized((), ("legacy",)), "legacy-without-ebt")
 MESSAGES = sized(1500, 2200)
 SILENCE_S = 1.0
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from peers import Peer, PeerError, wait_until
 from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
+from sizes import crossed
 
 KINDS = ("modern", "legacy")
 PICTURE = random.Random(7).randbytes(1_500_000)
@@ -25,8 +26,7 @@ def fetch(reader: Peer, blob: str, data: bytes) -> None:
     assert reader.blob(blob) == data
 
 
-@pytest.mark.parametrize("dialler", ["lichen dials", "lichen is dialled"])
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, ["lichen is dialled", "lichen dials"]))
 def test_pictures_are_fetched_both_ways(make_peer: MakePeer, kind: str, dialler: str) -> None:
     lichen, other = make_peer("lichen"), make_peer(kind)
     befriend(lichen, other)

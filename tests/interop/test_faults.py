@@ -73,7 +73,7 @@ def test_nobody_talks_to_a_peer_with_another_identity_than_its_address_says(
 
 
 @pytest.mark.parametrize(
-    ("kind", "victim"), sized(list(zip(KINDS, VICTIMS, strict=True)), list(product(KINDS, VICTIMS)))
+    ("kind", "victim"), sized([("modern", "lichen")], list(product(KINDS, VICTIMS)))
 )
 def test_nothing_is_lost_or_doubled_when_a_peer_dies_in_mid_sync(
     make_peer: MakePeer, kind: str, victim: str

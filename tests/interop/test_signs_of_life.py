@@ -3,14 +3,16 @@
 import pytest
 from peers import Peer
 from scenes import MakePeer, wait_for_connection
+from sizes import crossed
 
 
 def since(lichen: Peer) -> list[float]:
     return [peer["since_s"] for peer in lichen.call("conn.peers")]  # type: ignore[union-attr]
 
 
-@pytest.mark.parametrize("who_dials", ["lichen", "other"])
-@pytest.mark.parametrize("kind", ["modern", "legacy", "lichen"])
+@pytest.mark.parametrize(
+    ("kind", "who_dials"), crossed(["modern", "legacy", "lichen"], ["lichen", "other"])
+)
 def test_a_living_peer_is_not_taken_for_dead(
     make_peer: MakePeer, kind: str, who_dials: str
 ) -> None:

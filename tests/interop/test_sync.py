@@ -12,7 +12,7 @@ from scenes import (
     make_contents,
     wait_for_connection,
 )
-from sizes import sized
+from sizes import crossed, sized
 
 KINDS = ("modern", "legacy")
 ALL_KINDS = (*KINDS, "legacy-without-ebt")
@@ -35,8 +35,7 @@ def hear(peer: Peer, feed: str) -> int:
             return at
 
 
-@pytest.mark.parametrize("dialler", DIALLERS)
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, DIALLERS))
 def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
     make_peer: MakePeer, kind: str, dialler: str
 ) -> None:

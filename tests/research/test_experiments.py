@@ -127,7 +127,7 @@ def test_free_cost_makes_the_star_fast_and_noise_breaks_the_tree() -> None:
     assert number(noisy["regular"], "reach") > 0.98
 
 
-@pytest.mark.parametrize("seed", [1, 2, 3])
+@pytest.mark.parametrize("seed", sized([1], [1, 2, 3]))
 def test_small_worlds_win_where_links_cost_their_length_and_only_there(seed: int) -> None:
     dear = by(perform(TOPOLOGY, seed, {}).results, "net")
     small, regular = dear["small-world"], dear["regular"]

@@ -56,10 +56,14 @@ def test_a_plan_has_every_run_once() -> None:
         plan(FLOOD, list(range(100_001)), {})
 
 
-def test_finished_runs_are_not_made_again_and_order_does_not_matter(tmp_path: Path) -> None:
+def test_finished_runs_are_not_made_again_and_order_does_not_matter(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     tasks = plan(FLOOD, [1, 2], {"peers": PEERS})
     results = Results(tmp_path / "a")
-    made = list(sweep(tasks, results, 2))
+    with monkeypatch.context() as workers:
+        workers.setenv("NUMBA_DISABLE_JIT", sized("1", "0"))
+        made = list(sweep(tasks, results, 2))
     assert len(made) == 4
     results.put_in_order()
     whole = lines(tmp_path / "a")

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from sizes import sized
+from sizes import crossed, sized
 
 from lichen.feed.canonical import canonicalize
 from lichen.feed.content import contact_of
@@ -189,8 +189,7 @@ def deliver(
 
 
 @pytest.mark.parametrize("act", ACTS)
-@pytest.mark.parametrize("size", [1, 3, 100])
-@pytest.mark.parametrize("elsewhere", [False, True])
+@pytest.mark.parametrize(("size", "elsewhere"), crossed([1, 3, 100], [False, True]))
 def test_each_lie_at_each_place(
     truths: list[Feeds],
     store: Store,
