@@ -33,6 +33,12 @@ MOVED = {
     "lichen.lab.sweeps": "lichen.research.sweeps",
 }
 """Old path and new path. A package stands for all its modules."""
+SPLIT = {
+    "lichen.apps.social.reading.faces": dict.fromkeys(
+        ("Reaction", "own_vote", "reactions"), "lichen.apps.social.reading.reactions"
+    ),
+}
+"""For an old path, the names that went elsewhere than their module, and where they are."""
 
 
 class _Alias(Loader):
@@ -41,8 +47,11 @@ class _Alias(Loader):
 
     def exec_module(self, module: ModuleType) -> None:
         # With the real package in its place, Python would load its files a second time.
-        if not hasattr(module, "__path__"):
-            sys.modules[module.__name__] = import_module(self._new)
+        if hasattr(module, "__path__"):
+            return
+        new = sys.modules[module.__name__] = import_module(self._new)
+        for name, home in SPLIT.get(module.__name__, {}).items():
+            setattr(new, name, getattr(import_module(home), name))
 
 
 def find_moved(name: str) -> ModuleSpec | None:

@@ -9,7 +9,10 @@ from importlib import import_module
 from importlib.util import find_spec
 from inspect import signature
 
+from lichen.apps.social.rules import Claim, believable_ms, choose_value, name_skeleton
+from lichen.apps.social.view import NamesView
 from lichen.node.home import sync_directory
+from lichen.node.net.doors import dial_reason
 from lichen.node.service import run_service
 from lichen.store.keeping.manifest import sync
 from lichen.store.log import Log
@@ -21,6 +24,7 @@ signature(Log.last_no_at).bind(None, received_ms=0)
 
 import lichen.lab.experiments.experiment
 from lichen.apps.social.reading import names
+from lichen.apps.social.reading.faces import Reaction, own_vote, reactions
 
 assert lichen.lab.experiments.experiment is import_module("lichen.research.experiments.experiment")
 assert names is import_module("lichen.people.names")

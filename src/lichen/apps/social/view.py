@@ -22,6 +22,7 @@ from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
+from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.views import FoldRow
 from lichen.words import N_

@@ -8,6 +8,7 @@ from lichen.node.api.sessions import LocalSession, is_same_user
 from lichen.node.home import make_private_directory
 from lichen.node.net.blob_room import Housekeeping
 from lichen.node.net.links import Link
+from lichen.node.net.places import dial_reason as dial_reason  # noqa: PLC0414 (released here)
 from lichen.node.net.transports.transport import Entrance
 from lichen.wire.connection import Connection
 
