@@ -109,7 +109,11 @@ def _times_of(client: Client) -> dict[str, float]:
 
 def _replaced(value: Any, table: Mapping[Any, Any]) -> Any:
     if isinstance(value, dict):
-        return {name: _replaced(member, table) for name, member in value.items()}
+        # "ts" is the time of a blob's file, which may be the millisecond of a message.
+        return {
+            name: member if name == "ts" else _replaced(member, table)
+            for name, member in value.items()
+        }
     if isinstance(value, list | tuple):
         return [_replaced(member, table) for member in value]
     return table.get(value, value)
