@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import threading
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -31,6 +32,29 @@ lock = DirectoryLock(Path(sys.argv[1]))
 print("locked", flush=True)
 sys.stdin.read()
 """
+
+
+def test_closing_waits_for_a_reader_and_leaves_one_file(open_store: OpenStore) -> None:
+    """A cancelled task may still read in its thread. The last connection empties the WAL."""
+    store = open_store()
+    closing = threading.Thread(target=store.close)
+    with store.log._readers.lend() as db:
+        db.execute("SELECT count(*) FROM messages").fetchall()
+        closing.start()
+        closing.join(0.2)
+    closing.join()
+    assert [path.name for path in store.directory.glob("log.db*")] == ["log.db"]
+
+
+def test_closing_does_not_wait_for_ever(
+    open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.store.schema.LOAN_WAIT_S_MAX", 0.01)
+    store = open_store()
+    with store.log._readers.lend() as db:
+        store.close()
+        assert db.execute("SELECT count(*) FROM messages").get == 0
+    open_store()
 
 
 def test_one_process_per_directory(open_store: OpenStore, tmp_path: Path) -> None:

@@ -6,9 +6,11 @@ refused untouched.
 """
 
 import os
+import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +30,9 @@ from lichen.words import N_, phrase_of
 
 BUSY_WAIT_MS_MAX = 5_000
 """How long to wait for another program that reads or copies one of the files."""
+LOAN_WAIT_S_MAX = 2.0
+"""How long closing waits for reads in other threads."""
+LOAN_POLL_S = 0.002
 WRITE_CACHE_KIB = 16_384
 """Pages the writing connection keeps in memory: the inner pages of a million messages' indexes."""
 READ_CACHE_KIB = 8_192
@@ -180,15 +185,18 @@ def durable(db: apsw.Connection) -> Iterator[None]:
 class Readers:
     """Read-only connections to one file, lent to any thread, one at a time each."""
 
-    __slots__ = ("_generation", "_idle", "_is_closed", "_on_fault", "_path")
+    __slots__ = ("_all", "_generation", "_idle", "_is_closed", "_on_fault", "_opening", "_path")
 
     def __init__(self, path: Path, on_fault: OnFault | None = None) -> None:
         """``on_fault`` is told, from the thread that meets it, what cannot be read."""
         self._path = path
         self._on_fault = on_fault
         self._idle: deque[tuple[int, apsw.Connection]] = deque()
+        self._all: set[apsw.Connection] = set()
+        """The open connections, idle or lent."""
         self._generation = 0
         self._is_closed = False
+        self._opening = threading.Lock()
 
     def lend(self) -> "_Loan":
         """Lend a connection; database errors within become ``StoreReadFailed``."""
@@ -208,20 +216,35 @@ class Readers:
     def renew(self) -> None:
         """Forget all connections: another file lies there now."""
         self._generation += 1
-        while self._idle:
-            self._idle.pop()[1].close(True)
+        with suppress(IndexError):  # none is left
+            while True:
+                self._close(self._idle.pop()[1])
 
     def close(self) -> None:
-        """Close all connections; one that is lent is closed when it comes back."""
-        self._is_closed = True
+        """Close all connections, and wait a while for those that are lent.
+
+        The writer has to close last, or the newest rows stay in the write-ahead log.
+        """
+        with self._opening:
+            self._is_closed = True
         self.renew()
+        deadline = time.monotonic() + LOAN_WAIT_S_MAX
+        while self._all and time.monotonic() < deadline:
+            time.sleep(LOAN_POLL_S)
+            self.renew()
 
     def _open(self) -> apsw.Connection:
-        if self._is_closed:
-            raise apsw.ConnectionClosedError
-        db = connect(self._path)
-        db.pragma("cache_size", -READ_CACHE_KIB)
+        with self._opening:
+            if self._is_closed:
+                raise apsw.ConnectionClosedError
+            db = connect(self._path)
+            db.pragma("cache_size", -READ_CACHE_KIB)
+            self._all.add(db)
         return db
+
+    def _close(self, db: apsw.Connection) -> None:
+        db.close(True)
+        self._all.discard(db)
 
 
 class _Loan:
@@ -244,7 +267,7 @@ class _Loan:
     def __exit__(self, _kind: object, error: BaseException | None, _trace: object) -> None:
         readers = self._readers
         if readers._is_closed or self._generation != readers._generation:
-            self._db.close(True)
+            readers._close(self._db)
         else:
             readers._idle.append((self._generation, self._db))
         if isinstance(error, apsw.Error | UnicodeDecodeError):

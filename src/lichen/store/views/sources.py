@@ -43,7 +43,8 @@ class ViewsFile(msgspec.Struct, frozen=True):
 def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
     """Give messages as they are in the log, at once."""
     rows: Future[list[FoldRow]] = Future()
-    read = [decode_row(stored) for stored in log.between(*interval, types)]
+    # Read first: a fault in decoding would keep the connection for as long as its traceback lives.
+    read = [decode_row(stored) for stored in list(log.between(*interval, types))]
     rows.set_result([_with_original(log, row) if row.type in REVISES else row for row in read])
     return rows
 
