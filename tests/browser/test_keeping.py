@@ -98,15 +98,15 @@ def test_a_slow_browser_is_not_taken_for_a_second_window(
     page = window.page
     page.add_init_script(SLOW_LOCKS)
     page.clock.install()
-    window.go(f"/people/{segment_of(peer.feed)}/edit")
-    place = page.locator("#edit [name=draft]")
+    window.go("/write")
+    place = page.locator("form[data-keep] [name=draft]")
     given = place.input_value()
     page.clock.run_for(10_000)
     assert place.input_value() == given
-    page.get_by_label("Your name").fill("Somebody")
+    page.get_by_label("Your text").fill("Slowly does it.")
     page.evaluate("answerLocks()")
-    page.get_by_role("button", name="Save").click()
-    expect(page.get_by_role("heading", name="Somebody", exact=True)).to_be_visible()
+    page.get_by_role("button", name="Publish").click()
+    expect(page.get_by_role("article")).to_contain_text("Slowly does it.")
 
 
 def test_a_window_that_takes_a_draft_over_keeps_the_focus(

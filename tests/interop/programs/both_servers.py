@@ -109,11 +109,9 @@ def _times_of(client: Client) -> dict[str, float]:
 
 def _replaced(value: Any, table: Mapping[Any, Any]) -> Any:
     if isinstance(value, dict):
-        # "ts" is the time of a blob's file, which may be the millisecond of a message.
-        return {
-            name: member if name == "ts" else _replaced(member, table)
-            for name, member in value.items()
-        }
+        if value.keys() == {"id", "size", "ts"}:
+            return value  # the time of a blob's file may be the millisecond of a message
+        return {name: _replaced(member, table) for name, member in value.items()}
     if isinstance(value, list | tuple):
         return [_replaced(member, table) for member in value]
     return table.get(value, value)
