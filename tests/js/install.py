@@ -61,6 +61,7 @@ def _run_npm(folder: Path) -> None:
         str(NPM),
         "ci",
         "--ignore-scripts",
+        "--prefer-offline",  # the kinds share most packages, and the lock files have their hashes
         "--legacy-peer-deps",
         "--no-audit",
         "--no-fund",
