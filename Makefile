@@ -72,7 +72,8 @@ NEAREST := feed wire/test_boxstream.py wire/test_discovery.py wire/test_handshak
 NEAREST += $(patsubst %,store/test_%.py,beside disk failures local log migrations opening released views) \
 	$(patsubst %,store/keeping/test_%.py,backup heal) apps/test_plans.py apps/social/test_search.py
 # jinja2, markdown-it-py, nh3, python-multipart, starlette, uvicorn
-NEAREST += text web apps/social/test_pages_files.py
+NEAREST += text apps/social/test_pages_files.py \
+	$(patsubst %,web/test_%.py,access faults files forms languages live markdown rendered safety server templates)
 # babel, click
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno
@@ -83,8 +84,7 @@ NEAREST += $(patsubst %,node/test_%.py,calls home lan)
 NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
 	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told
 # The same calls of the libraries as in the other cases of these tests.
-REPEATED := $(patsubst %,web/test_guard.py::test_nobody_without_a_session_reaches_a_page[%,long invented empty ended another) \
-	web/test_languages.py::test_every_page_in_every_language web/test_safety.py::test_any_text_is_inert \
+REPEATED := web/test_languages.py::test_every_page_in_every_language web/test_safety.py::test_any_text_is_inert \
 	cli/test_tree.py::test_wrong_option_is_one_object_with_json
 
 # Old libraries may use what new ones beside them deprecate.
@@ -185,14 +185,14 @@ campaign-canonical: setup js ## one million values and messages compared with V8
 
 .PHONY: campaign-lab
 campaign-lab: setup ## thousands of lives under faults, and every planted bug until it is found
-	LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
+	LICHEN_FULL_SIZE=1 LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
 	$(BIN)/pytest -m campaign tests/research
 
 .PHONY: campaign-crash
 campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/python tests/crash/kills/kills.py --kills 2000 $(if $(SEED),--seed $(SEED))
-	$(BIN)/pytest -m campaign tests/crash/power
+	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" tests/crash/power
 
 .PHONY: campaign-damage
 campaign-damage: setup ## 400 randomly damaged data folders, checked or healed

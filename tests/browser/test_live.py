@@ -209,7 +209,7 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
         )
         route.fulfill(content_type="text/event-stream", body=told)
 
-    for path in ("/", "/search?q=bread"):
+    for path in sized(("/",), ("/", "/search?q=bread")):
         for shown in (1, 2, 3):
             window.page.unroute_all()
             window.page.route("**/live?*", answer)

@@ -20,15 +20,17 @@ from windows import MakeWebPeer, Window
 
 from lichen.node.paths import segment_of
 
-PAYLOADS = [
+ALL_PAYLOADS = [
     re.sub(r"\\u\{([0-9A-F]+)\}", lambda code: chr(int(code.group(1), 16)), line)
     for line in (Path(__file__).parent.parent / "web" / "xss_payloads.txt")
     .read_text("utf-8")
     .splitlines()
 ]
+PAYLOADS = ALL_PAYLOADS[:: sized(3, 1)]
+"""``tests/web`` renders every payload at both sizes."""
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
-OWN_PAGE_EVERY = sized(24, 1)
+OWN_PAGE_EVERY = sized(8, 1)
 """Lists show every payload. Of the pages that show a single one, every so many is read."""
 OPENED_EVERY = 20
 PACKED = 6
@@ -160,7 +162,11 @@ def scene(
             *({"type": "contact", "contact": p.id, "following": True} for p in (author, *named)),
             *({"type": "post", "text": text, "channel": text} for text in PAYLOADS[:40]),
             {"type": "about", "about": peer.feed, "name": PAYLOADS[0]},
-            {"type": "about", "about": peer.feed, "description": "\n\n".join(PAYLOADS[200:280])},
+            {
+                "type": "about",
+                "about": peer.feed,
+                "description": "\n\n".join(ALL_PAYLOADS[200:280]),
+            },
         ]
     )
     window = Window(browser, peer).come_in()
@@ -186,7 +192,7 @@ def test_names_of_people(scene: Scene) -> None:
     scene.open(f"/people/{segment_of(scene.window.peer.feed)}")
     people = [segment_of(Person(number + 100).id) for number in range(len(PAYLOADS))]
     scene.read([f"/people/{feed}" for feed in people[::OWN_PAGE_EVERY]])
-    scene.read([f"/people/{feed}/edit" for feed in people[:: sized(30, 10)]])
+    scene.read([f"/people/{feed}/edit" for feed in people[::10]])
 
 
 def test_raw_messages(scene: Scene) -> None:

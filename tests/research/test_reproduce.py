@@ -123,6 +123,10 @@ SLOW = {
     "small_world/repair",
     "crosscheck/flood",
     "crosscheck/jitter",
+    "crosscheck/sources",
+    "gossip/demers-2",
+    "gossip/ssb-flood",
+    "stigmergy/unequal-branches",
 }
 SHOWN = {"gossip/ssb-connectivity": 0.2, "stigmergy/evaporation": 0.2, "stigmergy/crowd": 0.2}
 

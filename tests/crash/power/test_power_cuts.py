@@ -26,7 +26,7 @@ RARE = {
     "views_are_not_compared_with_the_log",
 }
 """Bugs that take more lives than every test run has time for."""
-QUICK = sorted(BUGS.keys() - ONLY_BY_KILLS - RARE)
+QUICK = sorted(BUGS.keys() - ONLY_BY_KILLS - RARE)[:: sized(2, 1)]
 LIKELY_LIVES = {
     "the_log_is_cut_before_the_views_let_go": 1,
 }
