@@ -129,6 +129,13 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
     return argname if isinstance(val, bytes) and len(val) > DATA_SHOWN_BYTES_MAX else None
 
 
+@pytest.fixture
+def caplog(caplog: pytest.LogCaptureFixture) -> pytest.LogCaptureFixture:
+    """Return the log of this test alone: asyncio logs when garbage of earlier ones is collected."""
+    gc.collect()
+    return caplog
+
+
 @pytest.fixture(autouse=True)
 def _usual_logging() -> Iterator[None]:
     """A command that ran in this process logs to a standard error that ends with its test."""

@@ -1,6 +1,7 @@
 """Programs that apps run: what they may do, and what ends them."""
 
 import asyncio
+import gc
 import os
 import sys
 import time
@@ -22,8 +23,10 @@ def test_it_gets_what_it_reads_and_gives_what_it_writes(tmp_path: Path) -> None:
     assert Path(ended.errors.decode()).samefile(tmp_path)
 
 
-def test_it_need_not_read_everything() -> None:
+def test_it_need_not_read_everything(caplog: pytest.LogCaptureFixture) -> None:
     assert asyncio.run(run_limited(["true"], data=b"x" * (1 << 22))).code == 0
+    gc.collect()  # asyncio then logs the errors that nobody took
+    assert caplog.records == []
 
 
 def test_a_program_that_fails_says_so() -> None:

@@ -127,3 +127,5 @@ class _Running:
             self._process.stdin.write(data)
             await self._process.stdin.drain()
         self._process.stdin.close()
+        with suppress(ConnectionError):  # or asyncio logs it as never retrieved
+            await self._process.stdin.wait_closed()
