@@ -4,17 +4,22 @@ With ``--json`` every value is one line of JSON on standard output, nothing but 
 standard error, and the fault's last line there is an object too. Without it the same values are
 tables and sentences. Colour appears on a terminal only and never carries a meaning alone; the
 rules are those of NO_COLOR and of CLICOLOR_FORCE.
+
+Control and direction characters are always escaped in JSON, which keeps its value. In texts and
+documents they are escaped on a terminal only, so that a pipe or file gets the exact bytes.
 """
 
 import asyncio
+import codecs
 import os
+import re
 import sys
 import time
 from collections import deque
 from collections.abc import Sequence
 
 from lichen.cli.exits import Exit
-from lichen.cli.terminal import clean_block, clean_line, text_width
+from lichen.cli.terminal import clean_block, clean_line, escape_controls, text_width
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
@@ -28,6 +33,7 @@ PROGRESS_S_PLAIN = 5.0
 UNSAID_MAX = 50
 """The last sentences that ``--quiet`` holds back: they may be the reason for a failure."""
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
+_STYLE = re.compile(f"(\x1b\\[(?:0|{'|'.join(_STYLES.values())})m)")
 
 
 class OutputClosed(Exception):  # noqa: N818 (a state of the world, not a fault)
@@ -53,7 +59,9 @@ class Output:
         self.is_json = is_json
         self.is_quiet = is_quiet
         self._unsaid: deque[str] = deque(maxlen=UNSAID_MAX)
-        self._has_colour = wants_colour(colour, is_tty=sys.stdout.isatty())
+        self._is_tty = sys.stdout.isatty()
+        self._has_colour = wants_colour(colour, is_tty=self._is_tty)
+        self._decoder = codecs.getincrementaldecoder("utf-8")("backslashreplace")
         self.is_error_tty = sys.stderr.isatty()
         """Whether words go to a terminal, where a line can be drawn anew."""
         self._progress_at = 0.0
@@ -76,15 +84,20 @@ class Output:
             self.text(text)
 
     def line_of_json(self, value: JsonValue) -> None:
-        """Write one value as one line of the exact text that JavaScript would write."""
+        """Write one value as one line of JSON."""
         self._write(json_line(value))
 
     def text(self, text: str) -> None:
         """Write a text to standard output; a line break is added."""
         self._write(text_line(text))
 
+    def document(self, piece: str | bytes) -> None:
+        """Write a file's content, or its next piece: exactly, but escaped on a terminal."""
+        data = piece.encode("utf-8", "replace") if isinstance(piece, str) else piece
+        self._write(_encoded(escape_controls(self._decoder.decode(data))) if self._is_tty else data)
+
     def raw(self, data: bytes) -> None:
-        """Write bytes to standard output as they are."""
+        """Write bytes as they are, also to a terminal: never for what other people wrote."""
         self._write(data)
 
     def words(self, text: str) -> None:
@@ -164,13 +177,21 @@ class Output:
 
 
 def json_line(value: JsonValue) -> bytes:
-    """Return one value as one line of the exact text that JavaScript would write."""
-    return (encode_compact(value) + "\n").encode("utf-8", "replace")
+    """Return one value as JavaScript would write it on one line, but with all controls escaped."""
+    return (escape_controls(encode_compact(value)) + "\n").encode("utf-8", "replace")
 
 
 def text_line(text: str) -> bytes:
     """Return a text with a line break, as standard output writes it."""
-    return (text + "\n").encode(sys.stdout.encoding or "utf-8", "replace")
+    if sys.stdout.isatty():
+        parts = _STYLE.split(text)
+        parts[::2] = map(escape_controls, parts[::2])
+        text = "".join(parts)
+    return _encoded(text + "\n")
+
+
+def _encoded(text: str) -> bytes:
+    return text.encode(sys.stdout.encoding or "utf-8", "replace")
 
 
 async def _room() -> None:
@@ -208,7 +229,7 @@ def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> N
         report["candidates"] = list(error.candidates)
     if isinstance(error, Unpublished):
         report["again"] = error.again
-    _write_error(encode_compact(report))
+    _write_error(escape_controls(encode_compact(report)))
 
 
 class AmbiguousId(ApiError):  # noqa: N818 (it says what is the matter)

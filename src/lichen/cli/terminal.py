@@ -3,9 +3,11 @@
 A message may hold escape sequences that repaint the screen, and direction marks that make a text
 read otherwise than it is. Nothing of either reaches the terminal. Rules: ECMA-48 control sequences
 and C0/C1 controls are removed; so are Unicode's bidirectional controls, tag characters, invisible
-separators and lone surrogates. Joiners that scripts and emoji need are kept.
+separators and lone surrogates. Joiners that scripts and emoji need are kept. In JSON and in
+documents, where nothing may be lost, the same characters are escaped instead.
 """
 
+import json
 import re
 import unicodedata
 
@@ -23,6 +25,7 @@ _INVISIBLE = re.compile(
     "[\x00-\x08\x0e-\x1f\x7f-\x9f\u00ad\u061c\u115f\u1160\u180e\u200b\u200e\u200f\u202a-\u202e"
     "\u2060-\u206f\u3164\ufeff\uffa0\ufff9-\ufffb\U000e0000-\U000e007f]"
 )
+_CONTROL = re.compile(f"{_INVISIBLE.pattern}|[\v\f\u2028\u2029]|\r(?!\n)")
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _SPACES = re.compile(r"\s+")
 
@@ -38,6 +41,11 @@ def clean_line(text: str, cells_max: int = 0) -> str:
     """Return a text as one harmless line, cut to ``cells_max`` columns unless that is 0."""
     line = _SPACES.sub(" ", clean_block(text)).strip()
     return cut(line, cells_max) if cells_max else line
+
+
+def escape_controls(text: str) -> str:
+    """Return a text with control characters as JSON escapes; a JSON text keeps its value."""
+    return _CONTROL.sub(lambda found: json.dumps(found[0])[1:-1], text)
 
 
 def cut(line: str, cells_max: int) -> str:

@@ -88,7 +88,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
         pieces = client.binary("blobs.get", found)
         if output is None:
             async for piece in pieces:
-                session.out.raw(piece)
+                session.out.document(piece)
             return
         with whole_file(output) as file:
             size = sum([file.write(piece) async for piece in pieces])
