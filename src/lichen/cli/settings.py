@@ -174,6 +174,15 @@ START: tuple[Setting, ...] = (
         "",
         _("Connect to pubs that people announce (the default), or not; the choice is saved."),
     ),
+    Setting(
+        "tell_strangers",
+        click.BOOL,
+        "",
+        _(
+            "Tell every peer which files you want and have and who is in your private groups, or "
+            "only the peers you chose (the default); the choice is saved."
+        ),
+    ),
     Setting("web", click.BOOL, "", _("Run the web app (the default), or not.")),
     Setting(
         "web_port",

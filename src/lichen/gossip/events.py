@@ -1,5 +1,6 @@
 """What the brain is told. Events are facts, in the past tense; each is a frozen value."""
 
+from collections.abc import Mapping
 from typing import NewType
 
 import msgspec
@@ -23,6 +24,8 @@ FROM_INVITE = "invite"
 """How a peer was met: a person used its invite."""
 FROM_PUB = "pub"
 """How a peer was met: a message names its address."""
+FROM_IMPORT = "import"
+"""How a peer was met: another program had its address from a message."""
 CALLED_US = "called-us"
 """How a peer was met: it dialled."""
 
@@ -332,6 +335,30 @@ class BlobRemoved(msgspec.Struct, frozen=True):
     blob: BlobId
 
 
+class BlobsNamed(msgspec.Struct, frozen=True):
+    """Further own messages name blobs: in public, or in private to these people."""
+
+    public: tuple[BlobId, ...]
+    private: Mapping[BlobId, tuple[FeedId, ...]]
+
+
+class BlobsOffered(msgspec.Struct, frozen=True):
+    """A holder, such as an app, gives blobs to whoever asks for them, or has ceased to."""
+
+    holder: str
+    added: tuple[BlobId, ...]
+    withdrawn: tuple[BlobId, ...] = ()
+
+
+class DisclosureChanged(msgspec.Struct, frozen=True):
+    """What strangers are told has changed; None: as before. May precede ``Started``."""
+
+    tells_all: bool | None = None
+    """Every peer counts as a confidant."""
+    offers_all: bool | None = None
+    """Every blob that is here is given to whoever asks for it."""
+
+
 class Resumed(msgspec.Struct, frozen=True):
     """This machine or this process stood still for a while: connections may have died meanwhile."""
 
@@ -392,6 +419,9 @@ Event = (
     | BlobWanted
     | BlobPushed
     | BlobRemoved
+    | BlobsNamed
+    | BlobsOffered
+    | DisclosureChanged
     | Resumed
     | NetworkChanged
     | ClockSet

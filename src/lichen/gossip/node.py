@@ -22,7 +22,7 @@ from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
-from lichen.gossip.exchange.replication import FollowGraph
+from lichen.gossip.exchange.replication import Changes, FollowGraph
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.further.events import FeedsKept, FeedWithheld
 from lichen.gossip.further.pauses import Pauses
@@ -87,6 +87,7 @@ class Node:
             events.PeerSeen: lifecycle.on_peer_seen,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
+            events.DisclosureChanged: self._on_disclosure_changed,
             FeedsKept: self._on_feeds_kept,
             FeedWithheld: self._on_feed_withheld,
             events.GuardLifted: self._guard.on_lifted,
@@ -100,6 +101,7 @@ class Node:
         }
         self._timer_handlers: dict[str, Callable[[ConnectionId, float], None]] = {
             "graph": lambda _, now: self._update_replication(now),
+            "confidants": lambda _, now: self._review_confidants(now),
             "quotas": lambda _, now: self._pauses.review(now),
             "stalls": lambda _, now: self._check_stalls(now),
             "dial": lambda _, now: lifecycle.dial(now),
@@ -291,6 +293,13 @@ class Node:
         self._parts.replication.set_members(event.feeds)
         self._update_replication(now)
 
+    def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
+        if event.tells_all is not None:
+            self._lifecycle.confidants.includes_all = event.tells_all
+        if event.offers_all is not None:
+            self._parts.blobs.disclosure.offers_all = event.offers_all
+        self._review_confidants(now)
+
     def _on_feeds_kept(self, event: FeedsKept, now: float) -> None:
         parts = self._parts
         parts.quotas.grant(event, sum(each.pending_bytes for each in parts.sessions.values()))
@@ -309,8 +318,8 @@ class Node:
     def _update_replication(self, now: float) -> None:
         parts = self._parts
         parts.timers.cancel("graph")
-        further = parts.replication.further
         changes = parts.replication.update()
+        judged = self._judge_peers()  # first: no step below may name a hidden feed
         self._pauses.review(now)
         for feed in changes.removed:
             parts.ebt.unfollow(feed)
@@ -322,17 +331,32 @@ class Node:
             parts.ebt.allow(author, peer, now)
             if author == parts.own:
                 self._lifecycle.dial(now)
+        self._act_on(judged, now)
         self._calls.rooms.follows_changed(now)
         self._neighbours.review_soon(now)
-        moved = sorted(further.keys() ^ parts.replication.further.keys())
-        if not (changes.added or changes.removed or moved):
-            return
-        for peer in (*changes.added, *changes.removed, *moved):
-            with_peer = self._lifecycle.session_with(peer)
-            if with_peer is not None:
-                is_friend = parts.replication.is_friend(peer)
-                parts.blobs.set_friend(with_peer.connection, is_friend=is_friend)
-        self._calls.history.update(changes, now)
+        if changes.added or changes.removed:
+            self._calls.history.update(changes, now)
+
+    def _review_confidants(self, now: float) -> None:
+        self._act_on(self._judge_peers(), now)
+
+    def _judge_peers(self) -> dict[FeedId, Changes]:
+        judge = self._lifecycle.confidants.judge
+        return {session.peer: judge(session.peer) for session in self._parts.sessions.values()}
+
+    def _act_on(self, judged: Mapping[FeedId, Changes], now: float) -> None:
+        """Tell connected peers what they may now know, and cease to tell them the rest."""
+        parts = self._parts
+        for peer, changes in judged.items():
+            session = self._lifecycle.session_with(peer)
+            if session is None:
+                continue
+            for feed, _ in changes.refused:
+                self._refuse(feed, peer, now)
+            for feed, _ in changes.allowed:
+                parts.ebt.allow(feed, peer, now)
+                self._calls.history.allow(session, feed, now)
+            parts.blobs.review(session.connection, is_helped=parts.fetches_for(peer))
 
     def _refuse(self, author: FeedId, peer: FeedId, now: float) -> None:
         """Act on a block: give a feed no longer to a peer, or close the connection with it."""

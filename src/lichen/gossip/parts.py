@@ -102,6 +102,12 @@ class Parts:
         """
         return self.replication.is_friend(peer) and peer not in self.distrusted
 
+    def fetches_for(self, peer: FeedId) -> bool:
+        """Tell whether blobs are looked for on behalf of a peer: it would also be given them."""
+        disclosure = self.blobs.disclosure
+        may_have_any = disclosure.offers_all or peer in disclosure.confidants
+        return may_have_any and self.replication.is_friend(peer)
+
     def hear_own_feed(self, session: Session, claim: int, now: float) -> None:
         """Tell the guard how much of the own feed a peer says it has."""
         if claim >= 0:

@@ -77,6 +77,8 @@ class Settings(msgspec.Struct, frozen=True):
     """Dial those addresses; remembered."""
     ssb_folder: str | None = None
     """The folder in which programs find this peer as their ssb-server."""
+    tell_strangers: bool | None = None
+    """Tell every peer of wanted and held files and of members of groups; remembered."""
 
 
 class Home(msgspec.Struct, frozen=True):

@@ -62,6 +62,7 @@ class Run(msgspec.Struct):
                 proxy=None,
                 is_metered=None,
                 uses_pubs=None,
+                tell_strangers=None,
             )
 
     async def _serve(self, chosen: Settings) -> Service:

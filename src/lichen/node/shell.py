@@ -86,6 +86,8 @@ class Shell:
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
         self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
         self.copies = Copies(store)
+        self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
+        self.on_own_contacts: Callable[[], None] = lambda: None
 
     def deliver(self, event: Event) -> None:
         """Tell the brain; perform what it answers. Safe to call from within an effect."""
@@ -131,9 +133,12 @@ class Shell:
         )
         for grown in result.progress:
             if grown.feed == self.keyring.id:
+                self.on_own_messages(grown.first, grown.last)
                 if not is_public:
                     self._look_for_secrets(grown.first, grown.last)
                 self.deliver(events.ReceiptsWanted())
+        if any(contact.source == self.keyring.id for contact in result.contacts):
+            self.on_own_contacts()
         if result.progress:
             self.hub.log_grew()
         # Live streams, just woken, come first; telling people reads the messages once more.
@@ -160,6 +165,7 @@ class Shell:
             return
         if contacts:
             self.deliver(events.Ingested(None, 0, (), contacts=tuple(contacts)))
+            self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
         """Tell the brain what became of messages whose signatures were left for later."""

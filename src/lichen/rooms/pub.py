@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
-from lichen.gossip.events import PeerDismissed
+from lichen.gossip.events import DisclosureChanged, PeerDismissed
 from lichen.node.meeting.guests import Guests
 from lichen.node.net.links import Link
 from lichen.node.service import Service
@@ -30,6 +30,7 @@ class Pub(Server):
         self._shell = service.shell
         self._shell.guests = _Door(self)
         self._shell.handshakes.strangers_max = limits.HANDSHAKES_MAX
+        self._shell.deliver(DisclosureChanged(offers_all=True))
         if service.store.local.setting("hops") is None:
             service.set_hops(HOPS_DEFAULT)
 

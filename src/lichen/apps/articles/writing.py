@@ -6,13 +6,14 @@ from lichen.apps.articles.content import LINES, TEXT_BYTES_MAX, TYPE, line_of
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
-from lichen.feed.refs import blob_id_from_bytes
+from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.node.errors import ApiError
+from lichen.node.net.blobs import ADDED, SENT
 from lichen.node.peer import Peer
 from lichen.node.posts.answers import published
 from lichen.node.posts.asking import Options
 from lichen.node.posts.entries import read_entry
-from lichen.node.posts.linking import link_text
+from lichen.node.posts.linking import Linked, link_text
 from lichen.store.views.queries import Page
 from lichen.text.beginning import first_words
 from lichen.words import N_
@@ -40,6 +41,7 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
     }
     while mentions and draft_units(encode_compact(content).encode(), 10**9) > TEXT_UNITS_MAX:
         mentions.pop()
+    has_key = peer.blobs.key_guard.check([content, linked.said.text])
     if options.get("dryRun"):
         return {"content": content, **linked.describe()}
     async with peer.alone("articles"):
@@ -50,7 +52,18 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
         (stored,) = await peer.publish([content]) if is_new else last
     peer.blobs.share(blob)
     linked.share(peer)
+    _offer_files(peer, linked)
+    if has_key:
+        peer.blobs.key_guard.allow(False)
     return {"id": stored.key, **published(stored if is_new else None)}
+
+
+def _offer_files(peer: Peer, linked: Linked) -> None:
+    """Give anybody the own files in the text: the message may have had no room to name them."""
+    for mention in linked.mentions:
+        blob = mention.get("link") if isinstance(mention, dict) else None
+        if is_blob_id(blob) and peer.blobs.mark(blob) == SENT:
+            peer.blobs.set_mark(blob, ADDED)
 
 
 def _checked_text(options: Options) -> str:

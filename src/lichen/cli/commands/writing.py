@@ -1,11 +1,14 @@
 """``publish``: saying anything, as JSON. What is published can never be taken back."""
 
+import click
+
 from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
 from lichen.cli.session import Session, list_member, text_member
 from lichen.cli.words import WORDS, _, ngettext
+from lichen.feed.boxes.links import reveals_key
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
@@ -35,6 +38,7 @@ async def publish_command(session: Session, encoding: str | None, is_dry_run: bo
     text = read_stdin(encoding)
     contents = _parse_contents(text.encode())
     if is_dry_run:
+        await _check_keys(session, contents)
         is_sealed = any(map(is_private, contents))
         own = FeedId(text_member(await session.call("whoami"), "id")) if is_sealed else None
         for number, content in enumerate(contents, start=1):
@@ -50,6 +54,33 @@ async def publish_command(session: Session, encoding: str | None, is_dry_run: bo
             count=WORDS.number(len(contents))
         )
     )
+
+
+@command(
+    "allow-private-link",
+    examples=("lichen allow-private-link", "lichen allow-private-link --undo"),
+)
+@click.option("--undo", is_flag=True, help=_("Take the permission back."))
+async def allow_private_link_command(session: Session, undo: bool) -> None:
+    """Allow one public message to link to a private file or message.
+
+    Such a link contains the key, so everybody who reads it can open the file. This cannot be taken
+    back once it is published. The permission ends after that message, or after ten minutes.
+    """
+    is_allowed = await session.call("lichen.allowPrivateLink", not undo)
+    session.out.value(
+        {"isAllowed": is_allowed},
+        _("One public message may contain a private link, within ten minutes.")
+        if is_allowed
+        else _("Public messages with a private link are refused."),
+    )
+
+
+async def _check_keys(session: Session, contents: list[JsonValue]) -> None:
+    if any(map(reveals_key, contents)) and not await session.call("lichen.allowPrivateLink"):
+        from lichen.node.net.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
+
+        raise KeyRefused
 
 
 def _parse_contents(data: bytes) -> list[JsonValue]:

@@ -4,14 +4,24 @@ The key opens one blob, or one message for somebody it was not written to. Whoev
 can read it, so it stands in private messages only.
 """
 
+import html
+import re
 from binascii import a2b_base64, b2a_base64
+from urllib.parse import unquote
 
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.recipients import is_private
 from lichen.feed.message import BlobId, MsgId
 from lichen.feed.refs import is_blob_id, is_canonical_base64, is_msg_id, parse_link
 
 LINK_CHARACTERS_MAX = 256
 """Characters of a link; one with a key has 113 at most, percent signs may add some."""
+
+_KEY = r"(?:[A-Za-z0-9+/_-]{43}|[A-Za-z0-9+/ ]{43}=)"
+"""Also in the alphabet of URIs, and with the spaces that a query makes of plus signs."""
+_is_key = re.compile(_KEY).match
+_find_key = re.compile(f"unbox={_KEY}").search
 
 
 class UnboxLink(Hidden, frozen=True):
@@ -35,3 +45,27 @@ def parse_unbox_link(text: str) -> UnboxLink | None:
 def encode_unbox_link(link: UnboxLink) -> str:
     """Write a link as JavaScript peers do."""
     return f"{link.target}?unbox={b2a_base64(link.key, newline=False).decode('ascii')}.boxs"
+
+
+def reveals_key(content: JsonValue) -> bool:
+    """Tell whether a content is public and has the key of a private file or message in it.
+
+    That is a link in any text, however it is escaped, or a member as in mentions and git's packs.
+    """
+    waiting = [] if is_private(content) else [content]
+    while waiting:
+        value = waiting.pop()
+        if isinstance(value, list):
+            waiting += value
+        elif isinstance(value, dict):
+            key = value.get("unbox") or (is_blob_id(value.get("link")) and value.get("key"))
+            if isinstance(key, str) and _is_key(key):
+                return True
+            waiting += (*value, *value.values())
+        elif isinstance(value, str) and "unbox" in value and _find_key(_unescaped(value)):
+            return True
+    return False
+
+
+def _unescaped(text: str) -> str:
+    return unquote(unquote(html.unescape(text))).replace("\\", "")

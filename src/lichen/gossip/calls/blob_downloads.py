@@ -107,7 +107,7 @@ class BlobDownloads(CallPart):
             session.end_call(parts.out, download.call)
             parts.out.append(DropBlob(download.connection, download.call))
         for peer in self._blobs.peers.values():
-            if peer.changes_call:
+            if peer.changes_call and peer.is_confidant:
                 item = SendItems(peer.changes_call, BodyType.TEXT, (event.blob.encode(),))
                 parts.sessions[peer.connection].send(parts.out, item)
         if is_wanted:

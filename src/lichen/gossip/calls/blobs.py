@@ -5,6 +5,8 @@ that refuses createWants is asked the old way, by blobs.has and blobs.changes. B
 are served one after the other and in short runs, so that messages get through between them.
 """
 
+from collections.abc import Collection
+
 import orjson
 
 from lichen.feed.message import BlobId
@@ -12,7 +14,14 @@ from lichen.gossip.calls.blob_downloads import BLOBS_GET
 from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import DropBlob, SavePush
-from lichen.gossip.events import BlobPushed, BlobRead, BlobRemoved, BlobWanted
+from lichen.gossip.events import (
+    BlobPushed,
+    BlobRead,
+    BlobRemoved,
+    BlobsNamed,
+    BlobsOffered,
+    BlobWanted,
+)
 from lichen.gossip.exchange.blob_peer import BlobPeer, ServedBlob
 from lichen.gossip.exchange.blob_requests import (
     NOT_HERE,
@@ -80,6 +89,8 @@ class BlobCalls(CallPart):
             BlobsSought: lambda event, _now: parts.blobs.seek(event),
             BlobPushed: lambda event, _now: parts.blobs.push(event.blob),
             BlobRemoved: lambda event, _now: parts.blobs.end_push(event.blob),
+            BlobsNamed: self._on_named,
+            BlobsOffered: self._on_offered,
         }
         if self._blobs.store is not None:
             answer_ids = Method(CallKind.ASYNC, self._answer_ids)
@@ -96,7 +107,8 @@ class BlobCalls(CallPart):
     def connected(self, session: Session, now: float) -> None:
         """Ask a connected peer what it wants and has."""
         if self._blobs.store is not None:
-            self._blobs.open(session.connection, session.peer)
+            peer = self._blobs.open(session.connection, session.peer)
+            peer.is_helped = self._parts.fetches_for(session.peer)
             session.open_call(self._parts.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
 
     def disconnected(self, session: Session, now: float) -> None:
@@ -107,6 +119,19 @@ class BlobCalls(CallPart):
 
     def _is_friend(self, session: Session) -> bool:
         return self._parts.replication.is_friend(session.peer)
+
+    def _on_named(self, event: BlobsNamed, _now: float) -> None:
+        self._blobs.disclosure.name(event)
+        self._tell_strangers((*event.public, *event.private))
+
+    def _on_offered(self, event: BlobsOffered, _now: float) -> None:
+        self._blobs.disclosure.offer(event)
+        self._tell_strangers(event.added)
+
+    def _tell_strangers(self, blobs: Collection[BlobId]) -> None:
+        for peer in self._blobs.peers.values():
+            if not peer.is_confidant:
+                self._blobs.repeat(peer, blobs)
 
     # Calls of the remote peer
 
@@ -128,10 +153,10 @@ class BlobCalls(CallPart):
         peer.news.clear()
 
     def _serve_changes(self, session: Session, event: CallReceived, _now: float) -> None:
-        if not self._is_friend(session):
+        peer = self._blobs.peers[session.connection]
+        if not (peer.is_confidant and self._is_friend(session)):
             session.end_call(self._parts.out, event.call, missing_method(event.name))
             return
-        peer = self._blobs.peers[session.connection]
         if peer.changes_call:
             session.end_call(self._parts.out, peer.changes_call)
         peer.changes_call = event.call
@@ -146,10 +171,10 @@ class BlobCalls(CallPart):
             session.end_call(self._parts.out, event.call, asked)
             return
         ids, is_list = asked
-        sizes = [self._blobs.size(blob) for blob in ids]
+        peer = self._blobs.peers[session.connection]
+        sizes = [self._blobs.size_for(peer, blob) for blob in ids]
         answers: list[object] = list(sizes)
         if event.name == _HAS:
-            peer = self._blobs.peers[session.connection]
             answers = [size is not None for size in sizes]
             for blob, size in zip(ids, sizes, strict=True):
                 if size is None:
@@ -164,7 +189,7 @@ class BlobCalls(CallPart):
         if isinstance(request, str):
             session.end_call(out, call, request)
             return
-        size = self._blobs.size(request.blob)
+        size = self._blobs.size_for(peer, request.blob)
         if size is None:
             session.end_call(out, call, NOT_HERE)
             self._hear_want(session, peer, request.blob, 1)
@@ -189,7 +214,7 @@ class BlobCalls(CallPart):
     # What is said of wants and haves
 
     def _hear_want(self, session: Session, peer: BlobPeer, blob: BlobId, hops: int) -> None:
-        size = self._blobs.size(blob)
+        size = self._blobs.size_for(peer, blob)
         if size is not None:
             if size:
                 self._blobs.tell(peer, blob, size)
@@ -198,7 +223,7 @@ class BlobCalls(CallPart):
         room = WANTS_REMEMBERED_FRIEND_MAX if is_friend else WANTS_REMEMBERED_STRANGER_MAX
         if len(peer.wants) < room or blob in peer.wants:
             peer.wants[blob] = hops
-        if is_friend:
+        if peer.is_helped:
             self._blobs.ask(peer, blob, hops)
 
     def _receive_wants(self, session: Session, event: ItemsReceived, _now: float) -> None:

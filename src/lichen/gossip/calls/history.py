@@ -135,6 +135,12 @@ class HistoryCalls(CallPart):
         if session.caller is not None:
             self._end(session, session.caller.drop(feed))
 
+    def allow(self, session: Session, feed: FeedId, now: float) -> None:
+        """Ask a peer for a feed that was withheld from it."""
+        if session.caller is not None and self._parts.replication.is_shared(feed, session.peer):
+            session.caller.want(feed)
+            self._pump(session, now)
+
     def update(self, changes: Changes, now: float) -> None:
         """Exchange other feeds from now on."""
         for session in self._parts.sessions.values():

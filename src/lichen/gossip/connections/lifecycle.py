@@ -12,6 +12,7 @@ Whom a person dismissed is not dialled at all until the person asks for it.
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.table import Calls
 from lichen.gossip.choices import Choices, explain
+from lichen.gossip.connections.confidants import Confidants
 from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
 from lichen.gossip.connections.schedule import AddressStatus, Entry
 from lichen.gossip.connections.session import Session
@@ -19,6 +20,7 @@ from lichen.gossip.connections.staging import StagedPeer, Staging, local_address
 from lichen.gossip.effects import Close, Dial, ForgetAddress, Notify, SaveAddress
 from lichen.gossip.events import (
     CALLED_US,
+    FROM_IMPORT,
     FROM_LAN,
     Address,
     AddressAdded,
@@ -52,6 +54,7 @@ class Lifecycle:
         "_parts",
         "_schedule",
         "_staging",
+        "confidants",
         "connections_max",
     )
 
@@ -65,6 +68,7 @@ class Lifecycle:
         self._dismissed: dict[FeedId, None] = {}
         self._is_open = False
         self.connections_max = CONNECTIONS_MAX
+        self.confidants = Confidants(parts, self._schedule)
 
     def start(self, addresses: tuple[Address, ...], now: float) -> None:
         """Begin to dial and to accept."""
@@ -124,6 +128,7 @@ class Lifecycle:
         parts.sessions[event.connection] = session
         self._by_peer[event.peer] = session
         parts.out.append(Notify("connected", peer=event.peer, detail=event.address))
+        self.confidants.judge(event.peer)
         self._calls.connected(session, now)
         parts.timers.set("idle", now + IDLE_S_MAX, event.connection)
 
@@ -172,6 +177,7 @@ class Lifecycle:
         del parts.sessions[session.connection]
         self._lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
+        self.confidants.forget(session.peer)
         if parts.own_feed.is_guarded:
             parts.own_feed.left(session.peer, now)
             parts.tell_guard()
@@ -197,13 +203,17 @@ class Lifecycle:
         places = self._staging.addresses(address.peer)
         if address.address in places:
             address = Address(address.address, address.peer, address.autoconnect, FROM_LAN)
-        self._save(self._schedule.ask(address, now), failures=0)
+        entry = self._schedule.ask(address, now)
+        if entry is not None and entry.source == FROM_IMPORT:
+            entry.source = address.source
+        self._save(entry, failures=0)
         for place in places:  # a machine may have announced one that cannot be reached from here
             self._schedule.appeared(Address(place, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
         if session is not None:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
+            self._parts.timers.set("confidants", now)
         self.dial(now)
 
     def on_address_forgotten(self, event: AddressForgotten, now: float) -> None:
@@ -211,6 +221,7 @@ class Lifecycle:
         self._schedule.forget(event.address)
         self._neighbours.offers.forget(event.address)
         self._parts.out.append(ForgetAddress(event.address))
+        self._parts.timers.set("confidants", now)
         self.arm_dial(now)
 
     def on_peer_dismissed(self, event: PeerDismissed, now: float) -> None:

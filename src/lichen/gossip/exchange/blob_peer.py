@@ -57,6 +57,8 @@ class BlobPeer:
         "has_calls",
         "has_heard",
         "in_flight",
+        "is_confidant",
+        "is_helped",
         "is_legacy",
         "lies",
         "must_tell",
@@ -71,6 +73,10 @@ class BlobPeer:
     def __init__(self, connection: ConnectionId, peer: FeedId) -> None:
         self.connection = connection
         self.peer = peer
+        self.is_confidant = False
+        """It was one when it was last told everything that it may know."""
+        self.is_helped = False
+        """What it wants is looked for."""
         self.has_heard = False
         """The peer has told us what it wants and has."""
         self.their_call = 0

@@ -5,16 +5,18 @@ somebody who told us -1. What we lack and a peer wants we look for too (sympathy
 hops allow; nearest to zero counts when several want the same. A push is announced like a want, so
 that others fetch the blob, until enough of them have it.
 
-Other than there: wants are looked after only for peers whose feeds we replicate, a want ends when
-whoever had it goes away, a want that comes back as an echo of our own changes nothing, and a
-peer's word on what it has is remembered only while we want that.
+Other than there: wants are looked after only for confidants whose feeds we replicate, a want ends
+when whoever had it goes away, a want that comes back as an echo of our own changes nothing, and a
+peer's word on what it has is remembered only while we want that. A peer that may not know of a
+blob (``disclosure.py``) is neither told of it nor asked for it.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.blob_peer import BlobPeer, Download
+from lichen.gossip.exchange.disclosure import Disclosure
 from lichen.gossip.further.events import BlobsSought
 from lichen.gossip.further.sought import Sought
 from lichen.gossip.limits import (
@@ -58,6 +60,7 @@ class BlobExchange:
         "_ready",
         "_sought",
         "_spent",
+        "disclosure",
         "downloads",
         "fault_count",
         "is_held",
@@ -90,16 +93,29 @@ class BlobExchange:
         self._spent: dict[FeedId, int] = {}
         """Bytes fetched on behalf of each peer."""
         self._dirty = dirty
+        self.disclosure = Disclosure()
 
     def size(self, blob: BlobId) -> int | None:
         """Return the size of a blob that is here."""
         return None if self.store is None else self.store.size(blob)
+
+    def size_for(self, peer: BlobPeer, blob: BlobId) -> int | None:
+        """Return the size of a blob that is here and that a peer may have."""
+        size = self.size(blob)
+        return size if not size or self.disclosure.may_give(blob, peer.peer) else None
+
+    def _may_seek_at(self, peer: BlobPeer, blob: BlobId) -> bool:
+        """Tell whether a peer may know that a blob is wanted or pushed. Holders seek openly."""
+        if self.disclosure.may_mention(blob, peer.peer) or blob in peer.asked:
+            return True
+        return any(blob in each.blobs for each in self._sought.values())
 
     # Peers
 
     def open(self, connection: ConnectionId, peer: FeedId) -> BlobPeer:
         """Begin with a connected peer."""
         opened = self.peers[connection] = BlobPeer(connection, peer)
+        opened.is_confidant = peer in self.disclosure.confidants
         return opened
 
     def close(self, connection: ConnectionId) -> Download | None:
@@ -120,18 +136,26 @@ class BlobExchange:
 
     def tell_all(self, peer: BlobPeer) -> None:
         """Have a peer told everything anew: what we want and push, and what it wanted to know."""
-        peer.news = {blob: -want.hops for blob, want in self.wants.items()}
-        peer.news |= dict.fromkeys(self.pushes, -1)
-        for blob in list(peer.wants):
-            size = self.size(blob)
-            if size:
-                peer.news[blob] = size
-                del peer.wants[blob]
+        peer.news = {}
+        self.repeat(peer, dict.fromkeys([*self.wants, *self.pushes, *peer.wants]))
         peer.must_tell = True
         self._dirty[peer.connection] = None
 
+    def repeat(self, peer: BlobPeer, blobs: Iterable[BlobId]) -> None:
+        """Have a peer told what there is to say of some blobs."""
+        for blob in blobs:
+            if peer.their_call and blob in peer.wants and (size := self.size_for(peer, blob)):
+                del peer.wants[blob]
+                self.tell(peer, blob, size)
+            elif blob in self.pushes:
+                self.tell(peer, blob, -1)
+            elif blob in self.wants:
+                self.tell(peer, blob, -self.wants[blob].hops)
+
     def tell(self, peer: BlobPeer, blob: BlobId, number: int) -> None:
         """Have a peer told of one blob; one that does not listen yet is told all when it does."""
+        if number < 0 and not self._may_seek_at(peer, blob):
+            return
         if peer.their_call or (peer.is_legacy and number < 0):
             peer.news[blob] = number
             self._dirty[peer.connection] = None
@@ -169,7 +193,7 @@ class BlobExchange:
                 sought.stored(blob, size)  # since the holder has counted
                 continue
             want = self.wants.setdefault(blob, Want())
-            if not want.is_own:
+            if not want.is_own or blob not in before:
                 want.is_own = True
                 self._announce(blob, 1)
 
@@ -181,7 +205,7 @@ class BlobExchange:
             self._drop_unwanted(blob)
 
     def ask(self, peer: BlobPeer, blob: BlobId, hops: int) -> None:
-        """Look for a blob for a peer whose feed we replicate, and that says so many hops."""
+        """Look for a blob for a peer that is helped, and that says so many hops."""
         want = self.wants.get(blob)
         is_far = hops + 1 > SYMPATHY_HOPS_MAX
         is_echo = want is not None and want.hops < hops
@@ -197,18 +221,34 @@ class BlobExchange:
         if want.hops < before:
             self._announce(blob, want.hops)
 
-    def set_friend(self, connection: ConnectionId, *, is_friend: bool) -> None:
-        """Look for what a peer wants from now on, or no longer: its feed is replicated, or not."""
+    def review(self, connection: ConnectionId, *, is_helped: bool) -> None:
+        """Act on what has changed: whether a peer is a confidant, and whether it is helped."""
         peer = self.peers.get(connection)
         if peer is None:
             return
-        if is_friend:
+        if peer.is_helped != is_helped:
+            peer.is_helped = is_helped
+            self._review_help(peer)
+        if peer.is_confidant != (peer.peer in self.disclosure.confidants):
+            peer.is_confidant = not peer.is_confidant
+            if not peer.is_confidant:
+                self._disbelieve(connection)
+            peer.news = {
+                blob: size
+                for blob, size in peer.news.items()
+                if size > 0 and self.size_for(peer, blob)
+            }
+            self.repeat(peer, dict.fromkeys([*self.wants, *self.pushes, *peer.wants]))
+
+    def _review_help(self, peer: BlobPeer) -> None:
+        if peer.is_helped:
             for blob, hops in peer.wants.items():
-                self.ask(peer, blob, hops)
+                if self.size(blob) is None:
+                    self.ask(peer, blob, hops)
             return
         asked, peer.asked = peer.asked, {}
         for blob in asked.keys() & self.wants.keys():
-            self.wants[blob].askers.pop(connection, None)
+            self.wants[blob].askers.pop(peer.connection, None)
             self._drop_unwanted(blob)
 
     def _drop_unwanted(self, blob: BlobId) -> None:
@@ -252,6 +292,8 @@ class BlobExchange:
         want = self.wants.get(blob)
         is_big = size is not None and size >= BLOB_BYTES_MAX
         if want is None or is_big or peer.lies >= BLOB_LIES_MAX:
+            return
+        if not self._may_seek_at(peer, blob):
             return
         want.claims[peer.connection] = size
         if blob not in self.downloads:
@@ -362,7 +404,7 @@ class BlobExchange:
         for peer in self.peers.values():
             peer.asked.pop(blob, None)
             peer.failed.pop(blob, None)
-            if blob in peer.wants and peer.their_call:
+            if blob in peer.wants and peer.their_call and self.size_for(peer, blob) is not None:
                 del peer.wants[blob]
                 self.tell(peer, blob, size)
         download = self.downloads.pop(blob, None)

@@ -7,7 +7,8 @@ wins, of two equally near the positive one. Blocked nodes pass nothing on, nor d
 limit. Feeds at 0 to ``hops_max`` are replicated, and the own feed always. So are members of the own
 feed's private groups, however far they are, unless the own feed blocks them. A feed is not given to
 a peer that its author blocks. Further feeds that an app keeps are replicated like members, but
-their authors gain no trust by that.
+their authors gain no trust by that. A feed that is replicated only for being in a group is hidden
+from strangers, in the same way as from a peer that its author blocks.
 """
 
 from collections.abc import Sequence
@@ -100,9 +101,9 @@ class Changes(msgspec.Struct, frozen=True):
     added: tuple[FeedId, ...]
     removed: tuple[FeedId, ...]
     refused: tuple[tuple[FeedId, FeedId], ...]
-    """(author, peer) pairs: the author has blocked the peer."""
+    """(author, peer) pairs: the author has blocked the peer, or is hidden from it."""
     allowed: tuple[tuple[FeedId, FeedId], ...]
-    """(author, peer) pairs: the block is lifted."""
+    """(author, peer) pairs: that has ended."""
 
 
 class Replication:
@@ -110,6 +111,8 @@ class Replication:
 
     __slots__ = (
         "_allowed",
+        "_blockers",
+        "_hidden",
         "_is_stale",
         "_kept",
         "_members",
@@ -131,7 +134,11 @@ class Replication:
         """The feeds to replicate, nearest first, each under itself: what peers send names feeds
         by texts of its own, and the one kept here stands for all of them in memory."""
         self.blocked_by: dict[FeedId, dict[FeedId, None]] = {}
+        """Peer to the feeds that are withheld from it: they block it, or are hidden from it."""
+        self._blockers: dict[FeedId, dict[FeedId, None]] = {}
         """Peer to the authors that block it."""
+        self._hidden: dict[FeedId, None] = {}
+        """The part of ``wanted`` that is there only because of ``set_members``."""
         self.graph = FollowGraph()
         self.hops: dict[FeedId, float] = {own: 0}
         """How far away each known feed is; negative: blocked, or followed no longer."""
@@ -173,12 +180,25 @@ class Replication:
         distance = self.hops.get(source)
         if not self._is_stale and distance is not None and 0 <= distance < self.hops_max:
             self._note_edge(target, hop_over(distance, contact.value), is_new=old is None)
-        return self._is_stale or bool(self._nearer or self._refused or self._allowed)
+        is_news = self._is_stale or bool(self._nearer or self._refused or self._allowed)
+        return is_news or source == self.own
 
     def withhold(self, author: FeedId, peer: FeedId, is_withheld: bool) -> None:
         """Act on a block that no message states, after the next ``update``; a stated one stays."""
         if self.graph.value(author, peer) != BLOCK:
             self._note_block(author, peer, is_withheld, was_block=not is_withheld)
+
+    def hide_members(self, peer: FeedId, *, hides: bool) -> Changes:
+        """Withhold from a peer, or not, the feeds that would tell who is in private groups.
+
+        It is in force at once, and has to be repeated after each ``update``.
+        """
+        before = self.blocked_by.pop(peer, {})
+        after = self._blockers.get(peer, {}) | (self._hidden if hides else {})
+        if after:
+            self.blocked_by[peer] = after
+        refused = tuple((feed, peer) for feed in after if feed not in before)
+        return Changes((), (), refused, tuple((feed, peer) for feed in before if feed not in after))
 
     def _note_block(self, author: FeedId, peer: FeedId, is_block: bool, *, was_block: bool) -> None:
         if is_block == was_block or author == peer:
@@ -213,10 +233,11 @@ class Replication:
         removed = tuple(feed for feed in self.wanted if feed not in wanted)
         self.wanted = wanted
         refused, allowed = tuple(self._refused), tuple(self._allowed)
-        for author, peer in refused:
-            self.blocked_by.setdefault(peer, {})[author] = None
-        for author, peer in allowed:
-            self.blocked_by.get(peer, {}).pop(author, None)
+        for withheld in (self._blockers, self.blocked_by):
+            for author, peer in refused:
+                withheld.setdefault(peer, {})[author] = None
+            for author, peer in allowed:
+                withheld.get(peer, {}).pop(author, None)
         self._is_stale = False
         self._nearer, self._refused, self._allowed = {}, {}, {}
         return Changes(added, removed, refused, allowed)
@@ -231,8 +252,10 @@ class Replication:
             hops = self.hops = self.graph.distances(self.own, self.hops_max)
         near = [(distance, feed) for feed, distance in hops.items() if distance >= 0]
         wanted = {feed: feed for distance, feed in sorted(near) if distance <= self.hops_max}
-        for feed in (self.own, *filter(self.is_member, self._members)):
-            wanted.setdefault(feed, feed)
+        wanted.setdefault(self.own, self.own)
+        members = [feed for feed in self._members if feed not in wanted and self.is_member(feed)]
+        self._hidden = {feed: None for feed in members if feed not in self._kept}
+        wanted |= {feed: feed for feed in members}
         self.further = {
             feed: feed for feed in self._kept if feed not in wanted and not self.is_blocked(feed)
         }
@@ -248,7 +271,7 @@ class Replication:
         return feed in self.wanted
 
     def is_shared(self, feed: FeedId, peer: FeedId) -> bool:
-        """Tell whether a feed is exchanged with a peer: replicated, and no block between them."""
+        """Tell whether a feed is exchanged with a peer: replicated, and not withheld from it."""
         if feed not in self.wanted:
             return False
         blockers = self.blocked_by.get(peer)

@@ -20,7 +20,7 @@ from lichen.store.views.queries import EVERYTHING, Page
 if TYPE_CHECKING:
     from lichen.node.service import Service
 
-METERED, PUBS, FORGOTTEN = "metered", "pubs", "pubs-forgotten"
+METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
 """Names of settings."""
 
 CLOCKS_MAX = 128  # saved clocks that are recalled, the latest
@@ -55,6 +55,16 @@ class Candidates:
         """Dial fewer neighbours, or the usual number, now and in later runs."""
         self._local.set_setting(METERED, is_metered)
         self._service.shell.deliver(events.LinksChanged(is_metered=is_metered))
+
+    @property
+    def tells_strangers(self) -> bool:
+        """Tell whether every peer learns of wanted and held files and of members of groups."""
+        return self._local.setting(STRANGERS) is True
+
+    def set_strangers(self, tells_strangers: bool) -> None:
+        """Tell that to every peer, or only to confidants, now and in later runs."""
+        self._local.set_setting(STRANGERS, tells_strangers)
+        self._service.shell.deliver(events.DisclosureChanged(tells_all=tells_strangers))
 
     @property
     def may_use_pubs(self) -> bool:
@@ -102,6 +112,10 @@ class Candidates:
             if value is not None:
                 self._local.set_setting(name, value)
         self._service.shell.deliver(events.LinksChanged(is_metered=self.is_metered))
+        if settings.tell_strangers is not None:
+            self.set_strangers(settings.tell_strangers)
+        elif self.tells_strangers:
+            self._service.shell.deliver(events.DisclosureChanged(tells_all=True))
         if is_online:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
 

@@ -1,6 +1,7 @@
-"""The calls about the choice of neighbours: why these, and how many."""
+"""The calls about neighbours: why these, how many, and what they are told."""
 
 import asyncio
+from collections.abc import Callable
 
 from lichen.feed.canonical import JsonValue
 from lichen.gossip.choices import Choice
@@ -55,28 +56,42 @@ def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
 
 async def metered(call: OwnCall) -> JsonValue:
     """Return whether the connection counts as metered; with true or false set it."""
-    service, chosen = call.service, call.args[0] if call.args else None
-    if isinstance(chosen, bool):
-        service.candidates.set_metered(chosen)
-    elif chosen is not None:
-        raise ApiError("usage", N_("{method} takes true or false.", method="lichen.metered"))
-    choices = service.shell.brain.choices(asyncio.get_running_loop().time())
+    _switch(call, "lichen.metered", call.service.candidates.set_metered)
+    choices = call.service.shell.brain.choices(asyncio.get_running_loop().time())
     return {"is_metered": choices.is_metered, "dialled_max": choices.dialled_max}
 
 
 async def pubs(call: OwnCall) -> JsonValue:
     """Return whether announced pubs are dialled; with true or false set it."""
-    candidates, chosen = call.service.candidates, call.args[0] if call.args else None
+    _switch(call, "lichen.pubs", call.service.candidates.set_pubs)
+    return call.service.candidates.uses_pubs
+
+
+async def tell_strangers(call: OwnCall) -> JsonValue:
+    """Return whether every peer learns of files and members of groups; true or false sets it."""
+    _switch(call, "lichen.tellStrangers", call.service.candidates.set_strangers)
+    return call.service.candidates.tells_strangers
+
+
+async def allow_private_link(call: OwnCall) -> JsonValue:
+    """Return whether the next publication may have a link with a key; true or false sets it."""
+    _switch(call, "lichen.allowPrivateLink", call.service.blobs.key_guard.allow)
+    return call.service.blobs.key_guard.is_allowed
+
+
+def _switch(call: OwnCall, method: str, change: Callable[[bool], None]) -> None:
+    chosen = call.args[0] if call.args else None
     if isinstance(chosen, bool):
-        candidates.set_pubs(chosen)
+        change(chosen)
     elif chosen is not None:
-        raise ApiError("usage", N_("{method} takes true or false.", method="lichen.pubs"))
-    return candidates.uses_pubs
+        raise ApiError("usage", N_("{method} takes true or false.", method=method))
 
 
 METHODS: dict[str, Method] = {
     "lichen.why": answer(why, reads="always"),
     "lichen.metered": answer(metered, reads="without arguments"),
     "lichen.pubs": answer(pubs, reads="without arguments"),
+    "lichen.tellStrangers": answer(tell_strangers, reads="without arguments"),
+    "lichen.allowPrivateLink": answer(allow_private_link, reads="without arguments"),
     "lichen.saveSetting": answer(save_setting),
 }

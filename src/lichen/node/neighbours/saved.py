@@ -23,6 +23,7 @@ SAVED: dict[str, tuple[str, JsonValue]] = {
     "proxy": ("lichen.proxy", "off"),
     "metered": ("lichen.metered", False),
     "pubs": ("lichen.pubs", True),
+    "tell_strangers": ("lichen.tellStrangers", False),
 }
 """By name: the method that changes the setting, and its default."""
 

@@ -1,7 +1,8 @@
 """Room for blobs: what takes it, how much there may be, and what goes when it is full.
 
-Never thrown away are blobs that were added here or that own messages link, pinned ones, and those
-of private messages. Of all others go first those of the people farthest away in the follow graph.
+Never thrown away are blobs that were added here or that own messages link, and pinned ones. Nor
+are those of private messages, if the owner wrote them, follows who did, or has opened the file.
+Of all others go first those of the people farthest away in the follow graph.
 """
 
 import asyncio
@@ -14,8 +15,9 @@ import orjson
 
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.blob_room import HeldBlob, choose_evicted
+from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node import limits
-from lichen.node.net.blobs import ADDED, BEGUN, PINNED
+from lichen.node.net.blobs import ADDED, BEGUN, PINNED, SENT, SORTED
 from lichen.node.net.further import held_blobs
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE
@@ -69,6 +71,8 @@ async def make_room(service: "Service") -> int:
     While messages are still being indexed nobody knows whose they are, and all stay for now.
     """
     async with service.alone("blobs.room"):
+        if not await sort_earlier_blobs(service):
+            return 0
         quota, total = quota_of(service), service.store.blobs.total_bytes
         if total <= quota or not await _is_folded(service):
             return 0
@@ -81,6 +85,29 @@ async def make_room(service: "Service") -> int:
         for blob in chosen:
             await service.blobs.remove(blob)
         return len(chosen)
+
+
+async def sort_earlier_blobs(service: "Service") -> bool:
+    """Mark the files of private messages that an earlier release left; tell whether that is done.
+
+    It promised to keep them all, and marked own ones like those that programs add for anybody.
+    """
+    blobs, memberships = service.blobs, service.groups.memberships
+    if not blobs.earlier:
+        return True
+    if not await _is_folded(service):
+        return False
+    memberships.written()
+    await memberships.caught_up()
+    private = await asyncio.to_thread(_private, service)
+    for blob in blobs.earlier:
+        if link_mark(blob) in private and blobs.size(blob) is not None:
+            blobs.set_opened(blob)
+            if blobs.mark(blob) == ADDED:
+                blobs.set_mark(blob, SENT)
+    service.store.local.set_setting(SORTED, True)
+    blobs.earlier = frozenset()
+    return True
 
 
 async def _is_folded(service: "Service") -> bool:
@@ -104,6 +131,7 @@ class Housekeeping:
         self._settled = 0
         """What blobs took when room was made last: it is not tried again for each further one."""
         service.blobs.on_received = self.look
+        service.shell.on_own_contacts = self._look_again
         self.look()
 
     def look(self) -> None:
@@ -113,13 +141,19 @@ class Housekeeping:
         if is_full and (self._task is None or self._task.done()):
             self._task = asyncio.get_running_loop().create_task(self._make_room())
 
+    def _look_again(self) -> None:
+        """Try anew: the private files of somebody who is no longer followed may go."""
+        self._settled = 0
+        self.look()
+
     async def _make_room(self) -> None:
-        await make_room(self._service)
+        while await make_room(self._service):
+            pass  # more may have come meanwhile
         self._settled = self._service.store.blobs.total_bytes
 
     async def close(self) -> None:
         """Stop."""
-        self._service.blobs.on_received = lambda: None
+        self._service.blobs.on_received = self._service.shell.on_own_contacts = lambda: None
         if self._task is not None:
             self._task.cancel()
             await asyncio.gather(self._task, return_exceptions=True)
@@ -132,17 +166,21 @@ def survey(service: "Service") -> list[Room]:
     linking = _linking(service, list(marks.values()))
     own, private = _own_numbers(service), _private(service)
     looked_at = {number for each in linking.values() for number in each[:LINKS_LOOKED_AT_MAX]}
+    looked_at.update(number for mark in marks.values() for number in private.get(mark, ()))
     hops, feeds = service.shell.brain.hops(), dict(_feeds(service, sorted(looked_at)))
+    relations = service.shell.brain.graph.edges(service.keyring.id) | {service.keyring.id: FOLLOW}
     held, rooms = held_blobs(service), []
     for blob, (size, arrived_s) in arrivals.items():
         mark = service.blobs.mark(blob)
         links = linking.get(marks[blob], [])
-        authors = [feeds[number] for number in links if number in feeds]
+        senders = [feeds[number] for number in private.get(marks[blob], ()) if number in feeds]
+        authors = [*senders, *(feeds[number] for number in links if number in feeds)]
+        is_kept = blob in service.blobs.earlier or service.blobs.is_opened(blob)
         nearest = min((hops[feed] for feed in authors if hops.get(feed, -1) >= 0), default=None)
         kind: Kind = "others" if nearest is None else "followed" if nearest <= 1 else "near"
         if mark == PINNED:
             kind = "pinned"
-        elif marks[blob] in private:
+        elif senders and (is_kept or FOLLOW in map(relations.get, senders)):
             kind = "private"
         elif not own.isdisjoint(links) or _is_own(mark, arrived_s):
             kind = "own"
@@ -154,7 +192,7 @@ def survey(service: "Service") -> list[Room]:
 
 def _is_own(mark: str | None, arrived_s: float) -> bool:
     """Tell whether a blob was added here, and is not left over from what was never published."""
-    return mark == ADDED or (mark == BEGUN and time.time() < arrived_s + BEGUN_S_MAX)
+    return mark in (ADDED, SENT) or (mark == BEGUN and time.time() < arrived_s + BEGUN_S_MAX)
 
 
 def _linking(service: "Service", marks: Sequence[int]) -> dict[int, list[int]]:
@@ -184,8 +222,12 @@ def _feeds(service: "Service", numbers: Sequence[int]) -> Iterator[tuple[int, Fe
             yield stored.received_no, stored.feed
 
 
-def _private(service: "Service") -> frozenset[int]:
-    """Return the marks of all blobs that private messages link."""
+def _private(service: "Service") -> dict[int, list[int]]:
+    """Return the numbers of the private messages that link each blob, by its mark."""
     tables = service.store.further.get(PRIVATE_FILE)
-    rows = [] if tables is None else tables.read("SELECT DISTINCT target FROM private_files")
-    return frozenset(target for (target,) in rows if isinstance(target, int))
+    rows = [] if tables is None else tables.read("SELECT target, received_no FROM private_files")
+    linking: dict[int, list[int]] = {}
+    for mark, number in rows:
+        if isinstance(mark, int) and isinstance(number, int):
+            linking.setdefault(mark, []).append(number)
+    return linking

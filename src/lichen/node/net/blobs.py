@@ -17,9 +17,12 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.app import finish
 from lichen.node.errors import ApiError, cannot_read, store_faults
+from lichen.node.net.key_guard import KeyGuard
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.private_files import is_private_file
 from lichen.words import N_
 
 BYTES_MAX = BLOB_BYTES_MAX - 1
@@ -30,6 +33,11 @@ MARK = "blob "
 ADDED = "added"
 BEGUN = "begun"
 PINNED = "pinned"
+SENT = "sent"
+SORTED = "private-files-sorted"
+"""The setting that tells that no blobs of an earlier release wait for ``sort_earlier_blobs``."""
+OPENED = "opened blob "
+"""How the settings begin that keep a file of a private message whoever sent it; its id follows."""
 
 Deliver = Callable[[Event], None]
 BlobEffect = WriteBlob | FinishBlob | DropBlob | SavePush
@@ -47,6 +55,13 @@ class PeerBlobs:
         self._incoming = _Incoming(store)
         self.on_received: Callable[[], None] = lambda: None
         """Called when a blob of another peer has come."""
+        self.key_guard = KeyGuard(store.local)
+        self.earlier: frozenset[BlobId] = frozenset()
+        """The blobs that were here at the upgrade, until they are sorted."""
+        if store.local.setting(SORTED) is None:
+            self.earlier = frozenset(store.blobs.sizes())
+            if not self.earlier:
+                store.local.set_setting(SORTED, True)
 
     # What apps and programs ask for
 
@@ -68,7 +83,7 @@ class PeerBlobs:
         blobs = self._store.blobs
         with store_faults():
             blob = await self._loop.run_in_executor(None, blobs.add, data, BYTES_MAX)
-        if blob != EMPTY_BLOB and self.mark(blob) is None:
+        if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
             self.set_mark(blob, ADDED if is_shared else BEGUN)
         if is_shared:
             self.share(blob)
@@ -77,21 +92,36 @@ class PeerBlobs:
     def mark(self, blob: BlobId) -> str | None:
         """Return why a blob is not thrown away to make room.
 
-        ``added`` here, ``begun`` for a message that is not published yet, or ``pinned``.
+        ``added`` by a program, for anybody; ``begun`` for a message that is not published yet;
+        ``sent`` with a message, for whoever may read that; or ``pinned``.
         """
         mark = self._store.local.setting(MARK + blob)
         return mark if isinstance(mark, str) else None
 
     def set_mark(self, blob: BlobId, mark: str | None) -> None:
         """Say why a blob is never thrown away to make room; None: it may be."""
+        before = self.mark(blob)
         self._store.local.set_setting(MARK + blob, mark)
+        if mark == ADDED:
+            self._deliver(events.BlobsOffered(ADDED, (blob,)))
+        elif before == ADDED:
+            self._deliver(events.BlobsOffered(ADDED, (), (blob,)))
+
+    def is_opened(self, blob: BlobId) -> bool:
+        """Tell whether a file of a private message is kept whoever sent it."""
+        return self._store.local.setting(OPENED + blob) is True
+
+    def set_opened(self, blob: BlobId) -> None:
+        """Keep a file of a private message whoever sent it."""
+        if not self.is_opened(blob):
+            self._store.local.set_setting(OPENED + blob, True)
 
     def share(self, blob: BlobId) -> None:
         """Tell other peers of a blob that was added here, and have them fetch it."""
         size = self.size(blob)
         if size:
             if self.mark(blob) == BEGUN:
-                self.set_mark(blob, ADDED)
+                self.set_mark(blob, SENT)
             self.report(events.BlobStored(blob, size))
             self._deliver(events.BlobPushed(blob))
 
@@ -122,11 +152,20 @@ class PeerBlobs:
     async def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes | None:
         """Return the bytes of a blob, or those from ``start`` up to ``end``; None: not here.
 
-        Raises ApiError if the disk cannot be read.
+        A file of a private message counts as opened. Raises ApiError if the disk cannot be read.
         """
         with store_faults(), suppress(BlobMissing):
-            return await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
+            data = await self._loop.run_in_executor(None, self._store.blobs.read, blob, start, end)
+            if not start and await asyncio.to_thread(self._is_private, blob):
+                self.set_opened(blob)
+            return data
         return None
+
+    def _is_private(self, blob: BlobId) -> bool:
+        tables = self._store.further.get(PRIVATE_FILE)
+        with suppress(StoreError):  # files can be read while private.db is made anew
+            return tables is not None and is_private_file(tables, blob)
+        return False
 
     def beginning(self, blob: BlobId, size: int) -> bytes | None:
         """Return the first bytes of a blob, for any thread; None: not here.
@@ -149,6 +188,8 @@ class PeerBlobs:
             was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
         if self.mark(blob) is not None:
             self.set_mark(blob, None)
+        if self.is_opened(blob):
+            self._store.local.set_setting(OPENED + blob, None)
         self._deliver(events.BlobRemoved(blob))
         return was_here
 

@@ -7,6 +7,7 @@ from weakref import WeakSet
 from lichen.node.api.sessions import LocalSession, is_same_user
 from lichen.node.home import make_private_directory
 from lichen.node.net.blob_room import Housekeeping
+from lichen.node.net.blob_sharing import BlobSharing
 from lichen.node.net.links import Link
 from lichen.node.net.places import dial_reason as dial_reason  # noqa: PLC0414 (released here)
 from lichen.node.net.transports.transport import Entrance
@@ -28,10 +29,12 @@ class Doors:
         self._programs: WeakSet[Link] = WeakSet()
         self._is_closed = False
         self._housekeeping: Housekeeping | None = None
+        self._sharing = BlobSharing(service)
 
     async def open(self) -> None:
         """Listen. Raises ApiError with the next step when the port is taken."""
         self._service.shell.accept_local = self._welcome_own
+        await self._sharing.start()
         settings = self._service.settings
         for transport in self._service.shell.transports:
             port = transport.port_of(settings)
@@ -51,6 +54,7 @@ class Doors:
     async def close(self) -> None:
         """Stop listening, and take leave of local programs."""
         self._is_closed = True
+        await self._sharing.close()
         if self._housekeeping is not None:
             await self._housekeeping.close()
         for entrance in self._entrances:

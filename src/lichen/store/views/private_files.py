@@ -1,4 +1,4 @@
-"""Which files private messages link: what nobody else here needs, and what is never thrown away."""
+"""Which files private messages link, for deciding which of them are kept."""
 
 import re
 from collections.abc import Sequence
@@ -6,8 +6,10 @@ from collections.abc import Sequence
 import apsw
 import orjson
 
+from lichen.feed.message import BlobId
 from lichen.feed.refs import KEY_PATTERN
 from lichen.store.log import link_mark
+from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow
 from lichen.words import N_
 
@@ -42,3 +44,9 @@ class PrivateFilesView:
         db.executemany(
             "DELETE FROM private_files WHERE received_no = ?", [(number,) for number in numbers]
         )
+
+
+def is_private_file(views: Views, blob: BlobId) -> bool:
+    """Tell whether some private message links a blob."""
+    ask = "SELECT 1 FROM private_files WHERE target = ? LIMIT 1"
+    return bool(views.read(ask, (link_mark(blob),)))

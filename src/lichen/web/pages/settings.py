@@ -40,6 +40,7 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
             "language": local.setting(LANGUAGE_SETTING) or "",
             "looks": {name: local.setting(name) or choices[0] for name, choices in CHOICES.items()},
             "lan": service.lan.mode,
+            "strangers": "on" if service.candidates.tells_strangers else "off",
             "proxy": service.route.shown,
             "proxy_problem": problem
             and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
@@ -61,6 +62,8 @@ async def save_settings(visit: OwnVisit) -> Answer:
         service.set_hops(_parse_hops(form["hops"]))
     if "lan" in form:
         await OfflineClient(service).call("lichen.lan", form["lan"])
+    if form.get("strangers") in {"on", "off"}:
+        service.candidates.set_strangers(form["strangers"] == "on")
     if "quota" in form:
         quota = form["quota"]
         is_number = quota.isascii() and quota.isdigit() and len(quota) < QUOTA_DIGITS_MAX

@@ -37,6 +37,7 @@ DEFAULTS: dict[str, Plain] = {
     "proxy": "off",
     "metered": False,
     "pubs": True,
+    "tell_strangers": False,
     "web": True,
     "web_port": 8990,
 }
