@@ -67,7 +67,7 @@ class Node:
         self._pauses = Pauses(self._parts, self._calls.history)
         self._armed_at: float | None = None
         lifecycle = self._lifecycle
-        verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls.history)
+        verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
             events.Started: self._on_started,
             events.Connected: lifecycle.on_connected,

@@ -16,6 +16,7 @@ from lichen.node.service import Service
 from lichen.store.beside import StoreBeside
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.store.errors import WrongIdentity
+from lichen.store.keeping.files import refuse_unfinished_restore
 from lichen.store.store import Store
 from lichen.words import N_
 
@@ -42,6 +43,7 @@ class ServiceBeside(Service):
 
     def _open_store(self) -> Store:
         directory, wanted = self.home.directory, self.settings
+        refuse_unfinished_restore(directory)
         bound, identity = read_binding(directory), load_identity(self.home)
         if bound is None or identity is None:
             raise ApiError(

@@ -15,7 +15,7 @@ import msgspec
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.node import limits
-from lichen.store.errors import StoreError
+from lichen.store.errors import OwnFeedForked, StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.log import Stored
 from lichen.store.store import Store
@@ -130,6 +130,8 @@ def tell_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | N
         )
     for fork in result.forks:
         hub.tell("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
+        if fork.first.author == store.own():
+            hub.tell("paused", detail=OwnFeedForked(fork.first.author, fork.first.sequence).message)
 
 
 def _tell_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: bool) -> None:

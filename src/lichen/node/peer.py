@@ -51,7 +51,7 @@ class Standing(msgspec.Struct, frozen=True):
     """How the peer is placed: what it can do just now, and who can reach it."""
 
     is_guarded: bool
-    """Nothing can be published yet: the own feed is being looked for."""
+    """Nothing can be published: the own feed is being looked for, or publishing is paused."""
     addresses: tuple[str, ...]
     lan_mode: str
     nearby: tuple[tuple[FeedId, str], ...]
@@ -59,6 +59,8 @@ class Standing(msgspec.Struct, frozen=True):
     has_proxy: bool = False
     has_met: bool = False
     """Clocks were exchanged with some peer, in this run or an earlier one."""
+    is_paused: bool = False
+    """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
 
 
 class Peer:
@@ -281,9 +283,10 @@ class Peer:
     def standing(self) -> Standing:
         """Return how the peer is placed."""
         service = self._service
-        brain = service.shell.brain.snapshot()
+        brain, is_paused = service.shell.brain.snapshot(), service.store.pause is not None
         return Standing(
-            is_guarded=service.shell.is_guarded,
+            is_guarded=service.shell.is_guarded or is_paused,
+            is_paused=is_paused,
             addresses=tuple(service.doors.addresses()) if service.doors else (),
             lan_mode=service.lan.mode,
             nearby=tuple((each.peer, each.address) for each in brain.staged),

@@ -195,6 +195,8 @@ class Service:
 
     async def publish_sealed(self, texts: Sequence[bytes | Letter]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""
+        if pause := self.store.pause:
+            raise store_fault(pause)
         if self.shell.is_guarded:
             if self.settings.ssb_folder and predecessor.fork_warning(self):
                 raise ApiError("refused", predecessor.WAITING)

@@ -18,6 +18,7 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import Letter
 from lichen.feed.identity import Identity
 from lichen.feed.message import BlobId, Candidate, FeedId, Message
+from lichen.store import origin
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, Blobs, find_blobs
 from lichen.store.errors import (
@@ -112,6 +113,7 @@ class StoreBeside(Store):
             local_readers = Readers(scratch / LOCAL_FILE)
             opened.callback(local_readers.close)
             self.local = Local(db, local_readers, self._submit, lambda: LogEnd(0, ""))
+        self._is_copy = origin.is_copy(directory, self.local, adopts=False)
         self.blobs = _BlobsBeside(directory / BLOBS_FOLDER)
         with suppress(apsw.Error, StoreError):  # what cannot be copied is folded anew
             if not is_absent(directory / VIEWS_FILE):

@@ -18,6 +18,10 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId
 from lichen.words import N_, Phrase, phrase_of
 
+ONLY_COPY = N_("this is the only copy")
+THIS_BRANCH = N_("continue this branch")
+"""What the owner types to end a pause of publishing."""
+
 
 class StoreError(Exception):
     """Something the store cannot do, in words, with the next step in ``hint``."""
@@ -160,18 +164,60 @@ class OwnFeedUnaudited(StoreError):
         )
 
 
-class OwnFeedForked(StoreError):
-    """The own feed has two different messages with one sequence; it cannot go on."""
+class PublishPaused(StoreError):
+    """Nothing is published until the owner decides; ``reason`` is ``copy`` or ``fork``."""
+
+    reason: str
+
+
+class DataDirCopied(PublishPaused):
+    """The data directory is a copy of one that may still be in use."""
+
+    reason = "copy"
+
+    def __init__(self) -> None:
+        super().__init__(
+            N_(
+                "Publishing is paused: this data folder is a copy. Publishing from two copies "
+                "would split your feed for good."
+            ),
+            N_(
+                "If the other folder is never used again and you published nothing there after "
+                "copying, run: {command}",
+                command=f'lichen allow-publishing "{ONLY_COPY}"',
+            ),
+        )
+
+
+class OwnFeedForked(PublishPaused):
+    """Two messages with the owner's signature cannot both be part of the own feed."""
+
+    reason = "fork"
 
     def __init__(self, feed: FeedId, sequence: int) -> None:
         super().__init__(
             N_(
-                "The feed {feed} is forked at sequence {sequence}: two different messages "
-                "exist there, and no peer accepts anything later.",
-                feed=feed,
+                "Publishing is paused: your feed is forked. Your identity was also used in "
+                "another place, and there are two different versions of your message {sequence}. "
+                "Peers that have the other version accept nothing more from this one.",
                 sequence=str(sequence),
             ),
-            N_("Start again with a new identity, and tell your friends in another way."),
+            N_(
+                "Stop using the other copy. Then start again with a new identity, or, if most "
+                "peers have this version, run: {command}",
+                command=f'lichen allow-publishing "{THIS_BRANCH}"',
+            ),
+        )
+        self.feed = feed
+
+
+class RestoreUnfinished(StoreError):
+    """A backup is being restored into the data directory, or that was interrupted."""
+
+    def __init__(self, directory: Path) -> None:
+        super().__init__(
+            N_("Restoring a backup into {path} has not finished.", path=directory),
+            N_("Run the same lichen restore command again. To give it up, delete the folder."),
         )
 
 

@@ -33,7 +33,6 @@ from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     DAMAGED,
     ContentRefused,
-    OwnFeedForked,
     OwnFeedUnaudited,
     StoreError,
     StoreReadFailed,
@@ -151,9 +150,6 @@ def _seal(content: bytes | Letter, own: FeedId, state: FeedState | None) -> byte
 
 
 def _head_of(feed: FeedId, feed_format: FeedFormat, log: LogWriter) -> _Head:
-    fork = log.fork_sequence(feed)
-    if fork is not None:
-        raise OwnFeedForked(feed, fork)
     if log.has_unaudited(feed):
         raise OwnFeedUnaudited
     with writing():

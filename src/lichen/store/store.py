@@ -6,17 +6,20 @@ Nothing that fails to be written is believed: the answer is an error, the clock 
 and the next batch is tried as usual.
 """
 
+import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Literal
 
+from lichen.feed.canonical import parse_json
 from lichen.feed.content import Contact, parse_contact
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import Letter
 from lichen.feed.identity import Identity
 from lichen.feed.message import Candidate, FeedId, Message, MsgId
+from lichen.store import origin
 from lichen.store.audit.auditor import AuditNews, Auditor
 from lichen.store.audit.register import AuditRegister
 from lichen.store.binding import (
@@ -34,7 +37,10 @@ from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
     DAMAGED,
+    DataDirCopied,
+    OwnFeedForked,
     PublishGuarded,
+    PublishPaused,
     StoreError,
     StoreReadFailed,
     WrongIdentity,
@@ -42,7 +48,12 @@ from lichen.store.errors import (
     writing,
 )
 from lichen.store.ingest import Claimed, IngestResult, decide
-from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE, refuse_newer_files
+from lichen.store.keeping.files import (
+    LOCAL_FILE,
+    VIEWS_FILE,
+    refuse_newer_files,
+    refuse_unfinished_restore,
+)
 from lichen.store.keeping.trouble import Trouble, TroubleWatch
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.lock import DirectoryLock
@@ -65,6 +76,8 @@ TOGETHER_MAX = 2_000
 their signatures are checked. With half as many a first sync takes 5 % longer."""
 NEWEST_ROWS = 200
 """How many messages are the newest ones, for whoever waits to see what was just written."""
+ABANDONED = "abandoned-branches"
+"""The setting with the time up to which other branches of the own feed prove no fork."""
 
 Verify = Literal["chain", "all"]
 """Which signatures are checked on receipt: those that cannot wait, or all."""
@@ -88,7 +101,7 @@ class Store:
         self._own: FeedId | None = None
         self.faults: TroubleWatch
         self.register: AuditRegister
-        self._verifies_all = self._is_deciding = False
+        self._verifies_all = self._is_deciding = self._is_copy = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
         self._folding = Folding(lambda: self._engine, self._submit)
@@ -135,6 +148,7 @@ class Store:
             opened.callback(store._threads.close)
             store._writer.start()
             opened.callback(store._writer.close)
+            store._is_copy = origin.is_copy(directory, store.local)
             store.register = register = AuditRegister(
                 store.log,
                 store._log_writer,
@@ -193,10 +207,46 @@ class Store:
         """Sign JSON texts and letters as the next own messages: all of them, durably, or none.
 
         The future fails with ``ContentRefused``, ``PublishGuarded``, ``WrongIdentity``,
-        ``OwnFeedForked``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``.
+        ``PublishPaused``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``.
         """
         asked = Publication(contents, identity, now_ms)
         return self._writer.submit(self._publishing, asked, weight=len(contents))
+
+    @property
+    def pause(self) -> PublishPaused | None:
+        """Return why nothing is published until the owner decides; None if there is no reason."""
+        own = self._own
+        fork = self.log.fork(own) if own is not None and self.log.is_forked(own) else None
+        if fork is not None:
+            return OwnFeedForked(fork.feed, fork.sequence)
+        return DataDirCopied() if self._is_copy else None
+
+    def confirm_only_copy(self) -> None:
+        """Take this directory for the original. Waits for the disk; raises ``StoreError``."""
+        if self._is_copy:
+            with writing():
+                origin.adopt(self.directory, self.local)
+            self._is_copy = False
+
+    def continue_branch(self) -> None:
+        """Abandon the other branches of the forked own feed. Waits; raises ``StoreError``.
+
+        A message of another branch that is signed later is a new fork: that copy is still in use.
+        """
+        fork = None if self._own is None else self.log.fork(self._own)
+        if fork is None:
+            return
+        rival = parse_json(fork.second)
+        signed_ms = rival.get("timestamp") if isinstance(rival, dict) else None
+        times = (self._clock_ms(), signed_ms, self._abandoned_ms())
+        until_ms = max(each for each in times if isinstance(each, int | float))
+        self.confirm_only_copy()
+        self.local.set_setting(ABANDONED, until_ms, is_durable=True).result()
+        self._submit_write(lambda: self._log_writer.forget_fork(fork.feed)).result()
+
+    def _abandoned_ms(self) -> float:
+        saved = self.local.setting(ABANDONED)
+        return saved if isinstance(saved, int | float) else -math.inf
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
@@ -281,7 +331,9 @@ class Store:
         self._is_deciding = True
         try:
             with self.faults.watching(is_proof=False), writing():
-                decided = decide(claims, self.formats, log, self._threads, self._own)
+                decided = decide(
+                    claims, self.formats, log, self._threads, self._own, self._abandoned_ms()
+                )
                 now_ms = self._now_ms()
                 log.append(decided.messages, decided.forks, decided.unaudited, now_ms=now_ms)
         finally:
@@ -298,6 +350,8 @@ class Store:
         ready: list[Task[Publication, list[Message]]] = []
         for task in tasks:
             try:
+                if pause := self.pause:
+                    raise pause
                 if self.local.guard().is_guarded:
                     raise PublishGuarded
                 self._bind(task.asked.identity.id)
@@ -352,6 +406,7 @@ class Store:
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
+        refuse_unfinished_restore(directory)
         # Before anything is brought forward: an older version could not go back to half of it.
         refuse_newer_files(directory)
         with opening(directory / LOG_FILE):

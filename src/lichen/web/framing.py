@@ -81,7 +81,12 @@ class Framing:
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = fork_warning(self._service) if path else None
-        notices = {"is_demo": is_demo, "fork_warning": warning and visit.words.tell(warning)}
+        pause = self._service.store.pause if path else None
+        notices = {
+            "is_demo": is_demo,
+            "fork_warning": warning and visit.words.tell(warning),
+            "pause": pause and visit.words.tell(pause.message),
+        }
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,
@@ -139,6 +144,9 @@ def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if service.store.faults.damage:
         text = words.gettext("Data on disk is damaged")
         return {"text": text, "mood": "off", "place": "/status"}
+    if service.store.pause is not None:
+        text = words.gettext("Publishing is paused")
+        return {"text": text, "mood": "off", "place": "/publishing"}
     status = service.shell.brain.snapshot()
     count = sum(each.peer not in service.rooms.joined for each in status.peers)
     if count == 0:

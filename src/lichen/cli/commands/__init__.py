@@ -44,7 +44,7 @@ COMMANDS = Commands(
             "identity": ("identity", _("Import an existing identity.")),
             "allow-publishing": (
                 "identity",
-                _("Allow publishing although too few peers were asked."),
+                _("Allow publishing while it waits or is paused."),
             ),
             "import": ("files", _("Import messages from a file.")),
             "export": ("files", _("Export all messages to a file.")),

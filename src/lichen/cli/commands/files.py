@@ -19,6 +19,7 @@ from lichen.cli import settings
 from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
+from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
@@ -84,7 +85,9 @@ async def import_command(
                     meter.show(record, str(path), total.counts["read"])
                     last = record
             total.add(last, str(path) if len(found) > 1 else "")
+        status = await client.call("status")
     code = _report_import(session.out, total, meter)
+    warn_of_pause(session.out, status)
     if any(map(Path.is_dir, found)):
         start = shlex.join(["lichen", "start", *named_home])
         session.out.words(_("Run: {command}").format(command=start))
@@ -140,7 +143,7 @@ class _Total:
     """What several files came to."""
 
     def __init__(self) -> None:
-        names = ("read", "accepted", "duplicates", "refused", "cut")
+        names = ("read", "accepted", "duplicates", "refused", "cut", "forks")
         self.counts = dict.fromkeys((*names, "blobs", "damagedBlobs", "addresses", "skipped"), 0)
         self.unaudited = 0
         self.told: list[str] = []
@@ -153,6 +156,7 @@ class _Total:
         words = _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected")
         for name, more in {
             "skipped": _("Messages in other formats or without their feed, left out: {skipped}"),
+            "forks": _("Feeds that turned out to be forked: {count}.").format(count="{forks}"),
             "blobs": _("Blobs: {blobs}"),
             "damagedBlobs": _("Damaged blobs, left out: {damagedBlobs}"),
             "addresses": _("New addresses: {addresses}"),
@@ -236,7 +240,7 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
             out.words(_unaudited_words(total.unaudited))
         for note in total.notes:
             out.warning(note)
-    if not refused and not cut and not total.is_damaged:
+    if not (refused or cut or total.counts["forks"] or total.is_damaged):
         return Exit.DONE
     is_partly = total.counts["accepted"] or total.counts["duplicates"]
     return Exit.PARTLY_DONE if is_partly else Exit.INVALID
@@ -300,7 +304,7 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
     if file is None:
         async with session.client() as client:
             async for item in _messages(client):
-                session.out.line_of_json(item)
+                session.out.document(encode_compact(item) + "\n")
         return
     if not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))

@@ -15,8 +15,9 @@ import click
 
 from lichen.cli.command import OPENS_DATA, command, section, usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.pause import pause_words
 from lichen.cli.session import Session, member, number_member, text_member
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, cannot_read, no_file
 
@@ -97,24 +98,38 @@ identity_command = section("identity", _("Import an existing identity."), import
 
 @command(
     "allow-publishing",
-    examples=(f'lichen allow-publishing "{OVERRIDE_WORDS}"',),
+    examples=(
+        f'lichen allow-publishing "{OVERRIDE_WORDS}"',
+        'lichen allow-publishing "this is the only copy"',
+        'lichen allow-publishing "continue this branch"',
+    ),
 )
 @click.argument("words", required=False, default="")
 async def allow_publishing_command(session: Session, words: str) -> None:
-    """Allow publishing although too few peers were asked for your feed.
+    """Allow publishing while it waits or is paused.
 
     If a newer message of yours exists somewhere, the next one you publish splits your feed for
-    good: others keep one half and reject the other. Confirm that this cannot be the case by typing
-    the sentence from the example.
+    good: others keep one half and reject the other. Confirm by typing a sentence from the examples:
+    the first if too few peers were asked for your feed, the second if the data folder is a copy,
+    the third to go on with this version of a feed that is already forked.
     """
-    if words.strip().rstrip(".").casefold() != OVERRIDE_WORDS.casefold():
-        again = shlex.join(["lichen", "allow-publishing", *session.named_home])
-        raise usage_error(
-            _("To confirm, type exactly: {words}").format(words=OVERRIDE_WORDS),
-            f'{again} "{OVERRIDE_WORDS}"',
-        )
-    await session.call("lichen.liftGuard", words)
-    session.out.value({"isGuarded": False}, _("Publishing is allowed."))
+    from lichen.node.pause import SENTENCES, method_for  # noqa: PLC0415 (slow, and not for --help)
+
+    method = method_for(words, WORDS)
+    async with session.client() as client:
+        if method is not None:
+            await client.call(method, words)
+        status = await client.call("status")
+    reason, is_guarded = text_member(status, "paused", "reason"), member(status, "isGuarded")
+    if method is not None and not reason and not is_guarded:
+        session.out.value({"isGuarded": False}, _("Publishing is allowed."))
+        return
+    sentence = WORDS.tell(SENTENCES[reason or "guard"])
+    again = shlex.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
+    if method is None:
+        raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)
+    waiting = _("Publishing waits until two peers have been asked for this feed.")
+    raise ApiError(Exit.REFUSED.slug, *(pause_words(status) or (waiting, again)))
 
 
 def read_secret(path: Path, *, must_be_private: bool = True) -> "Identity":

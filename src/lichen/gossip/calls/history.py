@@ -50,6 +50,8 @@ class HistoryCalls(CallPart):
             session.end_call(parts.out, event.call, request)
             return
         feed = request.feed
+        if feed == parts.own and request.is_live and request.with_old:
+            session.own_claim = request.first - 1
         blockers = parts.replication.blocked_by.get(session.peer, {})
         if feed != parts.own and (not parts.replication.is_wanted(feed) or feed in blockers):
             session.end_call(parts.out, event.call)

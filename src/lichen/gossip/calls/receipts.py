@@ -1,20 +1,29 @@
 """Receipts: how much of the own feed each connected peer has.
 
-No peer acknowledges messages. One that notes the own feed in EBT has said how much it has. Any
-other is asked for the newest message, ``createHistoryStream({id, seq, limit: 1})``, and again at
-growing intervals while it wants the feed and lacks that message.
+No peer acknowledges messages, and a sequence does not say which branch of a forked feed a peer has.
+So a peer is asked for one message, ``createHistoryStream({id, seq, limit: 1})``: the newest, or, if
+it lacks that, the last one that it claims. The store compares the answer with the log. The same
+message is a receipt; another one with the owner's signature proves a fork. A peer that gives no
+answer counts by the sequence that it claims. The question is repeated at growing intervals while
+the peer wants the feed and lacks the newest message.
 
 Nobody is asked without need: ssb-replicate (npm) answers the first such call of a connection with
-one of its own for every feed. What comes back is never stored, and proves only the peer's word.
+one of its own for every feed.
 """
 
 import msgspec
 
-from lichen.feed.message import FeedId, RawMessage
+from lichen.feed.message import FeedId, RawMessage, Reason
 from lichen.gossip.calls.part import CallPart
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveReceipt
-from lichen.gossip.events import ConnectionId, ReceiptRecalled, ReceiptsWanted
+from lichen.gossip.events import (
+    ConnectionId,
+    Ingested,
+    IngestFailed,
+    ReceiptRecalled,
+    ReceiptsWanted,
+)
 from lichen.gossip.exchange.slots import UNTOLD
 from lichen.gossip.parts import Parts
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived
@@ -47,6 +56,8 @@ class Exchange(msgspec.Struct, frozen=True):
     """Messages or blobs are under way, or still to come."""
     received: int
     sent: int
+    is_other_branch: bool = False
+    """It has another branch of the own feed."""
 
 
 class _Receipt(msgspec.Struct):
@@ -56,7 +67,16 @@ class _Receipt(msgspec.Struct):
     confirmed: int = 0
     call: int = 0
     asked: int = 0
-    """The sequence that was asked for last."""
+    """The sequence that was asked for last, until a message comes."""
+    claimed: int = 0
+    """How much of that the peer had claimed when it was asked."""
+    answered: int = 0
+    """The sequence of the answer that the store is comparing."""
+    compared: int = 0
+    """Up to here no further question would tell more."""
+    is_refuted: bool = False
+    """It has sent an own message that is not the one in the log."""
+    is_other_branch: bool = False
     wait_s: float = ASK_S_MIN
 
 
@@ -82,7 +102,7 @@ class Receipts(CallPart):
             self.expect(connection, now)
             session = self._parts.sessions[connection]
             if event.is_urgent and _has_begun(session):
-                self._ask(session, now)
+                self._ask(session, self._parts.log.received(self._parts.own), now)
 
     def expect(self, connection: ConnectionId, now: float) -> None:
         """Look at a peer soon: it is about to have more of the own feed."""
@@ -101,21 +121,22 @@ class Receipts(CallPart):
         """Take what a peer has noted, and ask it if that is not all."""
         parts, receipt = self._parts, self._receipts[connection]
         session, newest = parts.sessions[connection], parts.log.received(parts.own)
-        noted = self._noted(session)
-        if noted is not None:
-            self._confirm(session, noted)
+        claim = self._claim(session)
+        if claim is not None and claim <= receipt.saved:
+            self._confirm(session, claim)
         if receipt.saved >= newest and (_has_begun(session) or not newest):
             return
-        if self._wants_own(session) and session.in_flight is None:
-            self._ask(session, now)
+        is_returning = parts.own_feed.is_guarded and (claim or 0) > newest
+        if self._wants_own(session) and session.in_flight is None and not is_returning:
+            self._ask(session, newest, now)
         receipt.wait_s = min(receipt.wait_s * 1.5, ASK_S_MAX)
         parts.timers.set("receipt", now + receipt.wait_s, connection)
 
-    def _noted(self, session: Session) -> int | None:
-        """Return what a peer has noted of the own feed on this connection, None for nothing."""
+    def _claim(self, session: Session) -> int | None:
+        """Return how much of the own feed a peer has claimed on this connection, if anything."""
         own, ebt = self._parts.own, session.ebt
         if ebt is None or own not in ebt.slots or ebt.slots[own].sent == UNTOLD:
-            return None
+            return session.own_claim
         return ebt.claims.get(own)
 
     def _wants_own(self, session: Session) -> bool:
@@ -124,12 +145,13 @@ class Receipts(CallPart):
             return ebt.claims.get(own, -1) >= 0
         return own in session.server.live
 
-    def _ask(self, session: Session, now: float) -> None:
+    def _ask(self, session: Session, sequence: int, now: float) -> None:
         parts, receipt = self._parts, self._receipts[session.connection]
-        if receipt.call:
+        if receipt.call or receipt.answered or receipt.is_refuted:
             return
         session.is_asked_for_receipt = True
-        receipt.asked = max(1, parts.log.received(parts.own))
+        receipt.asked = max(1, sequence)
+        receipt.claimed = min(self._claim(session) or 0, sequence)
         args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
             parts.own.encode(),
             receipt.asked,
@@ -138,27 +160,70 @@ class Receipts(CallPart):
         parts.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        for item in event.items[:1]:
-            raw = self._parts.parse(item)
-            if isinstance(raw, RawMessage) and raw.author == self._parts.own:
-                self._confirm(session, raw.sequence)
+        """Have the store compare the answer. Its place in the feed is taken, so it is not kept."""
+        parts, receipt = self._parts, self._receipts[session.connection]
+        raw = parts.parse(event.items[0]) if event.items and receipt.asked else None
+        if (
+            isinstance(raw, RawMessage)
+            and raw.author == parts.own
+            and 0 < raw.sequence <= parts.log.received(parts.own)
+        ):
+            receipt.asked, receipt.answered = 0, raw.sequence
+            session.ingest(parts.out, [raw], session.peer, verifies_all=True)
 
-    def _ended(self, session: Session, event: CallEnded, _now: float) -> None:
+    def _ended(self, session: Session, event: CallEnded, now: float) -> None:
         receipt = self._receipts[session.connection]
         receipt.call = 0
         self._parts.timers.cancel("receipt-answer", session.connection)
-        if event.error is None and receipt.saved >= receipt.asked:
-            self._confirm(session, 0)  # if it gave nothing, it has lost what it once had
+        if not receipt.asked:
+            return
+        if event.error is None and receipt.compared < receipt.claimed < receipt.asked:
+            self._ask(session, receipt.claimed, now)
+        elif receipt.claimed > 0 or (event.error is None and receipt.saved >= receipt.asked):
+            self._count_claim(session)  # 0 if it has lost what it once had
 
     def _give_up(self, connection: ConnectionId, _now: float) -> None:
-        receipt = self._receipts[connection]
-        self._parts.sessions[connection].end_call(self._parts.out, receipt.call)
+        session, receipt = self._parts.sessions[connection], self._receipts[connection]
+        session.end_call(self._parts.out, receipt.call)
         receipt.call = 0
+        if receipt.asked and receipt.claimed > 0:
+            self._count_claim(session)
+
+    def _count_claim(self, session: Session) -> None:
+        receipt = self._receipts[session.connection]
+        receipt.compared = max(receipt.compared, receipt.claimed)
+        self._confirm(session, receipt.claimed)
+
+    def ingested(self, session: Session, event: Ingested | IngestFailed) -> None:
+        """Learn what the store found of the own messages that a peer sent, asked for or not."""
+        own, receipt = self._parts.own, self._receipts.get(session.connection)
+        if receipt is None:
+            return
+        if isinstance(event, IngestFailed):
+            receipt.answered = 0
+            return
+        refused = {each.sequence: each.reason for each in event.rejected if each.author == own}
+        verdict = refused.get(receipt.answered) if receipt.answered else None
+        is_other_branch = (
+            verdict is Reason.FORKED
+            or Reason.PREVIOUS in refused.values()
+            or any(fork.first.author == own for fork in event.forks)
+        )
+        if is_other_branch or verdict is not None:
+            receipt.is_other_branch |= is_other_branch
+            receipt.is_refuted = True
+            receipt.answered = receipt.confirmed = 0
+            self._confirm(session, 0)
+        elif receipt.answered and (own, receipt.answered) in event.duplicates:
+            receipt.compared = max(receipt.compared, receipt.answered)
+            self._confirm(session, receipt.answered)
+            receipt.answered = 0
 
     def _confirm(self, session: Session, sequence: int) -> None:
-        """Take a peer's word; it replaces what was known from earlier connections."""
+        """Save what a peer has; it replaces what was known from earlier connections."""
         parts, receipt = self._parts, self._receipts[session.connection]
-        receipt.confirmed = min(max(receipt.confirmed, sequence), parts.log.received(parts.own))
+        if not receipt.is_refuted:
+            receipt.confirmed = min(max(receipt.confirmed, sequence), parts.log.received(parts.own))
         if receipt.confirmed != receipt.saved:
             receipt.saved = receipt.confirmed
             parts.out.append(SaveReceipt(session.peer, receipt.saved))
@@ -172,7 +237,8 @@ class Receipts(CallPart):
         blobs = self._parts.blobs.peers.get(session.connection)
         has_noted = session.ebt is not None and session.ebt.has_heard
         has_streamed = session.server.streams or session.received_count or session.sent_count
-        is_moving = bool(session.pending or session.in_flight or session.awaits_room)
+        is_storing = session.pending > bool(receipt.answered)
+        is_moving = bool(is_storing or session.in_flight or session.awaits_room)
         moves_blobs = blobs is not None and bool(blobs.served or blobs.download)
         return Exchange(
             connection=session.connection,
@@ -180,11 +246,12 @@ class Receipts(CallPart):
             confirmed=receipt.confirmed,
             keeps_feeds=bool(has_noted or has_streamed or receipt.confirmed),
             wants_own=self._wants_own(session),
-            is_asked=bool(receipt.call),
+            is_asked=bool(receipt.call or receipt.answered),
             has_begun=_has_begun(session),
             is_busy=is_moving or moves_blobs or self._may_have_more(session),
             received=session.received_count,
             sent=session.sent_count,
+            is_other_branch=receipt.is_other_branch,
         )
 
     def _may_have_more(self, session: Session) -> bool:

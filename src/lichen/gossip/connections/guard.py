@@ -30,7 +30,8 @@ class Guard:
             self._lift(words)
 
     def on_lifted(self, _event: GuardLifted, _now: float) -> None:
-        """Open the guard because a person says so."""
+        """Open the guard because a person says so; after a fork, the own feed goes on."""
+        self._parts.ebt.sources.frozen.pop(self._parts.own, None)
         if self._parts.own_feed.is_guarded:
             self._lift("publishing was allowed by hand")
 

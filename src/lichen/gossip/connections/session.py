@@ -94,6 +94,7 @@ class Session(Pipe):
         "is_silent",
         "last_error",
         "malformed_count",
+        "own_claim",
         "peer",
         "pings",
         "received_count",
@@ -129,6 +130,8 @@ class Session(Pipe):
         self.caller: HistoryCaller | None = None
         self.refuses_history = False
         self.is_asked_for_receipt = False
+        self.own_claim: int | None = None
+        """The message of the own feed after which the peer asked for a live history stream."""
         self.server = HistoryServer()
         self.pings: dict[int, PingBall] = {}
         self.faults = self.malformed_count = 0

@@ -7,7 +7,7 @@ and asked of another: no peer can do more to a feed than that.
 """
 
 from lichen.feed.message import FeedId, Reason, Rejected
-from lichen.gossip.calls.history import HistoryCalls
+from lichen.gossip.calls.table import Calls
 from lichen.gossip.connections.guard import Guard
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.session import Session
@@ -28,13 +28,12 @@ _NOT_THE_PEERS_FAULT = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FO
 class Verdicts:
     """Acts on what the store reports."""
 
-    __slots__ = ("_guard", "_history", "_lifecycle", "_parts")
+    __slots__ = ("_guard", "_history", "_lifecycle", "_parts", "_receipts")
 
-    def __init__(
-        self, parts: Parts, lifecycle: Lifecycle, guard: Guard, history: HistoryCalls
-    ) -> None:
+    def __init__(self, parts: Parts, lifecycle: Lifecycle, guard: Guard, calls: Calls) -> None:
         self._parts = parts
-        self._history = history
+        self._history = calls.history
+        self._receipts = calls.receipts
         self._guard = guard
         self._lifecycle = lifecycle
 
@@ -86,6 +85,7 @@ class Verdicts:
         if session is None:
             return None
         session.decided(parts.out, event.count)
+        self._receipts.ingested(session, event)
         return session
 
     def on_audited(self, event: Audited, now: float) -> None:

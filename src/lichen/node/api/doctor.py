@@ -177,7 +177,7 @@ def _disk(service: "Service") -> Iterator[Finding]:
 
 def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
     store = service.store
-    forked = store.log.forked()
+    forked = store.log.forked() - {service.keyring.id}  # the check of publishing reports that
     words = N_(
         "Messages {messages}, feeds {feeds}.",
         messages=store.log.count(),
@@ -275,7 +275,9 @@ def _blobs(service: "Service") -> Iterator[Finding]:
 
 
 def _guard(service: "Service") -> Iterator[Finding]:
-    if service.shell.is_guarded:
+    if pause := service.store.pause:
+        yield Finding("publishing", "fail", pause.message, pause.hint)
+    elif service.shell.is_guarded:
         yield Finding(
             "publishing",
             "warn",

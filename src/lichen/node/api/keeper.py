@@ -17,7 +17,7 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
-from lichen.store.keeping.files import LOCAL_FILE
+from lichen.store.keeping.files import LOCAL_FILE, refuse_unfinished_restore
 from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
 from lichen.words import N_
 
@@ -147,6 +147,8 @@ async def open_keeper(
         if client is not None:
             yield Healer(home, settings, client) if heals else client
             return
+    with store_faults():
+        refuse_unfinished_restore(home.directory)
     if not (home.directory / LOG_FILE).exists():
         if home.secret.exists() or (home.directory / LOCAL_FILE).exists():
             raise ApiError(

@@ -16,6 +16,7 @@ from lichen.feed.message import MsgId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_msg_id
 from lichen.feed.uris import from_uri
+from lichen.node import pause
 from lichen.node.api import nearby, people
 from lichen.node.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.node.app import (
@@ -177,6 +178,7 @@ async def status(call: OwnCall) -> JsonValue:
         "distrustedPeers": [*distrusted_peers(service)],
         "forkedFeeds": [*sorted(service.store.log.forked())],
         "isGuarded": service.shell.is_guarded,
+        "paused": pause.pause_json(service.store.pause),
         "lan": to_json(service.lan),
         "proxy": service.route.shown,
         "views": to_json(service.store.views.progress()),
@@ -222,12 +224,6 @@ async def doctor(call: OwnCall) -> JsonValue:
     ]
 
 
-async def lift_guard(call: OwnCall) -> JsonValue:
-    """Allow publishing although too few peers were asked for the own feed."""
-    call.service.shell.lift_guard()
-    return True
-
-
 async def set_hops(call: OwnCall) -> JsonValue:
     """Set how far to replicate; without an argument return it."""
     hops = call.args[0] if call.args else None
@@ -266,7 +262,9 @@ METHODS: dict[str, Method] = {
     "lichen.hear": source(hear),
     "lichen.doctor": answer(doctor, reads="always"),
     "lichen.importFile": source(later("lichen.node.api.files:import_file")),
-    "lichen.liftGuard": answer(lift_guard),
+    "lichen.liftGuard": answer(pause.lift_guard),
+    "lichen.confirmOnlyCopy": answer(pause.confirm_only_copy),
+    "lichen.continueBranch": answer(pause.continue_branch),
     "lichen.setHops": answer(set_hops, reads="without arguments"),
 }
 

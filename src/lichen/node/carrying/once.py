@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Literal
 
 import msgspec
 
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip import events
@@ -21,6 +22,8 @@ from lichen.gossip.status import NodeStatus
 from lichen.node import limits
 from lichen.node.api.people import parse_peer_address, refuse_blocked
 from lichen.node.errors import ApiError
+from lichen.node.pause import pause_json
+from lichen.store.errors import OwnFeedForked
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -33,7 +36,7 @@ QUIET_S = 1.0
 STRAGGLERS_S_MAX = 5.0
 """How long further peers may take to store the own feed, once enough have it."""
 
-State = Literal["has-all", "behind", "not-replicating", "no-feeds", "unreachable"]
+State = Literal["has-all", "behind", "other-branch", "not-replicating", "no-feeds", "unreachable"]
 
 
 class Goal(msgspec.Struct, frozen=True):
@@ -69,6 +72,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
     is_timed_out: bool
     peers: list[PeerReport]
     done: bool
+    paused: JsonValue = None
 
 
 class Once:
@@ -226,6 +230,8 @@ class Once:
         if not any(each.keeps_feeds for each in seen):
             is_there = any(each.peer == peer and each.has_begun for each in self._open)
             return "no-feeds" if is_there else "unreachable"
+        if any(each.is_other_branch for each in seen):
+            return "other-branch"
         if any(each.confirmed >= self._sequence for each in seen):
             return "has-all"
         return "behind" if any(each.wants_own for each in seen) else "not-replicating"
@@ -244,7 +250,8 @@ class Once:
             each.keeps_feeds and each.connection in self._unanswered for each in self._open
         )
         is_caught_up = is_reached and not (self._broken_off or is_moving)
-        is_complete, holders = is_caught_up and self._is_met(), self._holders()
+        pause, holders = self._service.store.pause, self._holders()
+        is_complete = is_caught_up and self._is_met() and not isinstance(pause, OwnFeedForked)
         return Report(
             outcome="done" if is_complete else "partly-done" if is_reached else "unreachable",
             sequence=self._sequence,
@@ -257,6 +264,7 @@ class Once:
             is_timed_out=is_timed_out,
             peers=peers,
             done=is_done,
+            paused=pause_json(pause),
         )
 
     def _peer(self, peer: FeedId) -> PeerReport:

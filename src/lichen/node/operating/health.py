@@ -8,9 +8,11 @@ BEHIND_MAX = 200
 """Messages that the views of a ready peer may lack: new ones arrive all the time."""
 
 
-def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "indexing"]:
-    """Return whether messages can be stored and read, and if asked, whether views are complete."""
+def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "paused", "indexing"]:
+    """Return whether storing, reading and publishing work, and if asked, if views are complete."""
     if store.trouble is not None or store.faults.damage:
         return "failing"
+    if store.pause is not None:
+        return "paused"
     behind = store.views.behind() if needs_views else None
     return "ok" if behind is None or behind.messages <= BEHIND_MAX else "indexing"

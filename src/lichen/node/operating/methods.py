@@ -9,6 +9,7 @@ from lichen.node.app import Method, OwnCall, answer
 from lichen.node.errors import ApiError
 from lichen.node.operating import tokens
 from lichen.node.operating.health import health_of
+from lichen.node.pause import pause_json
 
 
 class _Wanted(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -35,8 +36,10 @@ def _record(token: tokens.Token) -> dict[str, JsonValue]:
 
 
 async def health(call: OwnCall) -> JsonValue:
-    """Return ``{status}``: ok or failing; with ``{ready: true}`` also indexing."""
-    return {"status": health_of(call.service.store, needs_views=bool(call.options().get("ready")))}
+    """Return ``{status}``: ok, failing or paused; with ``{ready: true}`` also indexing."""
+    store = call.service.store
+    status = health_of(store, needs_views=bool(call.options().get("ready")))
+    return {"status": status} | ({"paused": pause_json(store.pause)} if status == "paused" else {})
 
 
 async def create_token(call: OwnCall) -> JsonValue:

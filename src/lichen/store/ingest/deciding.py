@@ -17,6 +17,7 @@ a feed with a proved fork. A message already held is a duplicate; another one in
 fork if both are validly signed (ssb-validate).
 """
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 
 from lichen.feed.content import is_due
@@ -33,14 +34,16 @@ def decide(
     log: HeldLog,
     threads: Signatures,
     own: FeedId | None = None,
+    abandoned_ms: float = -math.inf,
 ) -> Decided:
     """Decide several batches as if they had come one after the other.
 
-    Of the feed ``own`` every signature is checked at once, whatever a claim says.
+    Of the feed ``own`` every signature is checked at once, whatever a claim says. Its owner has
+    abandoned the other branches that were signed up to ``abandoned_ms``: they prove no fork.
     """
     hopeful = _Hopeful(formats, log, threads, own)
     outcomes = iter(hopeful.chain(claims))
-    settlement = Settlement(formats, log)
+    settlement = Settlement(formats, log, {} if own is None else {own: abandoned_ms})
     results = [settlement.settle(claim, outcomes) for claim in claims]
     return Decided(
         settlement.messages,

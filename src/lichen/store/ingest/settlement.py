@@ -118,9 +118,12 @@ class _Standing:
 class Settlement:
     """Decides messages in order, on what truly holds."""
 
-    __slots__ = ("_formats", "_log", "_standings", "doubted", "forks", "messages")
+    __slots__ = ("_abandoned_ms", "_formats", "_log", "_standings", "doubted", "forks", "messages")
 
-    def __init__(self, formats: Mapping[str, FeedFormat], log: HeldLog) -> None:
+    def __init__(
+        self, formats: Mapping[str, FeedFormat], log: HeldLog, abandoned_ms: Mapping[FeedId, float]
+    ) -> None:
+        self._abandoned_ms = abandoned_ms
         self._formats = formats
         self._log = log
         self._standings: dict[FeedId, _Standing] = {}
@@ -251,6 +254,9 @@ class Settlement:
             held_at = raw.sequence if standing.state is None else standing.state.sequence
             self.doubted.append((feed, min(raw.sequence, held_at)))
             answer.refuse(Rejected(Reason.DEPENDS, feed, raw.sequence), feed)
+            return
+        if feed in self._abandoned_ms and verdict.timestamp <= self._abandoned_ms[feed]:
+            answer.refuse(Rejected(Reason.PREVIOUS, feed, raw.sequence), feed)
             return
         standing.is_forked = True
         standing.is_hopeful = False

@@ -1,5 +1,6 @@
 """The database files of a data directory, opened for looking only, and what SQLite says of them."""
 
+import os
 from collections.abc import Mapping
 from contextlib import closing
 from pathlib import Path
@@ -8,7 +9,7 @@ import apsw
 import msgspec
 
 from lichen.store.binding import LOG_FILE
-from lichen.store.errors import DAMAGED, reason_of
+from lichen.store.errors import DAMAGED, RestoreUnfinished, reason_of
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.looking import open_immutable
@@ -20,6 +21,8 @@ from lichen.words import N_, phrase_of
 LOCAL_FILE = "local.db"
 VIEWS_FILE = "views.db"
 SECRET_FILE = "secret"  # noqa: S105 (its name)
+RESTORING_FILE = "restoring"
+"""Exists from before the first step of a restore until after its last."""
 SCHEMAS: Mapping[str, Schema] = {
     LOG_FILE: LOG_SCHEMA,
     LOCAL_FILE: LOCAL_SCHEMA,
@@ -52,6 +55,12 @@ def refuse_newer_files(directory: Path) -> None:
     """Raise ``NewerFormat`` if a later version wrote what cannot be made anew."""
     for name in (LOG_FILE, LOCAL_FILE):
         refuse_newer(directory / name, SCHEMAS[name])
+
+
+def refuse_unfinished_restore(directory: Path) -> None:
+    """Raise ``RestoreUnfinished`` if a restore into a directory has begun and not ended."""
+    if os.path.exists(directory / RESTORING_FILE):  # noqa: PTH110 (Path.exists can raise)
+        raise RestoreUnfinished(directory)
 
 
 def structure_faults(path: Path, schema: Schema, *, is_quick: bool) -> list[str]:

@@ -1,14 +1,16 @@
 """Putting a backup back, into an empty folder only.
 
-Everything is looked at before anything is written: the manifest, each file's hash and format, the
-feeds without gaps. What is restored may lack messages that were published after the backup, so
-publishing waits until peers were asked for the own feed, and no clock of a peer is believed:
-``local.db`` says so before it gets its name, and a log without one is guarded as well. So whatever
-moment a crash chooses, what lies there does not publish.
+The folder is marked first, and the mark is removed last. Everything else refuses a marked folder,
+so an interrupted restore can be repeated and no new identity is made in its place.
+
+The backup is checked before anything of it is copied: the manifest, each file's hash and format,
+the feeds without gaps. What is restored may lack messages that were published after the backup, so
+publishing waits until peers were asked for the own feed, and no clock of a peer is believed.
 """
 
 import hashlib
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from lichen.feed.refs import blob_key_bytes
@@ -17,7 +19,7 @@ from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.disk import copy_file, flush_folder, flush_folders, make_folder, new_file
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.keeping.backup import empty_folder, read_facts
-from lichen.store.keeping.files import LOCAL_FILE, SCHEMAS, SECRET_FILE
+from lichen.store.keeping.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
 from lichen.store.keeping.heal import note_changed_log
 from lichen.store.keeping.manifest import (
     Manifest,
@@ -28,10 +30,12 @@ from lichen.store.keeping.manifest import (
 )
 from lichen.store.keeping.report import Progress
 from lichen.store.lock import HEALER_FILE, LOCK_FILE, DirectoryLock
+from lichen.store.schema import delete_database
 from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
 """Blobs between two signs of life."""
+_SCRATCH = ".new"
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
 _NO_DATA = frozenset({LOCK_FILE, HEALER_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
@@ -49,11 +53,11 @@ class Restore:
         self.blobs_missing = 0
         self._backup = backup
         self._directory = directory
+        self._mark = directory / RESTORING_FILE
 
     def run(self) -> Iterator[Progress]:
         """Do it. Raises ``StoreError`` in words; ``NewerFormat``, for one."""
         self.manifest = read_manifest(self._backup)
-        yield from self._look()
         with choosing(self._directory, N_("Choose another one with --home.")):
             is_new = not self._directory.exists()
             make_folder(self._directory)
@@ -63,12 +67,33 @@ class Restore:
             lock = DirectoryLock(self._directory)
         with lock:
             self._refuse_unless_empty()
+            is_repeated = self._mark.exists()
             try:
-                with copying_to(self._directory):
-                    yield from self._copy()
-            except (StoreError, GeneratorExit):
-                empty_folder(self._directory, *_NO_DATA)
+                yield from self._restore()
+            except StoreError:
+                if not is_repeated:
+                    self._undo(removes_folder=is_new)
                 raise
+
+    def _restore(self) -> Iterator[Progress]:
+        with copying_to(self._directory):
+            self._mark.touch(0o600)
+            flush_folder(self._directory)
+        yield from self._look()
+        with copying_to(self._directory):
+            yield from self._copy()
+            self._mark.unlink()
+            flush_folder(self._directory)
+
+    def _undo(self, *, removes_folder: bool) -> None:
+        """Leave the folder as it was before a restore that failed."""
+        with suppress(OSError):
+            empty_folder(self._directory, *_NO_DATA, RESTORING_FILE)
+            flush_folder(self._directory)
+            self._mark.unlink()
+            if removes_folder:
+                (self._directory / LOCK_FILE).unlink()
+                self._directory.rmdir()
 
     def _look(self) -> Iterator[Progress]:
         """See that the backup is whole and can be read by this version."""
@@ -92,11 +117,21 @@ class Restore:
             raise BackupDamaged(self._backup / LOG_FILE)
 
     def _refuse_unless_empty(self) -> None:
-        if any(path.name not in _NO_DATA for path in self._directory.iterdir()):
+        names = {path.name for path in self._directory.iterdir()} - _NO_DATA
+        if RESTORING_FILE in names:
+            names = {name for name in names if not self._is_left_over(name)}
+        if names:
             raise BackupRefused(
                 N_("The folder {path} is not empty.", path=self._directory),
                 N_("A backup can only be restored into an empty folder: choose one with --home."),
             )
+
+    def _is_left_over(self, name: str) -> bool:
+        """Tell whether an interrupted restore may have left a file; another secret is not one."""
+        kept = self.manifest.files.get(SECRET_FILE)
+        if name == SECRET_FILE and kept is not None:
+            return hash_file(self._directory / name) == kept
+        return name.partition(_SCRATCH)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
     def _copy(self) -> Iterator[Progress]:
         yield from self._copy_blobs()
@@ -109,7 +144,8 @@ class Restore:
         yield Progress("restore", len(names), len(names))
 
     def _copy_file(self, name: str, mode: int) -> None:
-        scratch = self._directory / f"{name}.new"
+        scratch = self._directory / f"{name}{_SCRATCH}"
+        delete_database(scratch)
         copy_file(self._backup / name, scratch, mode)
         if name == LOCAL_FILE:
             # Guarded before it has its name: there is no moment at which this log may publish.
@@ -133,6 +169,7 @@ class Restore:
                 continue
             to = self._directory / BLOBS_FOLDER / path.relative_to(self._backup / BLOBS_FOLDER)
             to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            to.unlink(missing_ok=True)  # an interrupted restore may have written a part of it
             with new_file(to) as file:
                 file.write(data)
         flush_folders(self._directory)

@@ -247,6 +247,12 @@ class LogWriter:
         log._cuts += 1
         self._remember_stretches({feed: left})
 
+    def forget_fork(self, feed: FeedId) -> None:
+        """Drop the proof of a fork, durably, so that the feed can grow again."""
+        with durable(self._db):
+            self._db.execute("DELETE FROM forks WHERE feed_no = ?", (self._log._feed_nos[feed],))
+        self._log._forked.discard(feed)
+
     def flush(self) -> None:
         """Return once every message in the log has reached the disk itself."""
         # A durable transaction flushes the write-ahead log with all that stood in it before.

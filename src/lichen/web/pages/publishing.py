@@ -2,14 +2,15 @@
 
 A key that was used elsewhere publishes nothing until two peers were asked what it said last. The
 brain sees to that; here a person can follow it, or say that no newer message exists.
+A pause (``node/pause.py``) is explained and ended here, too.
 """
 
 from lichen.node.client import OfflineClient
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
+from lichen.node.pause import SENTENCES, method_for
 from lichen.web.framing import waiting_state
-from lichen.words import N_
 
-OVERRIDE_WORDS = N_("this key publishes only here and I have its newest message")
+OVERRIDE_WORDS = SENTENCES["guard"]
 """What a person has to write, here as for ``lichen allow-publishing``."""
 
 
@@ -19,9 +20,11 @@ async def show_publishing(visit: OwnVisit) -> Answer:
 
 
 def _show(visit: OwnVisit, typed: str = "") -> Shown:
+    pause = visit.service.store.pause
     data = {
+        "pause": pause and {"reason": pause.reason, "words": visit.words.tell(pause.message)},
         "state": waiting_state(visit.service, visit.words),
-        "override": visit.words.tell(OVERRIDE_WORDS),
+        "override": visit.words.tell(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
         "typed": typed,
         "faces": {},
     }
@@ -29,10 +32,10 @@ def _show(visit: OwnVisit, typed: str = "") -> Shown:
 
 
 async def allow_publishing(visit: OwnVisit) -> Answer:
-    """Publish from now on, if a person has written that nothing newer exists."""
+    """Publish from now on, if a person has typed the sentence for that."""
     typed = visit.form.get("words", "")
-    said = " ".join(typed.split()).rstrip(".").casefold()
-    if said not in {OVERRIDE_WORDS.casefold(), visit.words.tell(OVERRIDE_WORDS).casefold()}:
+    method = method_for(typed, visit.words)
+    if method is None:
         return _show(visit, typed or " ")
-    await OfflineClient(visit.service).call("lichen.liftGuard", typed)
+    await OfflineClient(visit.service).call(method, typed)
     return Moved("/publishing")

@@ -89,7 +89,7 @@ async def read_steps(visit: Visit) -> Steps:
         near=near,
         follows=tuple(sorted(circle.follows)),
         has_written=bool(peer.views.by_author(own, ONE, kind="post")),
-        is_guarded=standing.is_guarded,
+        is_guarded=standing.is_guarded and not standing.is_paused,
         has_met=bool(near) or standing.has_met or peer.log.count() > peer.log.received(own),
         has_proxy=standing.has_proxy,
     )

@@ -8,6 +8,7 @@ from lichen.cli.command import OPENS_DATA, command, section, whole_path
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
+from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, count_member, list_member, member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import _
@@ -126,6 +127,7 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
                 _report_read(out, record)
             elif out.is_error_tty:
                 out.progress(_unpacked(record))
+        warn_of_pause(out, await client.call("status"))
     if not any(member(record, name) for name in _FAULTS):
         return Exit.DONE
     is_partly = any(member(record, name) for name in ("accepted", "duplicates", "blobs"))

@@ -9,6 +9,7 @@ from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
+from lichen.cli.pause import pause_words, warn_of_pause
 from lichen.cli.session import (
     Session,
     count_member,
@@ -31,6 +32,7 @@ TIMEOUT_S_MAX = 86_400
 _STATES = {
     "has-all": _("has all your messages"),
     "behind": _("has not confirmed your newest message"),
+    "other-branch": _("has another version of your feed, and accepts no more of this one"),
     "not-replicating": _("does not keep your messages; ask them to follow you"),
     "no-feeds": _("keeps no messages, like a room"),
 }
@@ -104,6 +106,9 @@ async def sync_command(
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
+    if text_member(report, "paused", "reason") == "fork":
+        raise ApiError(text_member(report, "outcome"), *pause_words(report))
+    warn_of_pause(out, report)
     if text_member(report, "outcome") != Exit.DONE.slug:
         raise ApiError(text_member(report, "outcome"), *_shortfall(report, names))
 

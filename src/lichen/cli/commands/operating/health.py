@@ -6,8 +6,10 @@ import click
 
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
+from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, text_member
 from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
 
 ANSWER_S_MAX = 20
 """A peer that is silent for this long hangs. Docker ends a health check after 30 seconds."""
@@ -21,17 +23,24 @@ _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNR
 )
 @click.option("--ready", is_flag=True, help=_("Also require that the views are complete."))
 async def health_command(session: Session, ready: bool) -> int:
-    """Print the state of the running peer: ok, failing, indexing or unreachable.
+    """Print the state of the running peer: ok, failing, paused, indexing or unreachable.
 
-    The exit code is 0 only for ok. For causes and remedies, run lichen doctor.
+    The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
+    causes and remedies, run lichen doctor.
     """
-    status = await ask_health(session, ready=ready)
-    session.out.value({"status": status}, status)
+    answer = await _ask(session, ready=ready)
+    status = text_member(answer, "status")
+    session.out.value(answer, status)
+    warn_of_pause(session.out, answer)
     return _EXITS.get(status, Exit.FAILED)
 
 
 async def ask_health(session: Session, *, ready: bool = False) -> str:
     """Return the state of the running peer, without opening the data directory."""
+    return text_member(await _ask(session, ready=ready), "status")
+
+
+async def _ask(session: Session, *, ready: bool) -> JsonValue:
     from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     try:
@@ -39,4 +48,4 @@ async def ask_health(session: Session, *, ready: bool = False) -> str:
             answer = await peer.call("lichen.health", {"ready": ready}) if peer else None
     except TimeoutError:
         answer = None
-    return text_member(answer, "status") or "unreachable"
+    return answer or {"status": "unreachable"}

@@ -153,7 +153,7 @@ def notice_words(notice: JsonValue, names: Names) -> str:
         name=feed or peer,
         peer=peer,
         sequence=int(number_member(notice, "sequence")),
-        reason=clean_line(_reason(notice, topic), 200),
+        reason=clean_line(_reason(notice, topic), 400),
         address=clean_line(detail, 120),
         blob=short_id(detail),
     )
@@ -194,6 +194,7 @@ def _line_of(topic: str) -> str | None:
         "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
         "nearby-gone": _("{name} is no longer nearby"),
         "lan-failed": "{reason}",
+        "paused": "{reason}",
         "refused": _("rejected message {sequence} of {name}: {reason}"),
         "fork": _(
             "the feed of {name} is forked at message {sequence}; new messages are not accepted"

@@ -15,6 +15,7 @@ from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.commands.peer.hearing import Hearing
 from lichen.cli.commands.peer.patience import Unhurried
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
+from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -139,10 +140,14 @@ async def _pour(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
+    from lichen.node.pause import pause_json  # noqa: PLC0415 (slow, and not for --help)
+
     if service.predecessors or service.settings.ssb_folder:
         from lichen.cli.commands.carrying.moving import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
+    pause = pause_json(service.store.pause)
+    warn_of_pause(out, {"paused": pause})
     addresses = service.doors.addresses() if service.doors is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {
@@ -154,6 +159,7 @@ async def _introduce(out: Output, service: "Service") -> None:
             "lan": service.lan.mode,
             "proxy": service.route.shown,
             "ssbFolder": service.settings.ssb_folder,
+            "paused": pause,
         }
         await out.pour(json_line(started))
         return

@@ -9,6 +9,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import progress_words
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
+from lichen.cli.pause import pause_words
 from lichen.cli.session import (
     Session,
     count_member,
@@ -98,7 +99,9 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     if damage:
         words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
         rows.append((_("disk"), words.format(reason=WORDS.tell(phrase_of(damage)))))
-    if member(answer, "isGuarded"):
+    if pause := pause_words(answer):
+        rows.append((_("publishing"), " ".join(pause)))
+    elif member(answer, "isGuarded"):
         rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
     if forked := list_member(answer, "forkedFeeds"):
         rows.append(

@@ -1,0 +1,23 @@
+"""Saying why publishing is paused, as the member ``paused`` of an answer tells it."""
+
+from lichen.cli.output import Output
+from lichen.cli.session import member, text_member
+from lichen.cli.words import WORDS
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+
+def pause_words(answer: JsonValue) -> list[str]:
+    """Return what happened and what to do; nothing while publishing is not paused."""
+    pause = member(answer, "paused")
+    return [
+        WORDS.tell(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))
+        for name in ("words", "remedy")
+        if pause is not None
+    ]
+
+
+def warn_of_pause(out: Output, answer: JsonValue) -> None:
+    """Warn if publishing is paused."""
+    for words in pause_words(answer):
+        out.warning(words)

@@ -1,0 +1,99 @@
+"""Noticing that a data directory is a copy: publishing from two copies would fork the own feed.
+
+The directory holds an empty file that is never written, and ``local.db`` remembers how the file
+system identifies it. A copy of the file has another inode and another change time. Either alone
+proves nothing: ``chown`` sets the change time, and some file systems number inodes anew at each
+mount. Path, device number and host name are not used, since a rename, a reboot or a new container
+changes them. A disk image or a snapshot keeps the inode, and goes unnoticed.
+"""
+
+import fcntl
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+
+from lichen.store.errors import StoreError
+from lichen.store.local import Local
+
+ORIGIN_FILE = "origin"
+SETTING = "origin"
+_STABLE = frozenset(
+    {"apfs", "bcachefs", "btrfs", "ext2", "ext3", "ext4", "f2fs", "hfs", "jfs", "ntfs3"}
+    | {"overlay", "tmpfs", "ufs", "xfs", "zfs"}
+)
+"""File systems whose inodes last. On others, such as network shares, nothing is concluded."""
+_FAT = frozenset({"exfat", "msdos", "vfat"})
+"""Their inodes do not last, but a file on one of them is not on a file system of another kind."""
+_FS_IOC_GETVERSION = 0x8008_7601
+
+
+class Origin(msgspec.Struct, frozen=True):
+    """How the file system identifies the file."""
+
+    inode: int
+    generation: int
+    """Tells apart files that had the same inode one after the other; 0 if it is not known."""
+    changed_ns: int
+    is_fat: bool = False
+
+    def is_other_file(self, other: "Origin") -> bool:
+        """Tell whether inode and change time both differ."""
+        generations = {self.generation, other.generation} - {0}
+        is_other_inode = self.inode != other.inode or len(generations) > 1
+        return is_other_inode and self.changed_ns != other.changed_ns
+
+
+def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
+    """Tell whether a directory is certainly a copy. ``adopts`` one that remembers no origin."""
+    try:
+        saved = msgspec.convert(local.setting(SETTING), Origin)
+        found = _read_origin(directory)
+    except (OSError, msgspec.ValidationError):
+        if adopts:
+            with suppress(OSError, StoreError):  # on a full disk, the next start does it
+                adopt(directory, local)
+        return False
+    if found == msgspec.structs.replace(saved, is_fat=False):
+        return False
+    kind = _file_system(directory)
+    if kind in _FAT:
+        return not saved.is_fat
+    return kind in _STABLE and (saved.is_fat or saved.is_other_file(found))
+
+
+def adopt(directory: Path, local: Local) -> None:
+    """Take a directory for the original from now on. Raises ``OSError`` or ``StoreError``."""
+    if local.setting(SETTING) is not None:
+        # First, so that a crash cannot leave the old record beside a new file.
+        local.set_setting(SETTING, None).result()
+    kind = _file_system(directory)
+    if kind in _STABLE | _FAT:
+        os.close(os.open(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT, 0o600))
+        origin = msgspec.structs.replace(_read_origin(directory), is_fat=kind in _FAT)
+        local.set_setting(SETTING, msgspec.to_builtins(origin)).result()
+
+
+def _read_origin(directory: Path) -> Origin:
+    with (directory / ORIGIN_FILE).open("rb") as file:
+        status, generation = os.fstat(file.fileno()), 0
+        if sys.platform == "linux":
+            with suppress(OSError):
+                answer = fcntl.ioctl(file, _FS_IOC_GETVERSION, bytes(8))
+                generation = int.from_bytes(answer[:4], sys.byteorder)
+    return Origin(status.st_ino, generation, status.st_ctime_ns)
+
+
+def _file_system(directory: Path) -> str:
+    """Return the type of the file system that holds a directory; empty if it is not known."""
+    import psutil  # noqa: PLC0415 (slow, and not needed while the file is unchanged)
+
+    path, kind, depth = directory.resolve(), "", 0
+    with suppress(OSError):
+        for mount in psutil.disk_partitions(all=True):
+            point = Path(mount.mountpoint)
+            if path.is_relative_to(point) and len(point.parts) >= depth:
+                kind, depth = mount.fstype, len(point.parts)
+    return kind
