@@ -16,10 +16,11 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
+from lichen.node.ties import Tie
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.revisions.view import RevisionsView
@@ -274,6 +275,8 @@ class App(msgspec.Struct, frozen=True):
     """Give at most so many public posts of a feed, a thread or a ``#channel``, for Atom."""
     on_sync: Callable[[Peer], Awaitable[object]] | None = None
     """Ask for further data during ``lichen sync``, which goes on until the answer repeats."""
+    ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
+    """Give what the owner shares with somebody, also after a block. It is called in a thread."""
 
     def is_private(self, page: Page) -> bool:
         """Tell whether a page may show private text, so that no browser may keep it."""

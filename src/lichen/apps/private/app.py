@@ -16,5 +16,6 @@ APP = App(
     pages=later("lichen.apps.private.pages:PAGES"),
     watches=later("lichen.apps.private.pages:WATCHES"),
     work=noting_begin,
+    ties=later("lichen.apps.private.ties:ties_with"),
     places=(Place("/private", N_("Private"), "private", 15, watch="private.unread"),),
 )

@@ -1,0 +1,23 @@
+"""What the owner shares with the author of a feed, as the apps know it."""
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.words import Phrase
+
+
+class Tie(msgspec.Struct, frozen=True):
+    """Something that would lack messages without a feed: an account, a group, a repository."""
+
+    kind: str
+    """For programs, for example ``account``."""
+    label: Phrase
+    """The same for people."""
+    name: str
+    """One line; if it is empty, ``people`` are named."""
+    path: str
+    """Its page."""
+    people: tuple[FeedId, ...] = ()
+    is_exempt: bool = False
+    """The limit per feed does not apply. Only for what the owner has agreed to: anybody can write
+    a message or propose a deal."""
