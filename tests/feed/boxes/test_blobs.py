@@ -72,6 +72,13 @@ def test_the_longest_file_just_fits_into_a_blob() -> None:
         box_blob(bytes(PLAIN_BYTES_MAX + 1), KEY)
 
 
+def test_a_raised_limit_lets_a_longer_file_in() -> None:
+    most = plain_size(6 * 2**20 - 1)
+    boxed = box_blob(bytes(most), KEY, most)
+    assert len(boxed) == 6 * 2**20 - 1
+    assert unbox_blob(boxed, KEY) == bytes(most)
+
+
 def test_a_key_has_32_bytes() -> None:
     assert unbox_blob(box_blob(FILE, KEY), KEY[:31]) is None
     with pytest.raises(BoxError, match="32 bytes, not 31"):

@@ -13,7 +13,7 @@ from nacl.exceptions import CryptoError
 from lichen.feed.boxes.hidden import BoxError, check_size
 
 BLOB_BYTES_MAX = 5 * 1024 * 1024
-"""A blob is smaller than this, boxed or not, or other peers would not take it."""
+"""A blob is smaller than this, boxed or not, or most peers would not take it."""
 PLAIN_BYTES_MAX = 5_199_665
 """The longest file that still fits into a blob when it is boxed."""
 BODY_BYTES_MAX = 4096
@@ -23,11 +23,11 @@ FIRST_BOX_BYTES = _HEADER_BYTES + BODY_BYTES_MAX
 _GOODBYE = bytes(18)
 
 
-def box_blob(plain: bytes, key: bytes) -> bytes:
-    """Box a file; ``key`` is 32 random bytes that box nothing else."""
+def box_blob(plain: bytes, key: bytes, bytes_max: int = PLAIN_BYTES_MAX) -> bytes:
+    """Box a file of at most ``bytes_max``; ``key`` is 32 random bytes that box nothing else."""
     check_size("the key of a blob", key, 32)
-    if len(plain) > PLAIN_BYTES_MAX:
-        raise BoxError(f"a private file has at most {PLAIN_BYTES_MAX} bytes")
+    if len(plain) > bytes_max:
+        raise BoxError(f"a private file has at most {bytes_max} bytes")
     boxes: list[bytes] = []
     number = 0
     for start in range(0, len(plain), BODY_BYTES_MAX):
@@ -42,7 +42,7 @@ def box_blob(plain: bytes, key: bytes) -> bytes:
 
 def unbox_blob(data: bytes, key: bytes) -> bytes | None:
     """Open a boxed blob; None if the key is another, or anything was changed, cut or added."""
-    if len(data) >= BLOB_BYTES_MAX or len(key) != 32:
+    if len(key) != 32:
         return None
     bodies: list[bytes] = []
     start = number = 0

@@ -14,9 +14,10 @@ from lichen.gossip.limits import BLOB_BYTES_MAX
 class Sought:
     """The missing blobs of one holder, and the room that is left for them."""
 
-    __slots__ = ("_room_bytes", "_rooms", "blobs")
+    __slots__ = ("_largest", "_room_bytes", "_rooms", "blobs")
 
-    def __init__(self, event: BlobsSought) -> None:
+    def __init__(self, event: BlobsSought, largest: int = BLOB_BYTES_MAX) -> None:
+        self._largest = largest
         self.blobs = dict(event.blobs)
         self._rooms = dict(event.rooms)
         self._room_bytes = event.room_bytes
@@ -27,7 +28,7 @@ class Sought:
         if feed is None:
             return False
         sizes = {each: downloads[each].expected for each in downloads if each in self.blobs}
-        coming = {each: said or BLOB_BYTES_MAX for each, said in (sizes | {blob: size}).items()}
+        coming = {each: said or self._largest for each, said in (sizes | {blob: size}).items()}
         of_feed = sum(said for each, said in coming.items() if self.blobs[each] == feed)
         return of_feed <= self._rooms.get(feed, 0) and sum(coming.values()) <= self._room_bytes
 
