@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from lichen.cli.exits import Exit
+from lichen.cli.output import AmbiguousId
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.errors import ApiError
 
@@ -121,3 +122,71 @@ def test_a_text_at_fault_itself_comes_back_only_where_it_would_be_lost(
     client.answers["social.post"] = TOO_LONG
     assert "again" not in lichen("post", "hello", "--json").fault
     assert lichen("post", "-", "--json", stdin=b"hello").fault["again"].startswith("lichen post -")
+
+
+PIPING = {
+    "social.edit": ["edit", ROOT, "-"],
+    "articles.publish": ["article", "publish", "--summary", "it's short", "--", "-An oven"],
+    "git.issues.create": ["git", "issue", "new", ROOT, "-t", "A crash", "-m", "-"],
+    "git.issues.comment": ["git", "pr", "comment", ROOT, "--message=-"],
+    "gatherings.edit": ["gathering", "edit", ROOT, "--description", "-"],
+}
+
+
+@pytest.mark.parametrize("method", PIPING)
+def test_every_piped_text_is_given_back(
+    lichen: Lichen, client: Any, tmp_path: Path, method: str
+) -> None:
+    client.answers[method] = FULL
+    line = PIPING[method]
+    home, text = ["--home", str(tmp_path / "my peer")], "grüße\n\n    it's $HOME\n"
+    ended = lichen(*home, *line, stdin=text.encode())
+    assert ended.code == Exit.LIMIT
+    again = ended.err.partition("to publish it:\n\n")[2]
+    assert shell(again, tmp_path) == ([*home, *line], text)
+
+
+def test_only_what_is_needed_again_is_given_back(lichen: Lichen, client: Any) -> None:
+    client.answers["social.edit"] = FULL
+    line, text = ["edit", "--json", ROOT, "-"], "grüße".encode("cp850")
+    fault = lichen(*line, "--encoding", "cp850", "--home=/a", stdin=text).fault
+    assert fault["again"] == f"lichen --home /a edit {shlex.quote(ROOT)} - <<'TEXT'\ngrüße\nTEXT"
+    assert "again" not in lichen(*line, "--dry-run", stdin=b"hello").fault
+    assert "again" not in lichen("edit", "--json", ROOT, "hello", stdin=b"unread").fault
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        ["post", "-", "--fork"],
+        ["publish"],
+        ["article", "publish", "An oven", "--attach", "missing.jpg"],
+        ["gathering", "new", "Swap", "--description", "-"],
+        ["git", "issue", "new", "-m", "-"],
+    ],
+)
+def test_a_piped_text_is_given_back_before_the_peer_is_asked(
+    lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, line: list[str]
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    fault = lichen(*line, "--json", stdin=b"a letter\n").fault
+    assert fault["again"] == f"lichen {shlex.join(line)} <<'TEXT'\na letter\nTEXT"
+
+
+def test_a_text_in_an_unknown_encoding_is_given_back_as_bytes(lichen: Lichen) -> None:
+    fault = lichen("post", "-", "--json", stdin=b"caf\xe9").fault
+    assert fault["again"] == r"printf %s $'caf\xe9' | lichen post -"
+
+
+def test_an_invite_is_not_given_back(lichen: Lichen, client: Any) -> None:
+    client.answers["lichen.join"] = FULL
+    ended = lichen("join", "-", stdin=b"example.org:8008:@key~secret")
+    assert ended.code == Exit.LIMIT
+    assert "secret" not in ended.err
+
+
+def test_candidates_are_listed_beside_the_text(lichen: Lichen, client: Any) -> None:
+    client.answers["social.edit"] = AmbiguousId("@Anna", ["one", "two"], [])
+    fault = lichen("edit", ROOT, "-", "--json", stdin=b"hello").fault
+    assert fault["candidates"] == ["one", "two"]
+    assert "\nhello\n" in fault["again"]

@@ -10,12 +10,19 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+import click
+
 from lichen.cli.exits import Exit
 from lichen.cli.output import Unpublished
 from lichen.cli.session import Session
 from lichen.cli.terminal import clean_block
+from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 
+BATCH_BYTES_MAX = 1_000_000
+"""One call over the local socket carries this much; the whole batch is one call."""
+TYPED, PIPED = "lichen.typed", "lichen.piped"
+"""Keys of Click's ``Context.meta``: the arguments of the command, and the input that it has read."""
 WORD = "TEXT"
 """What ends the text in a shell; longer where it stands in the text itself."""
 _OWN_FAULTS = frozenset({Exit.USAGE.slug, Exit.NOT_FOUND.slug, Exit.INVALID.slug})
@@ -42,6 +49,49 @@ def giving_back(
         raise Unpublished(error, again, is_certain=is_certain) from error
 
 
+@contextmanager
+def giving_input_back(session: Session, context: click.Context) -> Iterator[None]:
+    """Give any command back as it was typed, if it is refused and text was piped into it."""
+    try:
+        yield
+    except Unpublished:
+        raise
+    except ApiError:
+        if context.params.get("is_dry_run") or not (text := _piped_text(context)).strip():
+            raise
+        with giving_back(session, *_typed_words(context), piped=text.removesuffix("\n")):
+            raise
+
+
+def _piped_text(context: click.Context) -> str:
+    """Return the input of a refused command; nothing if it is too long or binary."""
+    data: bytes = context.meta.get(PIPED, b"")
+    given = context.params
+    is_piped = "encoding" in given and "-" in (given.get("text"), given.get("description"))
+    if is_piped and PIPED not in context.meta and not sys.stdin.isatty():
+        data = sys.stdin.buffer.read(BATCH_BYTES_MAX + 1)
+    if len(data) > BATCH_BYTES_MAX:
+        return ""
+    try:
+        return decode_text(data, given.get("encoding"))
+    except (LookupError, TextError):
+        return "" if b"\0" in data else data.decode("utf-8", "surrogateescape")
+
+
+def _typed_words(context: click.Context) -> list[str]:
+    """Return the command's words without the options that the repeated command replaces."""
+    words = context.command_path.split()[1:]
+    typed = iter(context.meta[TYPED])
+    for word in typed:
+        if word == "--":
+            words += [word, *typed]
+        elif word in {"--home", "--encoding"}:
+            next(typed, None)
+        elif word != "--json" and not word.startswith(("--home=", "--encoding=")):
+            words.append(word)
+    return words
+
+
 def _with_input(line: str, text: str) -> str:
     if not _is_harmless(text):
         return f"printf %s {_quoted(text)} | {line}"
@@ -54,13 +104,14 @@ def _with_input(line: str, text: str) -> str:
 def _quoted(word: str) -> str:
     if _is_harmless(word):
         return shlex.quote(word)
-    escaped = (
-        char
-        if char.isascii() and char.isprintable() and char not in "\\'"
-        else f"\\U{ord(char):08x}"
-        for char in word
-    )
-    return f"$'{''.join(escaped)}'"
+    return f"$'{''.join(map(_escaped, word))}'"
+
+
+def _escaped(char: str) -> str:
+    if char.isascii() and char.isprintable() and char not in "\\'":
+        return char
+    is_undecoded_byte = "\udc80" <= char <= "\udcff"
+    return f"\\x{ord(char) & 0xFF:02x}" if is_undecoded_byte else f"\\U{ord(char):08x}"
 
 
 def _is_harmless(text: str) -> bool:

@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 
 from lichen.cli import settings
+from lichen.cli.again import TYPED, giving_input_back
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output, OutputClosed
 from lichen.cli.session import Session
@@ -31,6 +32,11 @@ class LichenCommand(click.Command):
 
     examples: Sequence[str] = ()
     exits: Sequence[Exit] = ()
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Keep the arguments as typed, to give the command back if it is refused."""
+        ctx.meta[TYPED] = tuple(args)
+        return super().parse_args(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples, usage, description, options, exit codes."""
@@ -130,7 +136,8 @@ def _runner(
     function: Callable[..., object], sets: Sequence[settings.Setting]
 ) -> Callable[..., int]:
     def run(is_json: bool, says_less: bool = False, **parameters: object) -> int:
-        group = click.get_current_context().find_root().obj or {}
+        context = click.get_current_context()
+        group = context.find_root().obj or {}
         own = {setting.name: parameters.pop(setting.name) for setting in sets}
         session = Session(
             Output(
@@ -141,7 +148,8 @@ def _runner(
             settings.chosen(settings.START, own, group),
         )
         try:
-            code = finish(function(session, **parameters))
+            with giving_input_back(session, context):
+                code = finish(function(session, **parameters))
             session.out.flush()
         except OutputClosed as closed:
             if closed.fault is not None:

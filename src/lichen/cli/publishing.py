@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.cli.again import BATCH_BYTES_MAX, PIPED
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
@@ -19,9 +20,6 @@ from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
-
-BATCH_BYTES_MAX = 1_000_000
-"""One call over the local socket carries this much; the whole batch is one call."""
 
 dry_run_option = click.option(
     "--dry-run",
@@ -81,11 +79,16 @@ async def with_files(
     return with_links(text, links)
 
 
-def read_stdin(encoding: str | None) -> str:
-    """Return the text on standard input. Raises ApiError: too much, or in another encoding."""
+def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:
+    """Return the text on standard input. Raises ApiError: too much, or in another encoding.
+
+    If the command is refused, the text is given back on standard error, unless it ``is_secret``.
+    """
     if sys.stdin.isatty():
         sys.stderr.write(_("Reading from the terminal; end with Ctrl-D.") + "\n")
     data = sys.stdin.buffer.read(BATCH_BYTES_MAX + 1)
+    if not is_secret:
+        click.get_current_context().meta[PIPED] = data
     if len(data) > BATCH_BYTES_MAX:
         raise ApiError(
             Exit.LIMIT.slug,

@@ -93,8 +93,8 @@ async def publish_command(
     is_dry_run: bool,
 ) -> None:
     """Publish the Markdown on standard input as an article, for everybody."""
-    check_files(files, descriptions)
     text = read_stdin(encoding)
+    check_files(files, descriptions)
     async with session.client() as client:
         request: dict[str, JsonValue] = {
             "title": title,

@@ -58,7 +58,7 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
 
 def _read(given: str) -> str:
     if given == "-":
-        return read_stdin(None)[:PASTED_CHARACTERS_MAX]
+        return read_stdin(None, is_secret=True)[:PASTED_CHARACTERS_MAX]
     try:
         with Path(given).open("rb") as file:
             return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
