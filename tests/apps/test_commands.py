@@ -163,6 +163,21 @@ def test_one_that_cannot_be_used_is_named_and_breaks_nothing(
     assert lichen("seeds").returncode == 4
 
 
+@pytest.mark.parametrize(
+    ("file", "text", "reason"),
+    [("commands.py", "COMMANDS = (", "SyntaxError"), ("terminal.py", "", "seeds_")],
+)
+def test_an_app_with_wrong_commands_is_said_to_run(
+    file: str, text: str, reason: str, installed: Path, lichen: Lichen
+) -> None:
+    (installed / "lichen_seeds" / file).write_text(text)
+    findings = map(json.loads, lichen("doctor", "--json").stdout.splitlines())
+    (finding,) = (each for each in findings if each["check"] == "apps")
+    for said in (finding["words"], lichen("seeds").stderr):
+        assert "The app lichen_seeds runs, but has commands that cannot be loaded" in said
+        assert reason in said
+
+
 def test_a_command_that_cannot_be_imported_names_its_app(installed: Path, lichen: Lichen) -> None:
     add_package(installed, "zoo_app", IMPORT + "COMMANDS = Commands({'X': {'x': ('y', '')}})")
     ended = lichen("x", "--json")

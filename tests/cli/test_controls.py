@@ -7,11 +7,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import structlog
 from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.cli.output import Output, json_line, print_error
 from lichen.node.errors import ApiError
+from lichen.node.logs import log
 
 HOSTILE = "a\x1b[2J\x9b2J\x7f\x85\r\u202eb\u2066\u200f\u061c\u2028\U000e0041"
 ESCAPED = r"a\u001b[2J\u009b2J\u007f\u0085\r\u202eb\u2066\u200f\u061c\u2028\udb40\udc41"
@@ -53,6 +55,16 @@ def test_log_as_json_is_escaped(lichen: Callable[..., Any], tmp_path: Path) -> N
     ended = lichen(*home, "log", "--json")
     assert ESCAPED in ended.out
     assert ended.lines[0]["value"]["content"]["text"] == HOSTILE
+
+
+def test_entry_of_the_log_is_escaped(capfd: pytest.CaptureFixture[str]) -> None:
+    log.to_stderr("warning")
+    try:
+        log.warning("refused", reason=HOSTILE)
+    finally:
+        log.reset()
+        structlog.reset_defaults()
+    assert ESCAPED in capfd.readouterr().err
 
 
 def test_document_is_exact_in_a_pipe(capfdbinary: pytest.CaptureFixture[bytes]) -> None:

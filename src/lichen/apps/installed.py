@@ -64,6 +64,15 @@ def load(packages: Sequence[str]) -> "Apps":
     return Apps(apps, left_out)
 
 
+def can_load(package: str) -> bool:
+    """Tell whether a peer runs the app of a package, whatever is wrong with its commands."""
+    try:
+        _import_app(package)
+    except Exception:  # noqa: BLE001 (code of others can fail in any way)
+        return False
+    return True
+
+
 def _import_app(package: str) -> "App":
     from lichen.node.app import App  # noqa: PLC0415 (slow, and only for a peer)
 

@@ -46,7 +46,7 @@ class LichenGroup(click.Group):
             words = _("There is no command {name}.").format(name=name)
             if near:
                 words += " " + _("Did you mean: lichen {name}").format(name=near[0])
-            raise click.UsageError("\n".join([words, *whole_tree().faults]), ctx)
+            raise click.UsageError("\n".join([words, *whole_tree().faults.values()]), ctx)
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -58,12 +58,12 @@ class LichenGroup(click.Group):
         super().format_help(ctx, formatter)
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the commands by section, without importing any, and which apps are left out."""
+        """Write the commands by section, without importing any, and whose are missing."""
         tree = whole_tree()
         for title, section in tree.sections.items():
             with formatter.section(title):
                 formatter.write_dl(list(section.items()))
-        for fault in tree.faults:
+        for fault in tree.faults.values():
             formatter.write_paragraph()
             formatter.write_text(fault)
 

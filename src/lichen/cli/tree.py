@@ -38,13 +38,13 @@ class Place(NamedTuple):
                 raise
             from lichen.node.errors import ApiError  # noqa: PLC0415 (kept out of the way)
 
-            raise ApiError("failed", _left_out(self.app, error)) from error
+            raise ApiError("failed", _fault_words(self.app, error)) from error
 
 
 class Tree:
     """Commands by section, each with its line of help; and by type, what tells a message.
 
-    ``faults`` says of each app that was left out why.
+    ``faults`` says by package why its commands are missing.
     """
 
     __slots__ = ("commands", "faults", "lines", "sections")
@@ -53,7 +53,7 @@ class Tree:
         self.sections: dict[str, dict[str, str]] = {}
         self.commands: dict[str, Place] = {}
         self.lines: dict[str, Place] = {}
-        self.faults: list[str] = []
+        self.faults: dict[str, str] = {}
 
     def add(self, app: str) -> None:
         """Take in what the package of an app brings: all of it, or nothing if this raises."""
@@ -101,9 +101,14 @@ def _refuse_taken(new: dict[str, Place], known: dict[str, Place], words: str) ->
             raise NameTakenError(words.format(app=known[name].app, name=name))
 
 
-def _left_out(app: str, error: Exception) -> str:
+def _fault_words(app: str, error: Exception) -> str:
+    from lichen.apps.installed import can_load  # noqa: PLC0415 (not for every command)
+
     reason = str(error) if isinstance(error, NameTakenError) else f"{type(error).__name__}: {error}"
-    words = _("The app {package} is left out, for it cannot be loaded: {reason}")
+    if can_load(app):
+        words = _("The app {package} runs, but has commands that cannot be loaded: {reason}")
+    else:
+        words = _("The app {package} is left out, for it cannot be loaded: {reason}")
     return words.format(package=app, reason=reason)
 
 
@@ -130,8 +135,27 @@ def whole_tree() -> Tree:
             add_locale(folder_of(app) / "locale")
             tree.add(app)
         except Exception as error:  # noqa: BLE001 (code of others can fail in any way)
-            tree.faults.append(_left_out(app, error))
+            tree.faults[app] = _fault_words(app, error)
     return tree
+
+
+def broken_commands() -> list[str]:
+    """Return what is wrong with the commands of installed apps that run; imports all of them."""
+    from lichen.apps.installed import can_load  # noqa: PLC0415 (not for every command)
+    from lichen.node.errors import ApiError  # noqa: PLC0415
+
+    running = [app for app in app_packages() if app not in PACKAGES and can_load(app)]
+    if not running:
+        return []
+    tree = whole_tree()
+    faults = dict(tree.faults)
+    for place in (*tree.commands.values(), *tree.lines.values()):
+        if place.app in running:
+            try:
+                place.load()
+            except ApiError as error:
+                faults[place.app] = error.message
+    return [faults[app] for app in running if app in faults]
 
 
 def find_command(name: str) -> Place | None:

@@ -2,13 +2,15 @@
 
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
 import msgspec
 
 from lichen.node.app import App, private_views_of, views_of
 from lichen.node.errors import ApiError
-from lichen.words import N_
+from lichen.store.errors import StoreError
+from lichen.words import N_, N_many
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -49,6 +51,29 @@ class Apps(tuple[App, ...]):  # noqa: SLOT001 (a tuple can have none)
 def left_out_of(service: "Service") -> tuple[LeftOut, ...]:
     """Return the apps that a peer has to do without."""
     return service.apps.left_out if isinstance(service.apps, Apps) else ()
+
+
+def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
+    """Yield for each view that lacks messages what is so, and what to do, in phrases."""
+    owners = {
+        view.name: app.name for app in service.apps for view in (*app.views, *app.private_views)
+    }
+    with suppress(StoreError):  # damaged views are made anew
+        for each in service.store.views.set_aside():
+            words = N_many(
+                "The view {view} of {app} failed on {n} message ({fault}) and does not show it.",
+                "The view {view} of {app} failed on {n} messages ({fault}) and does not show them.",
+                each.count,
+                view=each.view,
+                app=owners.get(each.view, LICHEN),
+                fault=each.fault,
+            )
+            remedy = N_(
+                "No message is lost. Update the app, then run: lichen rebuild {view}. If it fails "
+                "again, send the app's author the traceback from the peer's log.",
+                view=each.view,
+            )
+            yield words, remedy
 
 
 def check_names(apps: Iterable[App], taken: Iterable[Name] = ()) -> None:

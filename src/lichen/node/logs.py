@@ -1,5 +1,6 @@
 """The program's own log. structlog is imported for the first entry, and most runs have none."""
 
+import json
 import sys
 from collections.abc import Callable
 from functools import cache, partial
@@ -50,6 +51,11 @@ class _Log:
             getattr(logger, level)(event, **values)
 
 
+def _escape_controls(_logger: object, _level: str, line: object) -> str:
+    """Make an entry safe for a terminal: its values can quote other peers."""
+    return "".join(char if char.isprintable() else json.dumps(char)[1:-1] for char in str(line))
+
+
 def _configure(level: str, file: TextIO, *, is_json: bool) -> None:
     import structlog  # noqa: PLC0415
 
@@ -61,6 +67,7 @@ def _configure(level: str, file: TextIO, *, is_json: bool) -> None:
             structlog.processors.JSONRenderer()
             if is_json
             else structlog.processors.LogfmtRenderer(key_order=["timestamp", "level", "event"]),
+            _escape_controls,
         ],
         wrapper_class=structlog.make_filtering_bound_logger(level),
         logger_factory=structlog.PrintLoggerFactory(file),

@@ -5,16 +5,18 @@ spans several slices: each is short, so that nobody who writes waits long, and p
 slices touch are written once. A view whose notes disagree with the log (a power cut shortened it,
 another log lies there), whose version changed, or whose file is damaged is thrown away and folded
 anew. A message that makes a fold fail is set aside with the kind of fault, and folding goes on.
-What is told and noted of that quotes no message: it may be a private one.
+Its traceback is told without the text of the fault, which may quote a private message.
 """
 
 import time
+import traceback
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 import apsw
+import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import msg_key_bytes
@@ -46,10 +48,21 @@ _FAULTS_OF_A_FOLD = (
     apsw.RangeError,
     apsw.BindingsError,
 )
+FRAMES_MAX = 30
+"""Innermost frames of a traceback that are logged: a recursion has a thousand."""
 RETRY_S = 5.0
 """How long to wait after a slice could not be read or written."""
+_FORGET_FAULTS = "DELETE FROM view_faults WHERE view = ? AND received_no BETWEEN ? AND ?"
 Note = Callable[[apsw.Connection], None]
 """Writes down why messages are folded again, in the transaction that lets them go."""
+
+
+class SetAside(msgspec.Struct, frozen=True):
+    """How many messages a view lacks because its fold failed, and the class of one fault."""
+
+    view: str
+    count: int
+    fault: str
 
 
 class _FoldError(Exception):
@@ -92,7 +105,7 @@ class FoldEngine:
         cursors = tuple(self._cursors.values())
         self._order = Order(cursors, log, near or self.near_feeds)
         self._asked: tuple[Slice, Future[list[FoldRow]]] | None = None
-        self._told_faulty: set[str] = set()
+        self._told_faulty: set[tuple[str, ...]] = set()
         self._is_careful = False
         self._unwritten = 0
         self._begun_at = 0.0
@@ -129,6 +142,12 @@ class FoldEngine:
                 for name, cursor in self._cursors.items()
             ]
         return [cursor.progress(total) for cursor in self._cursors.values()]
+
+    def set_aside(self) -> list[SetAside]:
+        """Return the views whose fold failed on some messages. From any thread."""
+        sql = "SELECT view, count(*), min(fault) FROM view_faults GROUP BY view"
+        with self.readers.lend() as db:
+            return [SetAside(*row) for row in db.execute(sql) if row[0] in self._cursors]
 
     def changes(self, name: str) -> int:
         """Return a number that grows whenever a view's rows may have changed."""
@@ -204,6 +223,7 @@ class FoldEngine:
                     for cursor in self._cursors.values():
                         for interval in intervals:
                             cursor.let_go(interval, keys)
+                            self._db.execute(_FORGET_FAULTS, (cursor.view.name, *interval))
                         cursor.write(self._db)
                     if note is not None:
                         note(self._db)
@@ -365,11 +385,14 @@ class FoldEngine:
                 raise
             if not self._is_careful:
                 raise _FoldError from fault
-            if len(rows) > 1:
-                for row in rows:
-                    self._fold_view(view, (row,))
+            if len(rows) == 1:
+                self._set_aside(view, rows[0], fault)
                 return
-            self._set_aside(view, rows[0], fault)
+        else:
+            return
+        # Outside the handler, or the fault of the batch would count as the cause of each one.
+        for row in rows:
+            self._fold_view(view, (row,))
 
     def _set_aside(self, view: View, row: FoldRow, fault: Exception) -> None:
         """Note that a message makes a fold fail; what the fault says may quote the message."""
@@ -377,16 +400,35 @@ class FoldEngine:
             "INSERT OR REPLACE INTO view_faults VALUES(?,?,?)",
             (view.name, row.received_no, type(fault).__name__),
         )
-        if view.name not in self._told_faulty:
-            self._told_faulty.add(view.name)
-            self._on_notice(
-                f"View {view.name} sets message {row.key} aside: {type(fault).__name__}."
-            )
+        lines = _traceback_of(fault)
+        # Once for each place in the code, however many messages fail there.
+        if (place := (view.name, *lines[-2:])) not in self._told_faulty:
+            self._told_faulty.add(place)
+            head = f"View {view.name} sets message {row.key} aside: {type(fault).__name__}."
+            self._on_notice("\n".join([head, *lines]))
 
     def _keys_at(self, ends: Sequence[int]) -> dict[int, bytes]:
         """Return the keys of ends of intervals; an empty one where no message is."""
         found = {one.received_no: one.key for one in self._log.at_numbers(ends)}
         return {number: msg_key_bytes(found[number]) if number in found else b"" for number in ends}
+
+
+def _traceback_of(fault: BaseException) -> list[str]:
+    """Return where a fault and its causes were raised, without their texts and notes."""
+    chain: list[BaseException] = []
+    cause: BaseException | None = fault
+    while cause is not None and cause not in chain:
+        chain.append(cause)
+        cause = cause.__cause__ or cause.__context__
+    lines = []
+    for each in reversed(chain):
+        frames = traceback.extract_tb(each.__traceback__, -FRAMES_MAX)
+        lines += [
+            "Traceback (most recent call last):",
+            *(f'  File "{at.filename}", line {at.lineno}, in {at.name}' for at in frames),
+            type(each).__name__,
+        ]
+    return lines
 
 
 def _connect(path: Path) -> apsw.Connection:

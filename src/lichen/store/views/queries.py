@@ -19,7 +19,7 @@ from lichen.store.errors import StoreReadFailed
 from lichen.store.log import Log, Stored, link_mark
 from lichen.store.views.base import PATHS, kept_path
 from lichen.store.views.cursors import ViewProgress
-from lichen.store.views.engine import FoldEngine
+from lichen.store.views.engine import FoldEngine, SetAside
 from lichen.store.views.intervals import Interval, first_gap
 
 Found = TypeVar("Found")
@@ -97,6 +97,10 @@ class Views:
     def progress(self) -> list[ViewProgress]:
         """Return how far each view is."""
         return [each for engine in (self._engine, *self._others) for each in engine.progress()]
+
+    def set_aside(self) -> list[SetAside]:
+        """Return the views of all files whose fold failed on some messages."""
+        return [each for engine in (self._engine, *self._others) for each in engine.set_aside()]
 
     def behind(self, *names: str) -> Behind | None:
         """Return what is not in these views yet, or in any of this file; None for nothing."""

@@ -16,6 +16,7 @@ from lichen.cli.commands.peer.hearing import Hearing
 from lichen.cli.commands.peer.patience import Unhurried
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
 from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
@@ -64,6 +65,8 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     apps = all_apps()
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
+    for fault in broken_commands():
+        session.out.warning(fault)
     chosen = msgspec.structs.replace(
         session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )

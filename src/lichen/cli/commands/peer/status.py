@@ -19,6 +19,7 @@ from lichen.cli.session import (
     with_counts,
 )
 from lichen.cli.terminal import text_width
+from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -233,6 +234,9 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     findings = list_member(answer)
     for finding in findings:
         show(_told(finding))
+    for fault in broken_commands():
+        remedy = _("Update the app, or tell its author.")
+        show({"check": "apps", "verdict": "warn", "words": fault, "remedy": remedy})
     if any(text_member(finding, "verdict") == "fail" for finding in findings):
         return Exit.FAILED
     return Exit.DONE

@@ -1,0 +1,52 @@
+"""A fold that fails is logged with a traceback that quotes no message, and is reported."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
+
+import pytest
+from structlog.testing import capture_logs
+
+from lichen.apps.social.search.view import PrivateSearchView, SearchView
+from lichen.node.apps import failed_folds
+from lichen.store.views import FoldRow
+
+Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
+TEXT = "the spare key is under the pot"
+
+
+def broken_fold(_view: object, _db: object, rows: Sequence[FoldRow]) -> None:
+    try:
+        int(str(rows[0].content))
+    except ValueError as error:
+        error.add_note(str(rows[0].content))
+        raise KeyError(rows[0].content) from error
+
+
+@pytest.mark.parametrize("view", [SearchView, PrivateSearchView])
+def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
+    view: type[SearchView], visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(house: Any) -> None:
+        peer, store = house.service.peer_for(""), house.service.store
+        post = {"type": "post", "text": TEXT}
+        if view is PrivateSearchView:
+            post["recps"] = [peer.id]
+        with monkeypatch.context() as patch, capture_logs() as told:
+            patch.setattr(view, "fold", broken_fold)
+            await peer.publish([post, post])
+            await peer.folded(view.name)
+        (entry,) = (each["words"] for each in told if each["event"] == "store")
+        assert entry.count("in broken_fold") == 2
+        assert entry.index("\nValueError\n") < entry.index("\nKeyError")
+        assert "spare" not in str(told)
+
+        ((words, remedy),) = failed_folds(house.service)
+        assert f"{view.name} of social failed on 2 messages (KeyError)" in words
+        assert f"lichen rebuild {view.name}" in remedy
+
+        await asyncio.wrap_future(store.rebuild([view.name]))
+        await peer.folded(view.name)
+        assert not list(failed_folds(house.service))
+
+    visit(scene)
