@@ -17,6 +17,7 @@ from lichen.cli.commands.peer.patience import Unhurried
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
 from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
@@ -65,6 +66,8 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     apps = all_apps()
     for missing in apps.left_out:
         session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
+    for fault in broken_commands():
+        session.out.warning(fault)
     chosen = msgspec.structs.replace(
         session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
     )
