@@ -1,0 +1,10 @@
+"""The reader of typed dates, times and time zones, for all apps and commands (docs/times.md).
+
+A text that cannot be read, or that has two meanings, raises an ApiError that names the cause.
+"""
+
+from lichen.node.times.days import parse_day, span_s
+from lichen.node.times.moments import parse_past, parse_time
+from lichen.node.times.zones import Zone, local_zone, parse_zone
+
+__all__ = ["Zone", "local_zone", "parse_day", "parse_past", "parse_time", "parse_zone", "span_s"]
