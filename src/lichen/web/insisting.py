@@ -1,4 +1,4 @@
-"""The question after a form was refused for the key of a private file: change it, or insist?
+"""Asks what to do with a form that was refused for the key of a private file.
 
 The page that asks holds the whole form and sends it again with the answer, so no page of an app
 has to know of this.

@@ -81,7 +81,7 @@ class BlobSharing:
         self._offer()
 
     def _hear(self, first: int, last: int) -> None:
-        """Read a few new messages at once: a peer may ask for their blobs as soon as it has them."""
+        """Read a few new messages at once: a peer may ask for their blobs right away."""
         if last - first < OWN_AT_ONCE:
             first, named = self._read_run(first, last)
             self._tell(named)
