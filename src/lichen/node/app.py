@@ -17,6 +17,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.errors import store_faults
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
@@ -24,6 +25,7 @@ from lichen.node.ties import Tie
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
 from lichen.store.revisions.view import RevisionsView
+from lichen.store.saving import saving
 from lichen.store.views import View, base_views
 from lichen.store.views.private import private_base_views
 from lichen.store.views.private_files import PrivateFilesView
@@ -154,12 +156,17 @@ def answer(
 ) -> Method:
     """Make a method of a function that returns its answer.
 
-    Of those with the same ``alone`` one runs at a time: they look first and then publish.
+    Of those with the same ``alone`` one runs at a time: they look first and then publish. The
+    answer waits until the notes and settings that were changed are saved. A read mark fails only
+    a call that has no other answer.
     """
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         async with call.peer.alone(alone) if alone else nullcontext():
-            answered = await handler(call)
+            with saving() as writes:
+                answered = await handler(call)
+            with store_faults():
+                await writes.done(with_desk=answered is None)
         yield answered
 
     return Method("async", run, reads)

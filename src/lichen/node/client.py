@@ -12,11 +12,11 @@ from typing import Protocol
 from lichen.feed.canonical import JsonValue
 from lichen.node.api.calling import SocketClient, connect_socket, decode_item, running_peer
 from lichen.node.app import App, Binary, Encoded, OwnCall
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.node.sharing import ClientBeside
-from lichen.store.errors import DataDirLocked, NotWritable
+from lichen.store.errors import DataDirLocked, NotSaved, NotWritable
 from lichen.wire.events import (
     BodyType,
 )
@@ -86,6 +86,20 @@ class OfflineClient:
                     yield decode_item(item, BodyType.JSON) if isinstance(item, Encoded) else item
 
 
+class _LastClient(OfflineClient):
+    """The client of a command that closes the directory: nothing can wait for room on the disk."""
+
+    async def call(self, name: str, *args: JsonValue) -> JsonValue:
+        """Call an async method. Raises ApiError."""
+        try:
+            return await super().call(name, *args)
+        except ApiError as error:
+            if not isinstance(error.__cause__, NotSaved):
+                raise
+            self._service.store.local.give_up()
+            raise store_fault(error.__cause__.given_up()) from error
+
+
 class Opening:
     """The ways into a data directory; ``stack`` closes what was opened."""
 
@@ -125,7 +139,7 @@ class Opening:
     async def _open(self, service: Service) -> Client:
         await service.open()
         self._stack.push_async_callback(service.close)
-        return OfflineClient(service)
+        return _LastClient(service)
 
 
 @asynccontextmanager

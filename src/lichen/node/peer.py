@@ -21,6 +21,7 @@ from lichen.node.facts import Facts
 from lichen.node.groups import Groups
 from lichen.node.net.further import Further
 from lichen.node.private import PrivateMessages
+from lichen.node.storage import Storage
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
 from lichen.store.desk import Desk
@@ -241,6 +242,11 @@ class Peer:
     def further(self) -> Further:
         """Return the app's way to keep feeds and blobs beyond the follow graph."""
         return Further(self._service, self._app)
+
+    @property
+    def storage(self) -> Storage:
+        """Return what feeds take on disk, their limit, and the way to remove one."""
+        return Storage(self._service)
 
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
         """Return an object that the app's work, methods and pages share; made once in a run.

@@ -22,6 +22,7 @@ from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, finish, private_views_of, views_of
 from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.feed_limit import FeedLimit
 from lichen.node.groups import Groups
 from lichen.node.home import (
     HOPS_DEFAULT,
@@ -57,6 +58,7 @@ from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
+from lichen.store.saving import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.sources import ViewsFile
@@ -87,6 +89,7 @@ class Service:
         self.keyring: Keyring
         self.shell: Shell
         self.candidates: Candidates
+        self.feed_limit: FeedLimit
         self.hops_max = HOPS_DEFAULT
         self.format: FeedFormat
         self._lan: Lan | None = None
@@ -159,6 +162,7 @@ class Service:
             await self._lan.close()
         if self.doors is not None:
             await self.doors.close()
+        await self.feed_limit.close()
         await self.groups.memberships.close()
         await self.shell.stop()
         self.store.local.end_run()
@@ -225,6 +229,7 @@ class Service:
                 fault.hint = N_("Free up disk space, then publish it again.")
             raise fault from error
         if messages:
+            note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
             self.shell.ingested(self._own_progress(messages), None, is_public=is_public)
             await predecessor.note_published(self)
@@ -325,8 +330,11 @@ class Service:
             await self.set_lan(self.settings.lan)
         await load_proxy(self)
         await self._start_brain(is_online)
+        self.feed_limit = FeedLimit(self)
         self.rooms, self.friend_links = Rooms(self), FriendLinks(self)
         self.shell.guests = Guests(self.friend_links)
+        if is_online:
+            await self.feed_limit.start()
 
     async def _start_brain(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)

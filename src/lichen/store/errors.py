@@ -119,6 +119,23 @@ class StoreWriteFailed(StoreError):
         self.reason = reason
 
 
+class NotSaved(StoreWriteFailed):
+    """A local fact counts, but is in memory alone until the disk takes it."""
+
+    def __init__(self, cause: StoreWriteFailed) -> None:
+        words = N_(
+            "The change is in effect, but not saved: {reason}. It is lost if the peer stops now.",
+            reason=cause.reason,
+        )
+        StoreError.__init__(self, words, cause.hint)
+        self.reason = cause.reason
+
+    def given_up(self) -> StoreWriteFailed:
+        """Return the fault once the change was taken back."""
+        again = N_("Free up disk space, then try again.")
+        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
+
+
 class StoreReadFailed(StoreError):
     """Something could not be read back from disk."""
 

@@ -8,6 +8,7 @@ since it was saved, so clocks carry a generation: an unclean end of a run begins
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 
 import apsw
 import msgspec
@@ -15,6 +16,8 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.store.desk import Desk, Draft, Submit
+from lichen.store.errors import NotSaved, StoreWriteFailed, writing
+from lichen.store.saving import note_write
 from lichen.store.schema import Readers, Schema, durable, immediate, only_row
 
 LOCAL_SCHEMA = Schema(
@@ -91,6 +94,11 @@ class LogEnd(msgspec.Struct, frozen=True):
 
 _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
+_SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
+
+
+def _guard_row(guard: Guard) -> tuple[int, str]:
+    return int(guard.is_guarded), msgspec.json.encode(guard.asked_peers).decode()
 
 
 class Local:
@@ -130,7 +138,7 @@ class Local:
         self._clocks: dict[FeedId, Mapping[FeedId, int]] = {}
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
         """Statements that the disk had no room for, in order, by what they are about."""
-        self.desk = Desk(db, self._write, submit)
+        self.desk = Desk(db, partial(self._write, is_fact=False), submit)
         self.on_setting: Callable[[str, JsonValue], None] = lambda _name, _value: None
         """Called when a setting gets another value."""
 
@@ -280,7 +288,7 @@ class Local:
     def save_guard(self, is_guarded: bool, asked_peers: Sequence[FeedId] = ()) -> Future[None]:
         """Close or open publishing. It counts at once, and is durable when the future resolves."""
         self._guard = Guard(is_guarded, tuple(asked_peers))
-        return self._submit(lambda: self._write_guard(self._guard))
+        return self._write(_SET_GUARD, *_guard_row(self._guard), is_durable=True)
 
     # Runs
 
@@ -345,10 +353,7 @@ class Local:
 
     def _write_guard(self, guard: Guard) -> None:
         with durable(self._db):
-            self._db.execute(
-                "UPDATE guard SET is_guarded = ?, asked_peers = ?",
-                (int(guard.is_guarded), msgspec.json.encode(guard.asked_peers).decode()),
-            )
+            self._db.execute(_SET_GUARD, _guard_row(guard))
 
     def _write_run(self, *, is_dirty: bool) -> None:
         with durable(self._db):
@@ -372,8 +377,25 @@ class Local:
         """Try once more to write what the disk refused."""
         return self._submit(self._write_all)
 
-    def _write(self, sql: str, *bindings: str | float, is_durable: bool = False) -> Future[None]:
-        return self._submit(lambda: self._put(sql, *bindings, is_durable=is_durable))
+    def give_up(self) -> Future[None]:
+        """Never write what the disk refused: the caller is told that nothing was written."""
+        return self._submit(self._unsaved.clear)
+
+    def _write(
+        self, sql: str, *bindings: str | float, is_durable: bool = False, is_fact: bool = True
+    ) -> Future[None]:
+        def put() -> None:
+            try:
+                with writing():
+                    self._put(sql, *bindings, is_durable=is_durable)
+            except StoreWriteFailed as error:
+                if isinstance(error.__cause__, _LASTING):
+                    raise NotSaved(error) from error
+                raise
+
+        written = self._submit(put)
+        note_write(written, is_fact=is_fact)
+        return written
 
     def _put(self, sql: str, *bindings: str | float, is_durable: bool) -> None:
         # What is in memory already is no less true because it could not be written.

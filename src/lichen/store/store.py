@@ -31,6 +31,7 @@ from lichen.store.binding import (
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
 from lichen.store.checking.chainer import Chainer
 from lichen.store.checking.signatures import SignatureThreads
+from lichen.store.compacting import compact
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
     DAMAGED,
@@ -233,6 +234,15 @@ class Store:
         now_ms, log = self._clock_ms(), self._log_writer
         if log.is_ahead(now_ms):
             self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
+
+    def compact(self) -> Future[None]:
+        """Give the free pages of log and views back to the disk. Other writes wait meanwhile."""
+
+        def work() -> None:
+            self._folding.rebuild(())  # ends the open transactions of the views
+            compact(self.directory)
+
+        return self._submit(work)
 
     # Views
 

@@ -21,8 +21,9 @@ from starlette.types import ASGIApp
 from lichen.node.app import App
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
-from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload
+from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
+from lichen.store.saving import saving
 from lichen.web import limits
 from lichen.web.access import Access
 from lichen.web.data.api import api_routes
@@ -177,7 +178,7 @@ class Application:
             try:
                 answer = await (
                     self._sending.answer(
-                        request.url.path, fields, uploads, lambda: page.function(seen)
+                        request.url.path, fields, uploads, lambda: _take_form(page, seen)
                     )
                     if is_form
                     else page.function(seen)
@@ -366,6 +367,18 @@ def _download(answer: Download, request: Request | None) -> Response:
     }
     pieces = () if request is not None and request.method == "HEAD" else answer.pieces
     return StreamingResponse(pieces, headers=headers, media_type=answer.media_type)
+
+
+async def _take_form(page: Page, visit: Visit) -> Answer:
+    """Do what a form asks. Unless it is shown again, wait until what it changed is saved.
+
+    A draft counts where it is all that is sent: the browser keeps it if the peer cannot.
+    """
+    with saving() as writes:
+        answer = await page.function(visit)
+    if not isinstance(answer, Shown):
+        await writes.done(with_desk=isinstance(answer, Sent))
+    return answer
 
 
 def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:

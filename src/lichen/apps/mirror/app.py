@@ -18,6 +18,8 @@ LOOK_S = 1.0
 """The shortest pause between two checks of lists, sizes and missing blobs."""
 CHOICES = "choices"
 """The note that holds what the owner has chosen."""
+LEDGER = "ledger"
+"""The note that holds which feeds are mirrored, and which were."""
 
 
 def first_choice(_peer: Peer) -> asyncio.Event:
@@ -62,4 +64,5 @@ APP = App(
     kinds=(Kind(TYPE, N_("Mirror"), lambda _content: "", "mirror/kind.html"),),
     work=mirroring,
     on_sync=_on_sync,
+    ties=later("lichen.apps.mirror.ties:ties_with"),
 )

@@ -1,6 +1,6 @@
 """The mirror at work: choose the feeds, count what they take, and tell the peer the room left.
 
-Messages are never deleted. Those of a feed that was mirrored once therefore still count, or a
+It deletes no messages. Those of a feed that was mirrored once therefore still count, or a
 followed list could fill the disk by naming other feeds every day.
 """
 
@@ -11,6 +11,7 @@ from itertools import islice
 import msgspec
 
 from lichen.apps.mirror import lists
+from lichen.apps.mirror.app import LEDGER
 from lichen.apps.mirror.blobs import BlobKeeper
 from lichen.apps.mirror.rules import FEEDS_MAX, LISTS_SHARE, Choices, Fitting, Share, Tally
 from lichen.apps.mirror.tallies import Tallies
@@ -47,7 +48,7 @@ class Keeper:
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
-        ledger = msgspec.convert(peer.note("ledger") or {}, _Ledger)
+        ledger = msgspec.convert(peer.note(LEDGER) or {}, _Ledger)
         self.kept = ledger.kept
         self.listed = self.kept
         """The same with the feeds that are blocked or have no place."""
@@ -191,7 +192,7 @@ class Keeper:
             self.tallies[feed] = Tally(has_blobs=True)
         if kept != self.kept:
             ledger = _Ledger(kept, [feed for feed in self.tallies if feed not in kept])
-            self._peer.set_note("ledger", to_json(ledger))
+            self._peer.set_note(LEDGER, to_json(ledger))
         self.listed, self.kept = listed, kept
 
     async def _publish_daily(self) -> None:

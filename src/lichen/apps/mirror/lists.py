@@ -44,7 +44,7 @@ def choose(peer: Peer, **changes: object) -> bool:
     """Change members of the choices; tell whether they were different."""
     before = choices_of(peer)
     after = msgspec.structs.replace(before, **changes)
-    if after != before:
+    if after != before or peer.note(CHOICES):  # it may still wait for the disk
         peer.set_note(CHOICES, to_json(after))
         peer.shared(first_choice).set()
     return after != before

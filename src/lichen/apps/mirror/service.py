@@ -75,7 +75,8 @@ async def quota(call: Call) -> JsonValue:
         elif value is not None:
             text = N_("A quota is a whole number, up to 10 TB or {most} feeds.", most=FEEDS_MAX)
             raise ApiError("usage", text)
-    lists.choose(call.peer, quota=msgspec.convert(values, Quota))
+    if any(call.options().get(name) is not None for name in values):
+        lists.choose(call.peer, quota=msgspec.convert(values, Quota))
     return to_json(await reading.status(call.peer))
 
 

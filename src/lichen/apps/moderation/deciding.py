@@ -6,11 +6,13 @@ from lichen.apps.moderation.reading import own_circle
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.node.app import finish
 from lichen.node.errors import ApiError
 from lichen.node.hub import content_of
 from lichen.node.moderating import blocks
 from lichen.node.moderating.mutes import parse_reason, parse_terms, set_mute
 from lichen.node.peer import Peer
+from lichen.node.storage import Space
 from lichen.people.circle import BLOCKS
 from lichen.people.hiding import choices
 from lichen.people.hiding.rules import plain_words
@@ -41,6 +43,16 @@ async def block(peer: Peer, options: Options) -> tuple[list[blocks.Content], lis
     async with peer.alone(blocks.LOCK):
         said = await blocks.to_block(peer, feed, reason, is_private=bool(options.get("private")))
         return said, await peer.publish(said) if said and not options.get("dryRun") else []
+
+
+async def remove(peer: Peer, options: Options) -> Space:
+    """Block somebody as ``block`` does, and delete their feed. A private block stays private."""
+    feed = other_feed(peer, options)
+    if options.get("dryRun"):
+        raise ApiError("usage", N_("For a dry run, call moderation.previewRemoval."))
+    if peer.relation(feed) != BLOCKS or options.get("private"):
+        await block(peer, options)
+    return await finish(peer.storage.remove(feed))
 
 
 async def unblock(peer: Peer, options: Options) -> bool:

@@ -1,4 +1,4 @@
-"""Moderation in a browser: all that is hidden, one person, and somebody's block list."""
+"""Moderation in a browser: what is hidden, one person, a block list, and what feeds take."""
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
@@ -6,6 +6,7 @@ from functools import partial
 
 from lichen.apps.moderation import deciding, reading
 from lichen.feed.message import FeedId
+from lichen.node.app import finish
 from lichen.node.errors import ApiError
 from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
@@ -16,11 +17,25 @@ from lichen.words import N_
 
 PAGE_PEOPLE = 40
 """People on one page."""
+NAMED_MAX = 8
+"""People by whom something without a name is told."""
+MEGABYTE = 1_000_000
+
+
+async def _set_limit(peer: Peer, form: deciding.Options) -> None:
+    typed = str(form.get("megabytes", "")).strip()
+    is_number = typed.isdecimal() and len(typed) < 10
+    await peer.storage.limit.change(int(typed) * MEGABYTE if is_number else None)
+
+
 ACTS: dict[str, Callable[[Peer, deciding.Options], Awaitable[object]]] = {
     "mute": deciding.mute,
     "unmute": deciding.unmute,
     "block": deciding.block,
     "unblock": deciding.unblock,
+    "remove": deciding.remove,
+    "limit": _set_limit,
+    "compact": lambda peer, _form: finish(peer.storage.compact()),
     "list": deciding.set_list,
     "shown": deciding.set_shown,
     "threshold": deciding.set_threshold,
@@ -86,6 +101,39 @@ async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
     return _shown(visit, "moderation/list.html", data, fault)
 
 
+async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
+    """Show what goes with somebody's feed, and the forms to block and remove it."""
+    peer, feed = visit.peer, _feed_at(visit)
+    await reading.own_circle(peer)  # refuses a public token
+    if feed == peer.id:
+        return Moved("/moderation")
+    removal = await peer.storage.preview(feed)
+    named = (each for tie in removal.affected for each in tie.people[:NAMED_MAX])
+    data = {
+        "feed": feed,
+        "removal": removal,
+        "named_max": NAMED_MAX,
+        "faces": await peer.faces([feed, *named]),
+    }
+    return _shown(visit, "moderation/remove.html", data, fault)
+
+
+async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
+    """Show the largest feeds, the limit per feed, and the space that can be given back."""
+    peer, part = visit.peer, _part(visit)
+    await reading.own_circle(peer)  # refuses a public token
+    feeds = await peer.storage.largest(part.stop + 1)
+    data = {
+        "feeds": feeds[part],
+        "next_first": part.stop if part.stop < len(feeds) else None,
+        "megabytes": peer.storage.limit.bytes_max // MEGABYTE,
+        "disk_bytes": peer.storage.disk_bytes(),
+        "unused_bytes": peer.storage.unused_bytes(),
+        "faces": await peer.faces(each.id for each in feeds[part]),
+    }
+    return _shown(visit, "moderation/storage.html", data, fault)
+
+
 async def decide(path: str, show: Show, visit: Visit) -> Answer:
     """Do what a form of a page asks; if that fails, show the page with what was typed."""
     act = ACTS.get(visit.form.get("act", ""))
@@ -125,6 +173,8 @@ PAGES = tuple(
         ("/moderation", show_all),
         ("/moderation/{feed}", show_person),
         ("/moderation/{feed}/list", show_list),
+        ("/moderation/{feed}/remove", show_removal),
+        ("/storage", show_storage),
     )
     for page in (Page(path, show), Page(path, partial(decide, path, show), "POST"))
 )

@@ -56,6 +56,16 @@ async def block(call: Call) -> JsonValue:
     return {"content": contents[-1]} if contents else {"already": True}
 
 
+async def preview_removal(call: Call) -> JsonValue:
+    """Return what goes with ``{id}``: ``{feed, files, fileBytes, affected, isComplete}``."""
+    return to_json(await call.peer.storage.preview(deciding.other_feed(call.peer, call.options())))
+
+
+async def remove(call: Call) -> JsonValue:
+    """Block ``{id, reason, private}`` and delete the feed. Answers as ``lichen.compact`` does."""
+    return to_json(await deciding.remove(call.peer, call.options()))
+
+
 def _changing(decide: Callable[[Peer, deciding.Options], Awaitable[bool]]) -> Method:
     async def handler(call: Call) -> JsonValue:
         return {"changed": await decide(call.peer, call.options())}
@@ -68,6 +78,8 @@ METHODS: dict[str, Method] = {
     "moderation.hidden": source(hidden),
     "moderation.preview": source(preview),
     "moderation.block": answer(block),
+    "moderation.previewRemoval": answer(preview_removal),
+    "moderation.remove": answer(remove),
     "moderation.unblock": _changing(deciding.unblock),
     "moderation.mute": _changing(deciding.mute),
     "moderation.unmute": _changing(deciding.unmute),

@@ -50,6 +50,8 @@ COMMANDS = Commands(
             "export": ("files", _("Export all messages to a file.")),
             "fsck": ("keeping", _("Check the data on disk, and repair it.")),
             "rebuild": ("keeping", _("Rebuild views from the log.")),
+            "storage": ("storage", _("List the largest feeds; set the limit per feed.")),
+            "compact": ("storage", _("Give unused space back to the disk.")),
             "backup": ("keeping", _("Back up everything that cannot be rebuilt.")),
             "restore": ("keeping", _("Restore a backup into an empty folder.")),
             "token": ("operating.tokens", _("Tokens for scripts that use HTTP.")),

@@ -1,4 +1,4 @@
-"""A further feed without room is paused: what is here is served, and nobody is asked for more."""
+"""A feed without room is paused: what is here is served, and nobody is asked for more."""
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.history import HistoryCalls
@@ -20,6 +20,7 @@ class Pauses:
         """Pause and resume feeds, as their room says."""
         parts, sources = self._parts, self._parts.ebt.sources
         full = {feed: None for feed in parts.replication.further if not parts.quotas.has_room(feed)}
+        full |= parts.quotas.stopped()
         paused = [feed for feed in full if feed not in sources.frozen]
         resumed = tuple(feed for feed in self.feeds if feed not in full)
         for feed in paused:

@@ -13,6 +13,7 @@ from lichen.gossip.further.events import FeedsKept
 class _Grant(msgspec.Struct):
     rooms: dict[FeedId, float]
     room_bytes: float
+    stopped: tuple[FeedId, ...]
 
 
 class Quotas:
@@ -26,11 +27,15 @@ class Quotas:
     def grant(self, event: FeedsKept, pending_bytes: int) -> None:
         """Replace a holder's room. It could not count what still waits for the store."""
         rooms = {feed: room - pending_bytes for feed, room in event.rooms.items()}
-        self._grants[event.holder] = _Grant(rooms, event.room_bytes - pending_bytes)
+        self._grants[event.holder] = _Grant(rooms, event.room_bytes - pending_bytes, event.stopped)
 
     def feeds(self) -> dict[FeedId, None]:
         """Return the feeds of all holders."""
         return {feed: None for grant in self._grants.values() for feed in grant.rooms}
+
+    def stopped(self) -> dict[FeedId, None]:
+        """Return the feeds of which no more is fetched."""
+        return {feed: None for grant in self._grants.values() for feed in grant.stopped}
 
     def has_room(self, feed: FeedId) -> bool:
         """Tell whether some holder takes more of a feed."""

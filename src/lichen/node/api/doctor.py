@@ -160,6 +160,17 @@ def free_bytes(service: "Service") -> int:
         return 0
 
 
+def _feed_limit(service: "Service") -> Iterator[Finding]:
+    if feeds := service.feed_limit.feeds():
+        words = N_many(
+            "{n} feed has reached the limit per feed; no more of it is fetched.",
+            "{n} feeds have reached the limit per feed; no more of them is fetched.",
+            len(feeds),
+        )
+        remedy = N_("Follow the author, raise the limit, or remove the feed. See: lichen storage")
+        yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
+
+
 def _disk(service: "Service") -> Iterator[Finding]:
     free, trouble = free_bytes(service), service.store.trouble
     words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
@@ -330,6 +341,7 @@ TITLES = {
     "secret": N_("Key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),
+    "feed-limit": N_("Limit per feed"),
     "log": N_("Log"),
     "signatures": N_("Signatures"),
     "trust": N_("Trust"),
@@ -348,6 +360,7 @@ CHECKS: tuple[Callable[["Service"], Iterator[Finding]], ...] = (
     _secret,
     _clock,
     _disk,
+    _feed_limit,
     _log,
     _signatures,
     _trust,

@@ -176,6 +176,7 @@ async def status(call: OwnCall) -> JsonValue:
         "damage": service.store.faults.damage or None,
         "distrustedPeers": [*distrusted_peers(service)],
         "forkedFeeds": [*sorted(service.store.log.forked())],
+        "limitedFeeds": [*service.feed_limit.feeds()],
         "isGuarded": service.shell.is_guarded,
         "lan": to_json(service.lan),
         "proxy": service.route.shown,
@@ -288,6 +289,7 @@ def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
         later("lichen.node.carrying.methods:METHODS"),
         later("lichen.node.neighbours.methods:METHODS"),
         later("lichen.node.operating.methods:METHODS"),
+        later("lichen.node.api.storage:METHODS"),
     )
 
 

@@ -17,8 +17,8 @@ from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId
 from lichen.node.api.people import BLOCKS, FOLLOWS
 from lichen.node.app import to_json
-from lichen.node.errors import ApiError, store_faults
-from lichen.store.errors import StoreError
+from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.store.errors import NotSaved, StoreError
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -105,7 +105,17 @@ class FriendLinks:
         for key in closed[:-CLOSED_LINKS_MAX]:
             del self.given[key]
         key = self._service.keyring.for_invite(seed).id
-        return await self._keep(GivenLink(key, text, note, now_s, now_s + days * DAY_S, None, uses))
+        given = self.given[key] = GivenLink(
+            key, text, note, now_s, now_s + days * DAY_S, None, uses
+        )
+        try:
+            await self._save()
+        except NotSaved as error:  # nobody gets the link, so it must not appear later
+            del self.given[key]
+            with suppress(NotSaved):
+                await self._save()
+            raise store_fault(error.given_up()) from error
+        return given
 
     def find(self, beginning: str) -> GivenLink:
         """Return a link by the beginning of its id."""
@@ -146,9 +156,11 @@ class FriendLinks:
 
     async def _keep(self, given: GivenLink) -> GivenLink:
         self.given[given.id] = given
-        value = to_json([*self.given.values()])
         with store_faults():
-            local = self._service.store.local
-            await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
-        self._service.hub.tell("invite")
+            await self._save()
         return given
+
+    async def _save(self) -> None:
+        value, local = to_json([*self.given.values()]), self._service.store.local
+        await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
+        self._service.hub.tell("invite")

@@ -4,11 +4,13 @@ import asyncio
 import hashlib
 import secrets
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 
 import msgspec
 
 from lichen.node.app import to_json
 from lichen.node.errors import ApiError
+from lichen.store.errors import NotSaved
 from lichen.store.local import Local
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -110,7 +112,12 @@ async def create_token(
     secret = f"lichen_{secrets.token_urlsafe(32)}"
     parsed = tuple(dict.fromkeys(map(_parse_scope, scopes))) or (READ,)
     token = Token(_digest(secret), name, now_s, parsed, lifetime_s and now_s + lifetime_s)
-    await _save(local, [*kept, token])
+    try:
+        await _save(local, [*kept, token])
+    except NotSaved as error:  # nobody gets the secret, so the token must not appear later
+        with suppress(NotSaved):
+            await revoke_token(local, token.digest)
+        raise error.given_up() from error
     return secret, token
 
 

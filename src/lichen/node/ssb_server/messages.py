@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.feed.message import FeedId, RawMessage, Reason, Rejected
 from lichen.feed.refs import is_msg_id
-from lichen.gossip import events
 from lichen.node.api.methods import find_message
 from lichen.node.app import Encoded, Item, OwnCall, finish
 from lichen.node.errors import ApiError, ServerError
@@ -145,15 +144,11 @@ async def delete(call: OwnCall) -> JsonValue:
     message = find_message(call, target) if is_msg_id(target) else None
     feed = message.feed if message else parse_feed(target)
     _refuse_own(service, feed)
-    service.shell.deliver(events.HopsChanged(service.hops_max))  # a block of just now counts
-    if feed in service.shell.brain.wanted():
-        raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
+    call.peer.storage.refuse_wanted(feed)
     if message and message.sequence < store.log.received(feed):
         raise ApiError("refused", N_("Only a whole feed or its newest message can be deleted."))
     keys = UNDEFINED if message else await asyncio.to_thread(_keys, store.log, feed)
-    deleted = store.register.delete(feed, message.sequence if message else 1)
-    await asyncio.shield(asyncio.wrap_future(deleted))
-    service.hub.log_grew()  # open pages look again
+    await finish(call.peer.storage.cut(feed, message.sequence if message else 1))
     return keys
 
 

@@ -3,8 +3,8 @@
 Each database is copied by SQLite out of one read transaction, so that writing goes on meanwhile;
 ``local.db`` first, so that it never speaks of messages that the log beside it does not have. Blobs
 never change: where the backup lies on the same disk they are hard links. Views are left out, for
-they come from the log; so decrypted messages are in no backup. The copy is checked before it gets
-its manifest.
+they come from the log; so decrypted messages are in no backup. Free pages are left out too. The
+copy is checked before it gets its manifest.
 """
 
 import shutil
@@ -146,20 +146,9 @@ class Backup:
 
     def _copy_database(self, name: str) -> Iterator[Progress]:
         (self._to / name).touch(0o600)  # SQLite would follow the umask
-        with (
-            closing(open_for_looking(self._directory / name)) as old,
-            closing(apsw.Connection(str(self._to / name))) as new,
-        ):
-            # One snapshot for all steps; without it every write elsewhere would start it again.
-            old.execute("BEGIN")
-            old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
-            new.pragma("synchronous", "off")  # flushed below, once
-            with new.backup("main", old, "main") as copying:
-                while not copying.done:
-                    copying.step(PAGES_AT_ONCE)
-                    yield Progress(name, copying.page_count - copying.remaining, copying.page_count)
-            # One file that needs no other beside it, also where nothing can be written.
-            new.pragma("journal_mode", "delete")
+        with closing(open_for_looking(self._directory / name)) as old:
+            copy = _copy_rows if old.pragma("freelist_count") else _copy_pages
+            yield from copy(old, self._to / name)
         flush_file(self._to / name)
 
     def _checked(self, name: str) -> KeptFile:
@@ -182,6 +171,28 @@ class Backup:
         except FileNotFoundError:
             return False  # thrown away meanwhile
         return True
+
+
+def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
+    with closing(apsw.Connection(str(to))) as new:
+        # One snapshot for all steps; without it every write elsewhere would start it again.
+        old.execute("BEGIN")
+        old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
+        new.pragma("synchronous", "off")  # flushed afterwards, once
+        with new.backup("main", old, "main") as copying:
+            while not copying.done:
+                copying.step(PAGES_AT_ONCE)
+                yield Progress(to.name, copying.page_count - copying.remaining, copying.page_count)
+        # One file that needs no other beside it, also where nothing can be written.
+        new.pragma("journal_mode", "delete")
+
+
+def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
+    """Copy without free pages, and what was deleted from them. SQLite does that in one step."""
+    pages = old.pragma("page_count")
+    yield Progress(to.name, 0, pages)
+    old.execute("VACUUM INTO ?", (str(to.absolute()),))
+    yield Progress(to.name, pages, pages)
 
 
 def empty_folder(folder: Path, *but: str) -> None:

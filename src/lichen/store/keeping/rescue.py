@@ -34,6 +34,8 @@ from lichen.store.schema import immediate, open_for_writing
 
 PAGE_COUNT_AT = 28
 """Where the first page says how many pages there are (SQLite file format, 1.3)."""
+TABLE_PAGES = (b"\x05", b"\x0d")
+"""The first byte of an inner page and of a leaf of a table (SQLite file format, 1.6)."""
 
 
 class Rescued(msgspec.Struct):
@@ -234,14 +236,17 @@ def _format_names(db: apsw.Connection) -> dict[int, str]:
 def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
     """Open a log; where the first page is gone, a copy with the first page of a new log.
 
-    Every log is made by the same statements, so its tables begin at the same pages.
+    Every log is made by the same statements, so its tables begin at the same pages. Compacting
+    puts them in another order, which is the same in every compacted log.
     """
     db = open_for_looking(path)
     with suppress(*UNREADABLE):
         db.execute(f"SELECT {COLUMNS} FROM messages LIMIT 1").fetchall()  # noqa: S608 (fixed texts)
         return db
     db.close(True)
-    open_for_writing(scratch, LOG_SCHEMA).close()
+    with closing(open_for_writing(scratch, LOG_SCHEMA)) as empty:
+        if _is_compacted(path, empty):
+            empty.execute("VACUUM")
     page_bytes = LOG_SCHEMA.page_bytes
     first = bytearray(scratch.read_bytes()[:page_bytes])
     with path.open("rb") as damaged, scratch.open("wb") as mended:
@@ -255,3 +260,11 @@ def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
         mended.seek(0)
         mended.write(first)
     return open_for_looking(scratch)
+
+
+def _is_compacted(path: Path, empty: apsw.Connection) -> bool:
+    """Tell whether a table begins where a new log has its first index of messages."""
+    page = empty.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'messages_by_key'").get
+    with path.open("rb") as file:
+        file.seek((page - 1) * LOG_SCHEMA.page_bytes)
+        return file.read(1) in TABLE_PAGES

@@ -1,7 +1,7 @@
 """The log: every message as it came, in the order it was received, and the clock in memory.
 
-Messages are only ever appended, and each feed is a chain without gaps. Two validly signed messages
-of one feed with the same sequence are kept apart, as proof of a fork, and end that feed here.
+Messages are appended, or cut off the end of a feed: each feed is a chain without gaps. Two validly
+signed messages of one feed with the same sequence are kept apart, as proof of a fork, and end it.
 ``Log`` reads, from any thread; ``LogWriter`` belongs to the writer thread.
 """
 

@@ -205,6 +205,22 @@ class Log:
                 found.append((key, data))
         return found
 
+    def size(self, feed: FeedId, first: int, last: int) -> int:
+        """Return the bytes of messages ``first`` to ``last`` of a feed."""
+        with self._readers.lend() as db:
+            size: int = db.execute(
+                "SELECT ifnull(sum(length(data)), 0) FROM messages"
+                " WHERE feed_no = ? AND sequence BETWEEN ? AND ?",
+                (self._feed_nos.get(feed), first, last),
+            ).get
+        return size
+
+    def file_bytes(self) -> tuple[int, int]:
+        """Return the size of all pages of the log, and of its free ones."""
+        with self._readers.lend() as db:
+            page_bytes = db.pragma("page_size")
+            return db.pragma("page_count") * page_bytes, db.pragma("freelist_count") * page_bytes
+
     def since(self, received_no: int, limit: int) -> list[Stored]:
         """Return up to ``limit`` messages received after ``received_no``, oldest first."""
         where = "WHERE received_no > ? ORDER BY received_no LIMIT ?"

@@ -54,6 +54,8 @@ LOG_SCHEMA = Schema(
 
 NUMBERS_FREE = 1_000_000
 """Numbers that a log may have given to messages that it has no more, however short it is."""
+CUT_NO_MAX = 1_000_000_000
+"""The last number at a cut: with a higher one, a terabyte of messages has been in the log."""
 
 
 class LogWriter:
@@ -65,7 +67,8 @@ class LogWriter:
         self._db = db
         self._log = log
         self._states: dict[FeedId, FeedState] = {}
-        is_sound = is_possible(log.last_no, log.count())
+        cut_no = db.execute("SELECT value FROM meta WHERE name = 'last_no'").get or 0
+        is_sound = is_possible(log.last_no, log.count(), cut_no)
         if not is_sound or not all(is_feed_id(feed) for feed, _ in log._feeds.values()):
             raise StoreReadFailed(DAMAGED)
         newest = db.execute(
@@ -219,7 +222,7 @@ class LogWriter:
         return None if row is None else (row[0], msg_id_from_bytes(row[1]))
 
     def cut(self, feed: FeedId, sequence: int) -> None:
-        """Take away a feed's messages from one on, durably: a signature did not hold.
+        """Take away a feed's messages from one on, durably: they are invalid, or not wanted.
 
         With them goes the proof of a fork that follows: the feed may come again, up to there.
         """
@@ -312,12 +315,13 @@ class LogWriter:
         log._last_no = last_no
 
 
-def is_possible(last_no: int, messages: int) -> bool:
+def is_possible(last_no: int, messages: int, cut_no: int = 0) -> bool:
     """Tell whether the last number of so many messages is one: numbers are given one by one.
 
-    Only what an audit cuts off leaves a gap, which is little; whoever folds goes through gaps.
+    Only a cut leaves gaps, and it notes the last number, ``cut_no``: below that, any number of
+    messages may have been removed. Whoever folds goes through gaps, so there is a limit.
     """
-    return 0 <= last_no <= 10 * messages + NUMBERS_FREE
+    return 0 <= cut_no <= CUT_NO_MAX and 0 <= last_no <= cut_no + 10 * messages + NUMBERS_FREE
 
 
 def _fork_row(feed_nos: Mapping[FeedId, int], fork: ForkProof) -> tuple[int | bytes, ...]:

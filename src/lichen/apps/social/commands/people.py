@@ -8,8 +8,10 @@ from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, resolve
 from lichen.cli.publishing import dry_run_option, report_published
+from lichen.cli.removing import block_and_remove
 from lichen.cli.session import Session
 from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
 
 EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
 
@@ -33,18 +35,31 @@ async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None
     await _relate(session, "social.unfollow", who, is_dry_run, "")
 
 
-@command("block", examples=("lichen block @8UlX9W",), exits=EXITS)
+@command(
+    "block",
+    examples=("lichen block @8UlX9W", "lichen block @8UlX9W --private --remove"),
+    exits=EXITS,
+)
 @click.argument("who", metavar="ID")
 @dry_run_option
 @click.option("--private", is_flag=True, help=_("Encrypt the block: only you can read it."))
 @click.option("--reason", metavar="TEXT", help=_("Why; it is as public as the block."))
+@click.option(
+    "--remove",
+    is_flag=True,
+    help=_("Also delete their messages and files here, after listing what is affected."),
+)
+@click.option("--yes", is_flag=True, help=_("With --remove: do not ask."))
 async def block_command(
-    session: Session, who: str, is_dry_run: bool, **more: str | bool | None
+    session: Session, who: str, is_dry_run: bool, remove: bool, yes: bool, **more: JsonValue
 ) -> None:
     """Block a feed: you do not connect to its peer, and do not fetch or pass on its messages.
 
     Everybody can see whom you block, unless you add --private. To undo it, use unblock.
     """
+    if remove:
+        await block_and_remove(session, who, more, is_sure=yes, is_dry_run=is_dry_run)
+        return
     if any(more.values()):
         async with session.client() as client:
             asked = {**more, "id": await resolve(client, who, FEED), "dryRun": is_dry_run}

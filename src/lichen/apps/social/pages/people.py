@@ -80,6 +80,7 @@ async def show_profile(visit: Visit) -> Answer:
             **written,
             "is_replies": is_replies,
             "storage": used,
+            "is_limited": feed in store.storage.limit.feeds(),
             "is_hidden": feed in circle.hidden,
             "is_blocked_privately": profiles.is_blocked_privately(store, circle, feed),
             "is_first": before is None,

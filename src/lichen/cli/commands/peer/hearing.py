@@ -199,6 +199,7 @@ def _line_of(topic: str) -> str | None:
             "the feed of {name} is forked at message {sequence}; new messages are not accepted"
         ),
         "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
         "store-failed": _("messages could not be written: {reason}"),
         "store-works": _("messages can be written again"),
         "blob": _("fetched {blob}"),

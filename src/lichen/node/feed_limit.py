@@ -1,0 +1,180 @@
+"""The limit per feed: of a feed whose messages have reached it, no more is fetched.
+
+Nothing is deleted, and what is here is still passed on. Exempt are the own feed, followed people,
+members of groups, and whoever has a tie that says so. A feed is measured after it has grown, so
+messages that are already on their way are still stored.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from math import inf
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.gossip.further.events import FeedsKept
+from lichen.node.app import to_json
+from lichen.node.errors import ApiError
+from lichen.node.logs import log
+from lichen.node.ties import ties_of
+from lichen.store.errors import StoreError
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+SETTING = "feed_limit"
+STOPPED = "feeds_at_limit"
+"""The setting with which the next run stops these feeds before any peer connects."""
+BYTES_DEFAULT = 200_000_000
+"""Some 250,000 messages of the usual size: seventy a day for ten years."""
+BYTES_MIN, BYTES_MAX = 1_000_000, 10**13
+MESSAGE_BYTES_MAX = 3 * 8192
+"""8,192 UTF-16 units as UTF-8. A feed that cannot have reached the limit is not measured."""
+PAUSE_S = 0.05
+"""Between two looks while messages come in."""
+TIES_S = 5.0
+"""The shortest time for which it is remembered whether a tie exempts a feed."""
+REST_FACTOR = 20
+"""It is remembered so many times as long as asking the apps took."""
+
+
+class _Size(msgspec.Struct, frozen=True, array_like=True):
+    """The bytes of a feed up to a sequence."""
+
+    sequence: int = 0
+    size: int = 0
+
+
+class FeedLimit:
+    """Measures feeds, and tells the core which ones to stop."""
+
+    def __init__(self, service: "Service") -> None:
+        self._service = service
+        self._log = service.store.log
+        self._stopped: dict[FeedId, _Size] = {}
+        with suppress(msgspec.ValidationError):  # never set
+            saved = service.store.local.setting(STOPPED)
+            self._stopped = msgspec.convert(saved, dict[FeedId, _Size])
+        self._seen, self._cuts = self._log.clock(), self._log.cuts
+        self._sizes = {
+            feed: size
+            for feed, size in self._stopped.items()
+            if size.sequence == self._seen.get(feed)
+        }
+        self._large = set(self._stopped)
+        """The feeds at the limit, also those that are exempt by a tie."""
+        self._tied: dict[FeedId, tuple[bool, float]] = {}
+        self._lock = asyncio.Lock()
+        self._task: asyncio.Task[None] | None = None
+
+    @property
+    def bytes_max(self) -> int:
+        """Return the limit; 0 for none."""
+        chosen = self._service.store.local.setting(SETTING)
+        return chosen if isinstance(chosen, int) else BYTES_DEFAULT
+
+    def feeds(self) -> list[FeedId]:
+        """Return the feeds that the limit stops."""
+        return [feed for feed in self._stopped if self._is_subject(feed)]
+
+    async def change(self, bytes_max: object) -> None:
+        """Set the limit, or (0) none, and apply it to all feeds. Raises ApiError."""
+        if type(bytes_max) is not int or (bytes_max and not BYTES_MIN <= bytes_max <= BYTES_MAX):
+            raise ApiError("usage", N_("The limit is between 1 MB and 10 TB, or 0 for none."))
+        self._service.store.local.set_setting(SETTING, bytes_max)
+        await self.look(is_thorough=True)
+
+    async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
+        """Return the bytes of the messages of some feeds. Only what is new of each is read."""
+        if self._cuts != self._log.cuts:
+            self._cuts, self._sizes = self._log.cuts, {}
+        known = self._sizes
+        return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
+
+    async def look(self, *, is_thorough: bool = False) -> None:
+        """Apply the limit to the feeds that have grown; ``is_thorough``: anew to all."""
+        async with self._lock:
+            clock, bytes_max = self._log.clock(), self.bytes_max or inf
+            if is_thorough:
+                self._seen, self._tied = {}, {}
+            due = [
+                feed
+                for feed, count in clock.items()
+                if count * MESSAGE_BYTES_MAX >= bytes_max
+                and (count != self._seen.get(feed) or feed in self._large)
+                and self._is_subject(feed)
+            ]
+            sizes = await self.sizes(due) if due else {}
+            self._large = {feed for feed in due if sizes[feed] >= bytes_max}
+            large = sorted(self._large)
+            self._stop({
+                feed: self._sizes.get(feed, _Size())
+                for feed in large
+                if not await self._is_tied(feed)
+            })  # fmt: skip
+            self._seen = clock
+
+    async def start(self) -> None:
+        """Stop what was stopped in the last run and is not exempt by now, and watch the log."""
+        if self._stopped:
+            self._stop(self._stopped)
+            await self._look_safely()
+        self._task = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Stop watching, after a look at what came last."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+            await self._look_safely()
+
+    async def _watch(self) -> None:
+        while True:
+            grown = self._service.hub.growth()
+            await self._look_safely()
+            await asyncio.sleep(PAUSE_S)
+            with suppress(TimeoutError):  # a tie can begin or end without a message
+                async with asyncio.timeout(TIES_S if self._large else None):
+                    await grown.wait()
+
+    async def _look_safely(self) -> None:
+        try:
+            await self.look()
+        except (StoreError, ApiError) as error:
+            log.warning("feed-limit", reason=str(error))
+
+    def _size(self, feed: FeedId, known: dict[FeedId, _Size]) -> int:
+        size, last = known.get(feed, _Size()), self._log.received(feed)
+        if size.sequence < last:
+            more = self._log.size(feed, size.sequence + 1, last)
+            size = known[feed] = _Size(last, size.size + more)
+        return size.size
+
+    def _is_subject(self, feed: FeedId) -> bool:
+        """Tell whether the limit concerns a feed, unless a tie exempts it."""
+        brain, own = self._service.shell.brain, self._service.keyring.id
+        is_chosen = feed == own or brain.graph.value(own, feed) in (FOLLOW, BLOCK)
+        return not (is_chosen or brain.is_member(feed))
+
+    async def _is_tied(self, feed: FeedId) -> bool:
+        is_tied, until = self._tied.get(feed, (False, -inf))
+        if (began := time.monotonic()) >= until:
+            ties = await ties_of(self._service, feed)
+            is_tied, now = any(tie.is_exempt for tie in ties), time.monotonic()
+            self._tied[feed] = is_tied, now + max(TIES_S, REST_FACTOR * (now - began))
+        return is_tied
+
+    def _stop(self, feeds: dict[FeedId, _Size]) -> None:
+        service, before = self._service, self._stopped
+        self._stopped = feeds
+        if feeds or before:  # also if it is the same: a failed audit ends a pause
+            service.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
+        if feeds != before:
+            service.store.local.set_setting(STOPPED, to_json(feeds) or None)
+        for feed in feeds.keys() - before.keys():
+            service.hub.tell("limited", feed=feed)
