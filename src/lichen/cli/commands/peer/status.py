@@ -9,6 +9,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import progress_words
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
+from lichen.cli.pause import pause_words
 from lichen.cli.session import (
     Session,
     count_member,
@@ -19,6 +20,7 @@ from lichen.cli.session import (
     with_counts,
 )
 from lichen.cli.terminal import text_width
+from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -98,7 +100,9 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     if damage:
         words = _("damaged: {reason}. Repair it with: lichen fsck --heal")
         rows.append((_("disk"), words.format(reason=WORDS.tell(phrase_of(damage)))))
-    if member(answer, "isGuarded"):
+    if pause := pause_words(answer):
+        rows.append((_("publishing"), " ".join(pause)))
+    elif member(answer, "isGuarded"):
         rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
     if forked := list_member(answer, "forkedFeeds"):
         rows.append(
@@ -233,6 +237,9 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
     findings = list_member(answer)
     for finding in findings:
         show(_told(finding))
+    for fault in broken_commands():
+        remedy = _("Update the app, or tell its author.")
+        show({"check": "apps", "verdict": "warn", "words": fault, "remedy": remedy})
     if any(text_member(finding, "verdict") == "fail" for finding in findings):
         return Exit.FAILED
     return Exit.DONE
