@@ -1,0 +1,92 @@
+"""What a call or a form says when the disk refuses a local change is what happens."""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import apsw
+import pytest
+
+from lichen.node.errors import ApiError
+from lichen.store import local
+
+NOT_SAVED = "in effect, but not saved: disk full"
+
+
+@contextmanager
+def full_disk() -> Iterator[None]:
+    def refuse(_db: object) -> None:
+        raise apsw.FullError
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(local, "immediate", refuse)
+        patch.setattr(local, "durable", refuse)
+        yield
+
+
+def test_a_change_that_waits_for_room_says_so(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, facts = writer(1).id, house.service.store.local
+        await house.call("lichen.createToken", {"name": "old"})
+        calls = [
+            *[("mirror.add", {"ids": [anna]})] * 2,
+            ("mirror.quota", {"feeds": 7}),
+            ("lichen.setHops", 1),
+            ("lichen.feedLimit", 0),
+            ("lichen.revokeToken", {"name": "old"}),
+        ]
+        forms = {
+            "/mirror": {"act": "remove", "who": anna},
+            "/settings": {"language": "en"},
+            "/draft": {"text": "begun"},
+        }
+        with full_disk():
+            for name, options in calls:
+                with pytest.raises(ApiError, match=NOT_SAVED) as caught:
+                    await house.call(name, options)
+                assert caught.value.slug == "limit"
+            for path, fields in forms.items():
+                answer = await house.post(path, fields)
+                assert (answer.is_error, NOT_SAVED in answer.text) == (True, True), path
+            assert (await house.call("mirror.quota"))["quota"]["feeds"] == 7, "reading goes on"
+        await asyncio.wrap_future(facts.save_again())
+        assert facts._db.execute("SELECT value FROM settings WHERE name = 'hops'").get == "1"
+        assert await house.call("lichen.tokens") == []
+
+    visit(scene)
+
+
+def test_what_was_published_is_no_failure(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        with full_disk():
+            answer = await house.post("/write", {"text": "Hello", "act": "publish"})
+        assert (answer.status_code, len(house.own_messages())) == (303, 1)
+
+    visit(scene)
+
+
+def test_a_secret_that_nobody_got_does_not_appear_later(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        links = house.service.friend_links
+        with full_disk():
+            with pytest.raises(ApiError, match="Nothing was written") as caught:
+                await house.call("lichen.createToken", {"name": "reader"})
+            with pytest.raises(ApiError, match="Nothing was written"):
+                await links.add(bytes(32), "a link", "", 1)
+        await asyncio.wrap_future(house.service.store.local.save_again())
+        assert caught.value.hint == "Free up disk space, then try again."
+        assert (await house.call("lichen.tokens"), links.given) == ([], {})
+
+    visit(scene)
+
+
+def test_without_a_running_peer_nothing_waits(open_calls: Any) -> None:
+    async def scene() -> None:
+        async with open_calls() as client:
+            with full_disk(), pytest.raises(ApiError, match="Nothing was written"):
+                await client.call("lichen.setHops", 1)
+        async with open_calls() as client:
+            assert await client.call("lichen.setHops") == 2
+
+    asyncio.run(scene())
