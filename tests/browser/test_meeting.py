@@ -32,6 +32,7 @@ def test_from_no_room_to_friends(
         expect(page.get_by_role("alert")).to_contain_text("expired")
         page.get_by_label("Invite or peer address").fill(f"Here: {room.invite()} Have fun")
         page.keyboard.press("Enter")
+        expect(page.get_by_text("You have joined the room")).to_be_visible()
         page.get_by_label("Your name in the link").fill("<b>Host")
         page.get_by_label("Note for your friend").fill(NOTE)
         page.get_by_role("button", name="Make a link").click()
@@ -68,3 +69,25 @@ def test_from_no_room_to_friends(
         look_through(page)
         page.get_by_role("button", name="Leave this room").click()
         expect(page.get_by_role("link", name="Find a room")).to_be_visible()
+
+
+def test_a_room_joined_on_welcome_is_confirmed_and_shown(
+    make_web_peer: MakeWebPeer,
+    open_window: OpenWindow,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    with LichenRoom(tmp_path) as room:
+        monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+        monkeypatch.setenv("SSL_CERT_FILE", str(room.authority))
+        window = open_window(make_web_peer(), java_script_enabled=False)
+        page = window.page
+        window.go("/welcome")
+        page.get_by_label("Invite or peer address").fill(room.invite())
+        page.keyboard.press("Enter")
+        expect(page.get_by_text("You have joined the room")).to_be_visible()
+        expect(page.locator("#nearby").get_by_role("link", name="See who is there")).to_be_visible()
+        window.go("/network")
+        expect(page.get_by_role("heading", name="Connected to one room")).to_be_visible()
+        expect(page.get_by_text("You are in a room.")).to_be_visible()
+        expect(page.get_by_text("You are on your own")).to_have_count(0)

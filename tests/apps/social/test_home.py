@@ -35,7 +35,7 @@ def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> Non
         subscription = {"type": "channel", "channel": "bread", "subscribed": True}
         assert house.own_messages()[1:] == [subscription]
         for show, keys, said in (
-            ("all", [tagged, party], "Whom to follow"),
+            ("all", [tagged, near, party], "Whom to follow"),
             ("following", [party], "You follow the author"),
             ("nearby", [near], "The author is followed by"),
             ("channels", [tagged], "You subscribe to"),
@@ -48,7 +48,7 @@ def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> Non
         assert "Oven party" in (await house.get(f"/people/{segment_of(anna.id)}")).text
         assert (await house.post("/channels", {"channel": "#"})).status_code == 400
         await house.post("/channels?channel=bread", {"subscribed": ""})
-        assert await threads_of(house) == [party]
+        assert await threads_of(house) == [near, party]
 
     visit(scene)
 

@@ -11,10 +11,13 @@ from urllib.parse import parse_qs, quote
 import pytest
 
 from lichen.apps.social.pages import finding
+from lichen.apps.social.search.asking import Asked
+from lichen.apps.social.search.service import answer_question
 from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.store.views.cursors import ViewProgress
+from lichen.web.data.onlooker import PublicOnlooker
 from lichen.web.framing import folding_state
 from lichen.words import words_for
 
@@ -201,6 +204,41 @@ def test_what_cannot_be_answered_is_said(visit: Visit) -> None:
         assert "Private messages" in await page_of(house, "stone is:private")
         for query in ("author:", "a*", '"', "OR", "*", "-", "x " * 90, "type:<b>", "after:2025-99"):
             await page_of(house, query)
+
+    visit(scene)
+
+
+def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        await house.call("publish", {"type": "post", "text": "marzipan pig", "recps": [house.own]})
+        await house.call("publish", {"type": "post", "text": "rye"})
+        page = await page_of(house, "marzipan")
+        assert "No message that you have" not in page
+        assert "There are results in your private messages." in page
+        assert "pig" not in page
+        link = re.search(r'href="([^"]*)">(?:<svg.*?</svg>)?Show private results', page)
+        assert link is not None
+        assert " pig" in (await house.get(link[1])).text
+        assert "None of your private messages" in await page_of(house, "rye is:private")
+        for query, has_private in (("marzipan", True), ("rye", False), ("marzipan -pig", False)):
+            answer = await house.call("social.search", {"query": query})
+            assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
+
+        app = next(each for each in house.service.apps if each.name == "social")
+        seen = await answer_question(PublicOnlooker(house.service, app), "marzipan")
+        assert isinstance(seen, Asked)
+        assert seen.has_private is None, "a token for public data learns nothing"
+
+    visit(scene)
+
+
+def test_a_word_of_a_hidden_message_is_not_said_to_be_nowhere(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        anna.write(type="post", text="marzipan")
+        await house.receive(anna)
+        await house.call("social.block", anna.id)
+        assert "unless it is hidden" in await page_of(house, "marzipan")
 
     visit(scene)
 

@@ -6,7 +6,7 @@ would be published.
 """
 
 import math
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Mapping
 
 from lichen.apps.social import content as social
 from lichen.apps.social.fields import profile_fields, profile_name
@@ -15,9 +15,10 @@ from lichen.apps.social.publishing import Options, Published, acting, folded, pu
 from lichen.apps.social.reading import threads
 from lichen.apps.social.reading.entries import Gap
 from lichen.apps.social.reading.reactions import own_vote
+from lichen.apps.social.reading.subjects import later_title
 from lichen.apps.social.revising.service import REVISING_METHODS
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
-from lichen.feed.canonical import JsonValue
+from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
 from lichen.node.app import Call, Encoded, Method, answer, source, to_json
@@ -42,6 +43,7 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
     A message that is referred to but not here is ``{"key", "isMissing": true}``. What blocked
     feeds wrote is left out; other hidden messages are ``{"key", "hidden": cause}``.
     ``{id, hidden: true}`` gives all. ``looksLike``: for whom the author can be mistaken.
+    ``title``: what its author has called the root in a later message, as for a gathering.
     """
     key = _ref_argument(call, is_msg_id, N_("message"))
     await folded(call.peer)
@@ -56,10 +58,17 @@ async def thread(call: Call) -> AsyncIterator[JsonValue | Encoded]:
         if isinstance(item, Gap):
             yield {"key": item.key, "isMissing": True}
         elif not (why := circle.cause_of(item.feed, item.content)) or call.options().get("hidden"):
-            data, twin = encode_for_program(store.log, item.stored), seen[item.feed].looks_like
-            yield Encoded(data[:-1] + f',"looksLike":"{twin}"}}'.encode() if twin else data)
+            title = item.key == root and later_title(store, item)
+            added = {"looksLike": seen[item.feed].looks_like, "title": title}
+            yield _with_members(encode_for_program(store.log, item.stored), added)
         elif item.feed not in circle.blocks:
             yield {"key": item.key, "hidden": to_json(why)}
+
+
+def _with_members(data: bytes, members: Mapping[str, JsonValue]) -> Encoded:
+    """Return an encoded object with those of some members that are not empty."""
+    added = (f',"{key}":{encode_compact(value)}' for key, value in members.items() if value)
+    return Encoded(data[:-1] + "".join(added).encode() + b"}")
 
 
 async def name(call: Call) -> JsonValue:

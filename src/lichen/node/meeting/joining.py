@@ -1,5 +1,6 @@
 """Using whatever a person was given: one function for each kind in ``feed.invites``."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -37,6 +38,14 @@ class Joined(msgspec.Struct, frozen=True):
     kind: str
     peer: FeedId
     name: str = ""
+
+
+def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
+    """Return the invite that was just used, by the query of a page and the names of rooms."""
+    kind, peer = query.get("joined", ""), query.get("peer")
+    if kind not in KINDS or not is_feed_id(peer):
+        return None
+    return Joined(kind, peer, rooms.get(peer, ""))
 
 
 def outcome(kind: str, name: str) -> str:

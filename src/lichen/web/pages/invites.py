@@ -50,9 +50,9 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
                 if page.retry_invite and page.path == back_of(visit):
                     return await page.retry_invite(visit.for_app(app.name), text, fault)
         return Shown("web/join.html", data | {"fault": fault}, 400)
-    if isinstance(invite, invites.PeerAddress) or back_of(visit) != "/network":
+    if isinstance(invite, invites.PeerAddress) and joined.kind != "room":
         return Moved(back_of(visit))
-    return Moved("/network?" + urlencode({"joined": joined.kind, "peer": joined.peer}))
+    return Moved(f"{back_of(visit)}?{urlencode({'joined': joined.kind, 'peer': joined.peer})}")
 
 
 async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
@@ -82,12 +82,16 @@ async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answe
     """Show the form for a friend link, or first that there is no place to meet."""
     service = visit.service
     suggested = await inviting.friends_aliases(service)
+    joined = joining.joined_in(visit.query, dict(visit.peer.standing().rooms))
+    named = [each.peer for each in (*suggested, joined) if each]
     data = {
+        "joined": joined,
+        "outcome": joining.outcome,
         "rooms": inviting.best_rooms(service),
         "is_public": bool(inviting.own_addresses(service, is_local=False)),
         "is_local": bool(inviting.own_addresses(service, is_local=True)),
         "suggested": suggested,
-        "faces": await visit.peer.faces(each.peer for each in suggested),
+        "faces": await visit.peer.faces(named),
         "typed": dict(visit.form),
         "fault": fault,
     }

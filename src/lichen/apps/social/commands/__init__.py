@@ -25,7 +25,7 @@ COMMANDS = Commands(
         },
     },
     lines=dict.fromkeys(
-        ("post", "contact", "about", "vote", "edit", "drop-content-request"), "lines"
+        ("post", "contact", "about", "vote", "channel", "edit", "drop-content-request"), "lines"
     ),
     first=("post",),
 )

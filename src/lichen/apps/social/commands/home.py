@@ -38,7 +38,7 @@ before_option = click.option(
 @before_option
 @since_option
 async def home_command(session: Session, since: Since, **options: JsonValue) -> None:
-    """Show the threads of the people you follow and of your channels, each with its reason."""
+    """Show the threads of people you follow, friends of friends and your channels, and why."""
     out, options["since"] = session.out, since.ms
     async with session.client() as client:
         answer, names = await client.call("social.home", options), Names(client)

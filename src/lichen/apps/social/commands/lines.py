@@ -57,6 +57,15 @@ def vote_line(content: Content, _author: str, _names: Naming) -> str:
     return words.format(message=short_id(vote.link))
 
 
+def channel_line(content: Content, _author: str, _names: Naming) -> str:
+    """Tell which channel somebody subscribes to."""
+    channel, is_subscribed = content.get("channel"), content.get("subscribed")
+    if not isinstance(channel, str) or not isinstance(is_subscribed, bool):
+        return ""
+    words = _("subscribes to {channel}") if is_subscribed else _("unsubscribes from {channel}")
+    return words.format(channel="#" + clean_line(channel.lstrip("#"), 30))
+
+
 def edit_line(content: Content, _author: str, _names: Naming) -> str:
     """Tell which post somebody edits. The text is shown at that post, if the edit is valid."""
     key = original_of(content)

@@ -101,7 +101,7 @@ def _say_what_else(out: Output, answer: JsonValue) -> None:
     after = text_member(answer, "after")
     if after:
         out.words(_("For more, add: --after {cursor}").format(cursor=after))
-    elif not _list(answer, "found"):
+    elif not _list(answer, "found") and not member(answer, "hasPrivate"):
         out.words(_("No results."))
 
 

@@ -42,5 +42,8 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
                 gap = _("··· hidden; --hidden shows it.") + " " + await cause_line(why, names)
                 session.out.value(item, INDENT + gap + "\n")
             else:
+                content = member(item, "value", "content")
+                if member(item, "title") and isinstance(content, dict) and not session.out.is_json:
+                    content["title"] = member(item, "title")
                 await show_messages(session.out, names, [item])
         await tell_missing(session.out, client)

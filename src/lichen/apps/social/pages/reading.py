@@ -30,7 +30,7 @@ UNCHECKED_ASKED_MAX = 300
 
 
 async def show_home(visit: Visit) -> Answer:
-    """Show the threads of the people I follow and of my channels, newest activity first."""
+    """Show the threads of the people near me and of my channels, newest activity first."""
     store, own = visit.peer, viewer_of(visit)
     if not store.note(WELCOMED) and not store.log.received(own):
         return Moved("/welcome")
@@ -252,6 +252,8 @@ async def show_message(visit: Visit) -> Answer:
             "stored": stored,
             "cause": cause,
             "text": text.encode("utf-8", "backslashreplace").decode(),
-            "faces": await visit.peer.faces([stored.feed, *(cause.named if cause else ())]),
+            "faces": await visit.peer.faces(
+                [*cards.named_in(entry), *(cause.named if cause else ())]
+            ),
         },
     )

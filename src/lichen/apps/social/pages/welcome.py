@@ -13,6 +13,7 @@ from lichen.apps.social.service import set_name
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
+from lichen.node.meeting.joining import joined_in, outcome
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.circle import circle_of
 from lichen.people.faces import Face
@@ -40,6 +41,8 @@ class Steps(msgspec.Struct, frozen=True):
     has_met: bool = False
     """Somebody is or was connected, or messages of others have come in a file."""
     has_proxy: bool = False
+    rooms: tuple[tuple[FeedId, str], ...] = ()
+    """The joined rooms, each with its name."""
 
 
 async def show_welcome(visit: Visit) -> Answer:
@@ -57,17 +60,20 @@ async def _show(visit: Visit, fault: ApiError | None = None, address: str | None
     steps = await read_steps(visit)
     draft = drafts.find_draft(visit, viewer_of(visit))
     faces = await _faces_of(visit, steps)
+    joined = joined_in(visit.query, dict(steps.rooms))
     return Shown(
         "social/welcome.html",
         {
             "steps": steps,
             "version": _version_of(steps, faces),
             "fault": fault,
+            "joined": joined,
+            "outcome": outcome,
             "bad_address": address,
             "shown_follows": steps.follows[:FACES_MAX],
             "typed": dict(visit.form) or (draft.fields if draft else {}),
             "own": viewer_of(visit),
-            "faces": faces,
+            "faces": faces | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.standing().addresses,
         },
         400 if fault else 200,
@@ -92,6 +98,7 @@ async def read_steps(visit: Visit) -> Steps:
         is_guarded=standing.is_guarded and not standing.is_paused,
         has_met=bool(near) or standing.has_met or peer.log.count() > peer.log.received(own),
         has_proxy=standing.has_proxy,
+        rooms=standing.rooms,
     )
 
 

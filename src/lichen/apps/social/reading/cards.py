@@ -12,6 +12,7 @@ import msgspec
 from lichen.apps.social.reading.entries import Entry, Gap, order_of, read_entry
 from lichen.apps.social.reading.hidden import causes_of, named_by
 from lichen.apps.social.reading.reasons import Reason as Reason  # noqa: PLC0414 (released here)
+from lichen.apps.social.reading.subjects import person_in, titled
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
@@ -204,7 +205,7 @@ def _card(
         replies = _count_replies(store, sketch)
     return Card(
         thread=thread,
-        root=read_entry(root) if isinstance(root, Stored) else Gap(root),
+        root=titled(store, read_entry(root)) if isinstance(root, Stored) else Gap(root),
         reason=why(circle, sketch),
         replies=_last_replies({each.key: each for each in last if each.key not in worded}),
         reply_count=replies - hidden,
@@ -277,8 +278,10 @@ def people_of(timeline: Timeline) -> frozenset[FeedId]:
 
 
 def named_in(entry: Entry) -> Iterator[FeedId]:
-    """Yield the feeds that an entry names: its author, and whom it mentions."""
+    """Yield the feeds that an entry names: its author, whom it is about, and whom it mentions."""
     yield entry.feed
+    if person := person_in(entry):
+        yield person
     for mention in entry.mentions:
         if mention.link.startswith("@"):
             yield FeedId(mention.link)

@@ -7,7 +7,7 @@ from lichen.words import Words
 
 ALL, FOLLOWING, NEARBY, CHANNELS = "all", "following", "nearby", "channels"
 FILTERS = (ALL, FOLLOWING, NEARBY, CHANNELS)
-"""What Home can show. ``all`` is ``following`` and ``channels``; ``nearby``: friends of friends."""
+"""What Home can show. ``all`` is the other three together; ``nearby``: friends of friends."""
 
 
 class Reason(msgspec.Struct, frozen=True):

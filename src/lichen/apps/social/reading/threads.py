@@ -8,6 +8,7 @@ import msgspec
 from lichen.apps.social.content import Place
 from lichen.apps.social.reading.entries import Entry, Gap, Hidden, Item, read_entry
 from lichen.apps.social.reading.hidden import causes_of, fold_hidden
+from lichen.apps.social.reading.subjects import titled
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
@@ -105,6 +106,7 @@ def open_thread(
     limit = max(1, min(limit, WINDOW_MAX))
     circle = circle.showing_all() if shows_hidden else circle
     thread, root = _root_of(store, key, is_side=is_side)
+    root = root and titled(store, root)
     replies, hidden_count, reply_count = _read_replies(store, thread, circle.hidden)
     ordered = _in_order([*replies, root] if root else replies)
     hidden = causes_of(circle, ordered)

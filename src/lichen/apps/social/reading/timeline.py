@@ -1,10 +1,10 @@
 """Timelines: threads as cards, a page of them at a time, for one viewer.
 
-A home page is made of the threads in which the viewer, or somebody the viewer follows, posted. A
-thread stands where its newest such post stands, so a stranger's reply does not lift it, and it is
-on one page only: a page takes a thread if nothing that lifts it came after the page's start. Side
-threads are threads of their own here. A channel's page is the same with the posts in that channel,
-a profile's page has the threads that somebody began.
+A home page is made of the threads in which the viewer, a followed person or a friend of friends
+posted. A thread stands where its newest such post stands, so a stranger's reply does not lift it,
+and it is on one page only: a page takes a thread if nothing that lifts it came after the page's
+start. Side threads are threads of their own here. A channel's page is the same with the posts in
+that channel, a profile's page has the threads that somebody began.
 
 Posts in subscribed channels lift a thread on Home, too. Messages of the types that apps ask for
 (``Kind.on_home``) begin a thread as posts do.
@@ -17,7 +17,7 @@ from weakref import WeakKeyDictionary
 from lichen.apps.social.reading.cards import Sketch, Timeline, make_page, muted_among
 from lichen.apps.social.reading.channels import subscriptions_of
 from lichen.apps.social.reading.lifting import Lifters, threads_begun, threads_lifted
-from lichen.apps.social.reading.reasons import ALL, CHANNELS, NEARBY, Reason
+from lichen.apps.social.reading.reasons import ALL, CHANNELS, FOLLOWING, NEARBY, Reason
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
 from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
@@ -113,10 +113,10 @@ def suggested(store: Records, circle: Circle) -> list[Suggestion]:
 
 def _lifters(store: Records, circle: Circle, show: str) -> Lifters:
     feeds: frozenset[int] = frozenset()
-    if show == NEARBY:
+    if show in {ALL, NEARBY}:
         feeds = _nearby_marks(store, circle)
-    elif show != CHANNELS:
-        feeds = circle.mine_marks.difference(map(feed_mark, circle.follows & circle.hidden))
+    if show in {ALL, FOLLOWING}:
+        feeds |= circle.mine_marks.difference(map(feed_mark, circle.follows & circle.hidden))
     channels = subscriptions_of(store, circle.viewer) if show in {ALL, CHANNELS} else ()
     return Lifters(feeds, channels, circle.hidden_marked)
 

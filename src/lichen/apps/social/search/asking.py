@@ -14,9 +14,11 @@ from lichen.apps.social.search.reading import (
     WINDOW,
     Answer,
     answer_query,
+    find,
     parse_cursor,
 )
 from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
 from lichen.node.private import PrivateMessages
 from lichen.people.circle import Circle, circle_of
 from lichen.store.records import Records
@@ -33,6 +35,8 @@ class Asked(msgspec.Struct, frozen=True):
     people: Mapping[str, tuple[FeedId, ...]]
     answer: Answer
     notes: tuple[Phrase, ...]
+    has_private: bool | None = None
+    """Whether a private message fits a question about public ones; None if that is not known."""
 
 
 def ask(
@@ -49,7 +53,8 @@ def ask(
     """Answer a question as it was typed. Days are those of this machine's zone.
 
     ``after``: where a page goes on, as the answer before said; another text begins anew.
-    ``private``: where ``is:private`` looks; without it that finds nothing.
+    ``private``: where ``is:private`` looks; without it that finds nothing. The first page of
+    another question says whether something fits there, too.
     """
     now = dt.datetime.fromtimestamp(now_s)  # noqa: DTZ006 (the reader's day, summer time and all)
     query = parse_query(text, now)
@@ -57,8 +62,10 @@ def ask(
         return query
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
     circle = circle_of(store, viewer)
-    if query.is_private:  # mutes and the blocks of others hide public messages only
-        circle = Circle(viewer, circle.follows, circle.blocks)
+    # Mutes and the blocks of others hide public messages only.
+    private_circle = Circle(viewer, circle.follows, circle.blocks)
+    if query.is_private:
+        circle = private_circle
     elif shows_hidden:
         circle = circle.showing_all()
     answer = answer_query(
@@ -71,7 +78,34 @@ def ask(
         circle=circle,
         index=private_index(private) if private and query.is_private else None,
     )
-    return Asked(query, people, answer, tuple(_notes(query, people, answer, circle)))
+    notes = [*_notes(query, people, answer, circle)]
+    if query.is_private or query.is_empty or after:
+        return Asked(query, people, answer, tuple(notes))
+    has_private = _fits_private(store, query, people, private_circle, private) if private else None
+    if has_private:
+        notes.append(N_("There are results in your private messages. Add is:private to see them."))
+    elif has_private is None and private and not answer.found:
+        notes.append(N_("Private messages were not searched. Add is:private to search them."))
+    return Asked(query, people, answer, tuple(notes), has_private)
+
+
+def _fits_private(
+    store: Records,
+    query: Query,
+    people: Mapping[str, tuple[FeedId, ...]],
+    circle: Circle,
+    private: PrivateMessages,
+) -> bool | None:
+    """Tell whether a private message fits; None if they are not all indexed, or cannot be read."""
+    try:
+        index = private_index(private)
+    except ApiError:
+        return None
+    asked = msgspec.structs.replace(query, is_private=True)
+    matched = find(store, asked, people, circle, limit=1, index=index)
+    if matched.entries:
+        return True
+    return None if matched.after or index.views.behind(index.view.name) else False
 
 
 def asks_for_private(text: str) -> bool:

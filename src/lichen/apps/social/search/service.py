@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from contextlib import suppress
 
 from lichen.apps.social.search.asking import Asked, ask, asks_for_private
 from lichen.apps.social.search.query import Complaint
@@ -18,6 +19,8 @@ from lichen.words import N_
 
 FOLD_S_MAX = 1.0
 """After so long an answer is given from what is in the index, and says what is not."""
+PRIVATE_S_MAX = 0.5
+"""How long a question about public messages waits for the index of private ones."""
 VIEWS = (SearchView.name, NamesView.name, "contacts")
 
 
@@ -34,6 +37,9 @@ async def answer_question(
     await peer.folded_all(FOLD_S_MAX)
     if asks_for_private(text):
         await peer.private.folded(PrivateSearchView.name)
+    else:
+        with suppress(ApiError, TimeoutError):  # the answer says that they were not searched
+            await asyncio.wait_for(peer.private.folded(PrivateSearchView.name), PRIVATE_S_MAX)
     return await asyncio.to_thread(
         ask,
         peer,
@@ -51,8 +57,8 @@ async def search(call: Call) -> JsonValue:
     """Answer ``{query, limit, after}``: what fits, newest first, and where the next page begins.
 
     ``{found: [{message, excerpt: {text, marks}, care, thread, threadTitle}], after, count,
-    isCountWhole, folded, total, people, notes}``; marks are pairs of places in the text, counted in
-    code points. A question that cannot be answered is refused with what to mend.
+    isCountWhole, folded, total, people, notes, hasPrivate}``; marks are pairs of places in the
+    text, counted in code points. A question that cannot be answered is refused with what to mend.
     """
     options = call.options()
     text, limit = options.get("query"), options.get("limit", LIMIT_DEFAULT)
@@ -84,6 +90,7 @@ def _encode(messages: Log, asked: Asked) -> JsonValue:
         "folded": asked.answer.folded,
         "total": asked.answer.total,
         "people": {typed: list(feeds) for typed, feeds in asked.people.items()},
+        "hasPrivate": asked.has_private,
         "notes": [to_json(note.to_json()) for note in asked.notes],
     }
 

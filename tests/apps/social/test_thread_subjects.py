@@ -1,0 +1,103 @@
+"""A thread says what was answered, whatever the type of its root."""
+
+import re
+from collections.abc import Awaitable, Callable
+from html import unescape
+from typing import Any
+
+from structlog.testing import capture_logs
+
+from lichen.node.paths import segment_of
+
+Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
+
+
+def text_in(page: str, tag: str) -> str:
+    found = re.search(rf"<{tag}\b[^>]*>(.*?)</{tag}>", page, re.DOTALL)
+    assert found is not None
+    return unescape(found[1]).replace("\u2068", "").replace("\u2069", "")
+
+
+async def thread_page(house: Any, root: str) -> str:
+    answer = await house.get(f"/thread/{segment_of(root)}?answer={segment_of(root)}")
+    assert answer.status_code == 200
+    return str(answer.text)
+
+
+def test_heading_and_quote_say_what_the_root_is(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        named = anna.write(type="about", about=anna.id, name="Anna")
+        bert.write(type="about", about=bert.id, name="<b>Bert")
+        short = f"{named[:8]}…"
+        contents: dict[str, dict[str, Any]] = {
+            "Anna followed <b>Bert": {"type": "contact", "contact": bert.id, "following": True},
+            "Anna blocked <b>Bert": {"type": "contact", "contact": bert.id, "blocking": True},
+            "Anna stopped following or blocking <b>Bert": {"type": "contact", "contact": bert.id},
+            "Anna changed their profile": {"type": "about", "about": anna.id, "description": "Hi"},
+            f"Anna reacted to {short}": {"type": "vote", "vote": {"link": named, "value": 1}},
+            "Anna subscribed to #rye": {"type": "channel", "channel": "rye", "subscribed": True},
+            "Anna announced the pub a.example": {"type": "pub", "address": {"host": "a.example"}},
+            "Anna chose the alias an in a room": {"type": "room/alias", "alias": "an"},
+            "Gathering": {"type": "gathering"},
+            "Best flour?": {"type": "poll", "title": "Best flour?"},
+            "A message of the type “chess_invite”": {"type": "chess_invite"},
+        }
+        roots = {said: anna.write(content) for said, content in contents.items()}
+        await house.receive(anna, bert)
+        for said, root in {**roots, "Anna chose the name Anna": named}.items():
+            page = await thread_page(house, root)
+            assert (text_in(page, "h1"), text_in(page, "blockquote")) == (said, said)
+            assert "<b>Bert" not in page
+
+    visit(scene)
+
+
+def test_a_card_names_whom_a_follow_is_about(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        bert.write(type="about", about=bert.id, name="Bert")
+        root = anna.write(type="contact", contact=bert.id, following=False)
+        await house.receive(anna, bert)
+        await house.call("social.post", {"text": "Why?", "root": root})
+        assert f'blocking <a class="name" href="/people/{segment_of(bert.id)}"><bdi>Bert' in (
+            (await house.get("/")).text
+        )
+
+    visit(scene)
+
+
+def test_a_gathering_has_the_title_that_its_host_gave_last(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert = writer(1), writer(2)
+        root = anna.write(type="gathering")
+        anna.write(type="about", about=root, title="Oven party")
+        anna.write(type="about", about=root, title="Oven supper")
+        anna.write(type="about", about=root, location="Yard")
+        bert.write(type="about", about=root, title="Cancelled")
+        await house.receive(anna, bert)
+        await house.call("social.post", {"text": "I bring rye", "root": root})
+        assert text_in(await thread_page(house, root), "h1") == "Oven supper"
+        assert ">Oven supper</a>" in (await house.get("/")).text
+
+    visit(scene)
+
+
+def test_a_malformed_root_is_shown_by_its_type(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        members = ("contact", "about", "vote", "channel", "address", "alias", "name", "attendee")
+        roots = [
+            anna.write({"type": kind, **dict.fromkeys(members, value)})
+            for kind in ("contact", "about", "vote", "channel", "pub", "room/alias")
+            for value in (None, [1], {"link": 1, "host": []}, {"link": "@<i>"}, "@<i>")
+        ]
+        await house.receive(anna)
+        with capture_logs() as told:
+            for root in roots:
+                page = await thread_page(house, root)
+                assert text_in(page, "h1")
+                assert "<i>" not in page
+        assert not told
+
+    visit(scene)
