@@ -277,6 +277,8 @@ class App(msgspec.Struct, frozen=True):
     """Ask for further data during ``lichen sync``, which goes on until the answer repeats."""
     ties: Callable[[Peer, FeedId], Sequence[Tie]] | None = None
     """Give what the owner shares with somebody, also after a block. It is called in a thread."""
+    open_in_group: Callable[[Peer, str], Awaitable[Sequence[Phrase]]] | None = None
+    """Give a sentence for each thing that the owner has not settled in a group, before leaving."""
 
     def is_private(self, page: Page) -> bool:
         """Tell whether a page may show private text, so that no browser may keep it."""

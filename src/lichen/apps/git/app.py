@@ -31,4 +31,5 @@ APP = App(
     places=BROWSING.places,
     kinds=(*ISSUES.kinds, *BROWSING.kinds),
     work=keeping_repos,
+    ties=later("lichen.apps.git.ties:ties_with"),
 )

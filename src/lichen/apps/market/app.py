@@ -38,6 +38,7 @@ APP = App(
     # Named one by one, so that a public token still reads the twins of offers.
     private_pages=later(lambda: tuple(page.path for part in PARTS for page in part.pages)),
     private_path=_private_path,
+    ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, *(watch for part in PARTS for watch in part.watches))),
     places=(Place("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
     kinds=tuple(kind for part in PARTS for kind in part.kinds),

@@ -1,0 +1,38 @@
+"""The accounts and deals that the owner has with somebody."""
+
+from lichen.apps.market.accounts.reading import accounts_of
+from lichen.apps.market.deals.part import deal_path
+from lichen.apps.market.deals.reading import my_deals
+from lichen.feed.message import FeedId
+from lichen.node.paths import segment_of
+from lichen.node.peer import Peer
+from lichen.node.ties import Tie
+from lichen.words import N_
+
+
+def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return accounts and deals. Those that the owner has only been offered exempt nobody."""
+    accounts = [
+        Tie(
+            "account",
+            N_("Account"),
+            account.name,
+            f"/market/accounts/{segment_of(account.id)}",
+            tuple(each for each in account.balances if each != peer.id),
+            is_exempt=peer.id in account.limits,
+        )
+        for account in accounts_of(peer)
+        if feed in account.balances
+    ]
+    deals = [
+        Tie(
+            "deal",
+            N_("Deal"),
+            deal.terms.title,
+            deal_path(deal.id),
+            is_exempt=any(step.author == peer.id and step.act != "cancel" for step in deal.steps),
+        )
+        for deal in my_deals(peer)
+        if feed in deal.terms.people
+    ]
+    return [*accounts, *deals]
