@@ -225,8 +225,9 @@ def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> N
         "message": message,
         "hint": hint,
     }
-    if isinstance(error, AmbiguousId):
-        report["candidates"] = list(error.candidates)
+    cause = error.__cause__ if isinstance(error, Unpublished) else error
+    if isinstance(cause, AmbiguousId):
+        report["candidates"] = list(cause.candidates)
     if isinstance(error, Unpublished):
         report["again"] = error.again
     _write_error(escape_controls(encode_compact(report)))
