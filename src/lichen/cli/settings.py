@@ -7,6 +7,7 @@ A flag may stand before or after the name of the command. Each setting is descri
 import base64
 import binascii
 import os
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Any
@@ -44,6 +45,11 @@ def _parse_lan(text: str) -> str:
     with suppress(click.BadParameter):
         return "on" if click.BOOL.convert(text, None, None) else "off"
     return click.Choice(LAN_MODES).convert(text.lower(), None, None)
+
+
+def _parse_blob_limit(text: str) -> int:
+    number = re.sub(r"(?i)\s*m(i?b)?$", "", text)
+    return click.IntRange(5, 128).convert(number, None, None)
 
 
 def _check_proxy(text: str) -> str:
@@ -142,6 +148,12 @@ SERVING: tuple[Setting, ...] = (
         _("How far to fetch: 1: people you follow, 2: also the people they follow."),
     ),
     VERIFY,
+    Setting(
+        "blob_limit",
+        click.types.FuncParamType(_parse_blob_limit),
+        "MIB",
+        _("Size limit for files in MiB, up to 128; default: 5, as most peers have it."),
+    ),
 )
 ALL = COMMON + SERVING
 """What peers, rooms and pubs have in common."""

@@ -7,6 +7,7 @@ import msgspec
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
 from lichen.gossip.further.events import FurtherEvent
+from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
 ConnectionId = NewType("ConnectionId", int)
@@ -58,6 +59,8 @@ class Started(msgspec.Struct, frozen=True):
     """Peers that once sent a message whose signature was found wrong after it was kept."""
     members: tuple[FeedId, ...] = ()
     """As in ``MembersChanged``."""
+    blob_limit: int = BLOB_BYTES_MAX
+    """Only blobs of fewer bytes are fetched."""
 
 
 class Connected(msgspec.Struct, frozen=True):

@@ -288,7 +288,7 @@ OTHER_CALLS_MAX = 64
 # Blobs.
 
 BLOB_BYTES_MAX = 5 * 1024 * 1024
-"""A blob is smaller than this, as JavaScript peers want it; a longer one would not spread."""
+"""A blob is smaller than this, as JavaScript peers want it, unless the owner raises the limit."""
 
 BLOB_FRAME_BYTES = 64 * 1024
 """Bytes of a blob in one frame, as JavaScript peers send them."""
@@ -347,7 +347,7 @@ DOWNLOAD_STALL_S = 20.0
 """A blob of which nothing came for so long is asked of another peer."""
 
 DOWNLOAD_S_MAX = 600.0
-"""A blob that is not here after so long is given up: some 9 kB/s for the longest."""
+"""The time for each ``BLOB_BYTES_MAX`` of a blob, after which it is given up: some 9 kB/s."""
 
 BLOB_LIES_MAX = 3
 """Blobs with wrong bytes on one connection, after which no blob is taken from it."""

@@ -278,6 +278,7 @@ class Node:
         for feed in event.forked:
             parts.ebt.freeze(feed)
         parts.blobs.pushes = {blob: dict.fromkeys(peers) for blob, peers in event.pushes}
+        parts.blobs.limit = event.blob_limit
         parts.distrusted = dict.fromkeys(event.distrusted)
         parts.own_feed.start(event.is_guarded, event.asked_peers, now)
         parts.tell_guard()

@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 MAIN_NETWORK_KEY_BASE64 = "1KHLiKZvAvjbY1ziZEHMXawbCEIM6qwjCDm3VYRan/s="
 PORT_DEFAULT = 8008
 HOPS_DEFAULT = 2
+BLOB_LIMIT_DEFAULT = 5
+BLOB_LIMIT_MAX = 128
+"""In MiB. A blob is held in memory whole while it is added, opened or shown."""
 # The address of a Unix socket has room for 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _SCRATCH = ".new"
@@ -77,6 +80,8 @@ class Settings(msgspec.Struct, frozen=True):
     """Dial those addresses; remembered."""
     ssb_folder: str | None = None
     """The folder in which programs find this peer as their ssb-server."""
+    blob_limit: int = BLOB_LIMIT_DEFAULT
+    """Blobs of so many MiB or more are neither added nor fetched."""
 
 
 class Home(msgspec.Struct, frozen=True):

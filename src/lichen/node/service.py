@@ -336,7 +336,9 @@ class Service:
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
         guard = self.store.local.guard()
         brain = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
+        blob_limit = self.settings.blob_limit << 20
         self.shell = Shell(self.store, self.keyring, brain, self.hub)
+        self.shell.blobs.bytes_max = blob_limit - 1
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
         self.candidates = Candidates(self)
@@ -354,6 +356,7 @@ class Service:
                 pushes=tuple(self.store.local.pushes().items()),
                 distrusted=self.store.local.distrusted(),
                 members=self.groups.memberships.fetched,
+                blob_limit=blob_limit,
             )
         )
 

@@ -25,6 +25,11 @@ class Shelf:
         self._loop = asyncio.get_running_loop()
         self._known: OrderedDict[tuple[BlobId, str], Facts] = OrderedDict()
 
+    @property
+    def limit(self) -> int:
+        """Return the size limit for files, in MiB."""
+        return self._service.settings.blob_limit
+
     def find(self, blob: BlobId, unbox: str) -> Facts | None:
         """Return what a file is, None if it is not here."""
         blobs = self._service.blobs

@@ -20,7 +20,6 @@ from lichen.feed.message import FeedId
 from lichen.node.app import finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.node.net.blobs import BYTES_MAX
 from lichen.node.peer import Peer
 from lichen.store.log import Stored
 from lichen.words import N_
@@ -113,7 +112,7 @@ class Keeper:
     def is_full(self, feed: FeedId) -> bool:
         """Tell whether a quota stops the messages of a mirrored feed, or may stop a blob."""
         share = self.share(feed)
-        lacks_room = bool(share.missing) and share.room < BYTES_MAX
+        lacks_room = bool(share.missing) and share.room < self._peer.blobs.bytes_max
         return feed in self._paused or lacks_room or self.tallies[feed].has_more_blobs
 
     def size(self, feed: FeedId) -> int:

@@ -19,8 +19,8 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_blob_id
 
 STDIN = "-"
-STDIN_BYTES_MAX = 64 << 20
-"""More is not read from standard input: no blob is nearly as big."""
+STDIN_BYTES_MAX = 128 << 20
+"""More is not read from standard input: every blob is smaller."""
 WAIT_S_DEFAULT = 30.0
 
 
@@ -37,7 +37,7 @@ async def add_command(session: Session, file: str) -> None:
     """Store a file as a blob and print its id.
 
     Peers that follow you fetch it as soon as they are connected. Use - as FILE for standard input.
-    A blob must be smaller than 5 MiB.
+    A blob must be smaller than 5 MiB, unless the setting blob_limit is higher.
     """
     if file != STDIN:
         await _add(session, Path(file))

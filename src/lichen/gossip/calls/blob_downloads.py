@@ -37,7 +37,7 @@ class BlobDownloads(CallPart):
         """Ask for what is wanted and somebody has."""
         for peer, blob, size in self._blobs.choose():
             session = self._parts.sessions[peer.connection]
-            args = b'[{"key":"%s","max":%d}]' % (blob.encode(), BLOB_BYTES_MAX)
+            args = b'[{"key":"%s","max":%d}]' % (blob.encode(), self._blobs.limit)
             call = session.open_call(
                 self._parts.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
             )
@@ -54,7 +54,7 @@ class BlobDownloads(CallPart):
         download = self._find(session)
         download.received += sum(map(len, event.items))
         download.heard_at = now
-        expected = BLOB_BYTES_MAX - 1 if download.expected is None else download.expected
+        expected = self._blobs.limit - 1 if download.expected is None else download.expected
         if event.body_type is not BodyType.BINARY or download.received > expected:
             self._give_up(session, download, "not the blob", now, is_lie=True)
             return
@@ -92,7 +92,8 @@ class BlobDownloads(CallPart):
             return
         if session.is_paused:
             download.heard_at = now  # we do not read, so silence is no sign
-        due_at = min(download.heard_at + DOWNLOAD_STALL_S, download.since + DOWNLOAD_S_MAX)
+        allowed_s = DOWNLOAD_S_MAX * (1 + download.received // BLOB_BYTES_MAX)
+        due_at = min(download.heard_at + DOWNLOAD_STALL_S, download.since + allowed_s)
         if due_at <= now:
             self._give_up(session, download, "stalled", now, is_lie=False)
         else:

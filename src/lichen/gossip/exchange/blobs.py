@@ -61,6 +61,7 @@ class BlobExchange:
         "downloads",
         "fault_count",
         "is_held",
+        "limit",
         "must_choose",
         "peers",
         "pushes",
@@ -72,6 +73,8 @@ class BlobExchange:
     def __init__(self, store: Blobs | None, dirty: dict[ConnectionId, None]) -> None:
         self.store = store
         """None: this node keeps no blobs, and offers no calls about them."""
+        self.limit = BLOB_BYTES_MAX
+        """Only blobs of fewer bytes are fetched."""
         self.peers: dict[ConnectionId, BlobPeer] = {}
         self.wants: dict[BlobId, Want] = {}
         self.pushes: dict[BlobId, dict[FeedId, None]] = {}
@@ -159,7 +162,7 @@ class BlobExchange:
     def seek(self, event: BlobsSought) -> None:
         """Look for blobs for a holder. Of those that it named before, only downloads go on."""
         before = self._sought[event.holder].blobs if event.holder in self._sought else {}
-        sought = self._sought[event.holder] = Sought(event)
+        sought = self._sought[event.holder] = Sought(event, self.limit)
         sought.blobs |= {blob: before[blob] for blob in self.downloads if blob in before}
         self.must_choose = True
         for blob in before:
@@ -250,7 +253,7 @@ class BlobExchange:
         if is_friend and blob in self.pushes:
             self._spread(peer.peer, blob)
         want = self.wants.get(blob)
-        is_big = size is not None and size >= BLOB_BYTES_MAX
+        is_big = size is not None and size >= self.limit
         if want is None or is_big or peer.lies >= BLOB_LIES_MAX:
             return
         want.claims[peer.connection] = size

@@ -18,7 +18,6 @@ import msgspec
 
 from lichen.feed.boxes.blobs import (
     FIRST_BOX_BYTES,
-    PLAIN_BYTES_MAX,
     box_blob,
     plain_size,
     unbox_beginning,
@@ -31,7 +30,7 @@ from lichen.feed.refs import KEY_PATTERN, is_blob_id
 from lichen.node.attachments.kinds import FIRST_BYTES, OTHER, is_picture, media_type
 from lichen.node.attachments.pictures import prepare_picture, refuse_unshown
 from lichen.node.errors import ApiError
-from lichen.node.net.blobs import BYTES_MAX, PeerBlobs, read_file
+from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
 from lichen.node.peer import Peer
 from lichen.text.emoji import with_emoji
@@ -97,7 +96,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
     refuse_unshown(data)
     if is_picture(data):
         data = await prepare_picture(data)
-    bytes_max = PLAIN_BYTES_MAX if is_private else BYTES_MAX
+    bytes_max = plain_size(peer.blobs.bytes_max) if is_private else peer.blobs.bytes_max
     if len(data) > bytes_max:
         raise ApiError(
             "limit",
@@ -107,11 +106,12 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
                 size=len(data),
                 most=bytes_max,
             ),
-            N_("Make it smaller, or send it in another way."),
+            RAISE_LIMIT,
         )
     if is_private:
         key = os.urandom(32)
-        blob = await peer.blobs.add(box_blob(data, key), is_shared=False)
+        boxed = await asyncio.to_thread(box_blob, data, key, bytes_max)
+        blob = await peer.blobs.add(boxed, is_shared=False)
         link = encode_unbox_link(UnboxLink(blob, key))
     else:
         link = await peer.blobs.add(data, is_shared=False)

@@ -23,7 +23,11 @@ from lichen.store.store import Store
 from lichen.words import N_
 
 BYTES_MAX = BLOB_BYTES_MAX - 1
-"""The biggest blob that peers pass on."""
+"""The biggest blob that peers pass on by default."""
+RAISE_LIMIT = N_(
+    "Make it smaller, or send it in another way. In a network that passes on larger files, raise "
+    "the setting blob_limit."
+)
 
 MARK = "blob "
 """How the settings begin that say why a blob is kept; its id follows."""
@@ -45,6 +49,8 @@ class PeerBlobs:
         self._waiters: dict[BlobId, list[asyncio.Future[None]]] = {}
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="blob")
         self._incoming = _Incoming(store)
+        self.bytes_max = BYTES_MAX
+        """The biggest blob that is added or fetched."""
         self.on_received: Callable[[], None] = lambda: None
         """Called when a blob of another peer has come."""
 
@@ -56,18 +62,18 @@ class PeerBlobs:
         ``is_shared=False``: nobody hears of it before ``share``. Raises ApiError: too big, or the
         disk is full.
         """
-        if len(data) > BYTES_MAX:
-            raise _too_big(len(data))
+        if len(data) > self.bytes_max:
+            raise _too_big(len(data), self.bytes_max)
         return await finish(self._add(data, is_shared=is_shared))
 
     async def add_file(self, path: Path) -> BlobId:
         """Do the same with what is in a file. Raises ApiError, also if it cannot be read."""
-        return await self.add(await read_file(path, BYTES_MAX + 1))
+        return await self.add(await read_file(path, self.bytes_max + 1))
 
     async def _add(self, data: bytes, *, is_shared: bool) -> BlobId:
         blobs = self._store.blobs
         with store_faults():
-            blob = await self._loop.run_in_executor(None, blobs.add, data, BYTES_MAX)
+            blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
         if blob != EMPTY_BLOB and self.mark(blob) is None:
             self.set_mark(blob, ADDED if is_shared else BEGUN)
         if is_shared:
@@ -165,7 +171,7 @@ class PeerBlobs:
         self._thread.submit(self._perform, effect)
 
     def _perform(self, effect: WriteBlob | FinishBlob | DropBlob) -> None:
-        event = self._incoming.perform(effect)
+        event = self._incoming.perform(effect, self.bytes_max)
         if event is not None:
             self._loop.call_soon_threadsafe(self.report, event)
 
@@ -194,7 +200,7 @@ class _Incoming:
         """None: writing has failed, and what still comes is dropped."""
 
     def perform(
-        self, effect: WriteBlob | FinishBlob | DropBlob
+        self, effect: WriteBlob | FinishBlob | DropBlob, bytes_max: int = BYTES_MAX
     ) -> events.BlobStored | events.BlobFailed | None:
         key = (effect.connection, effect.call)
         if isinstance(effect, DropBlob):
@@ -202,7 +208,7 @@ class _Incoming:
             return None
         try:
             if isinstance(effect, WriteBlob):
-                self._write(key, effect.items)
+                self._write(key, effect.items, bytes_max)
                 return None
             return self._finish(key, effect)
         except StoreError as error:
@@ -212,9 +218,11 @@ class _Incoming:
                 self._drafts[key] = None
             return events.BlobFailed(effect.blob, *key, str(error), is_peers_fault=is_lie)
 
-    def _write(self, key: tuple[ConnectionId, int], items: tuple[bytes, ...]) -> None:
+    def _write(
+        self, key: tuple[ConnectionId, int], items: tuple[bytes, ...], bytes_max: int
+    ) -> None:
         if key not in self._drafts:
-            self._drafts[key] = self._blobs.begin(BYTES_MAX)
+            self._drafts[key] = self._blobs.begin(bytes_max)
         draft = self._drafts[key]
         if draft is not None:
             for item in items:
@@ -240,16 +248,16 @@ class _Incoming:
             self._drop(key)
 
 
-def _too_big(size: int) -> ApiError:
+def _too_big(size: int, bytes_max: int) -> ApiError:
     return ApiError(
         "limit",
         N_(
             "The file has {size} bytes, but a blob can have at most {most}: peers would not "
             "pass on a larger one.",
             size=size,
-            most=BYTES_MAX,
+            most=bytes_max,
         ),
-        N_("Make it smaller, for instance by scaling the picture down."),
+        RAISE_LIMIT,
     )
 
 

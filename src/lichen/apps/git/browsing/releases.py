@@ -12,14 +12,14 @@ from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.reading import Said, said_in
 from lichen.apps.git.repos.view import read
 from lichen.apps.git.repos.writing import publish_to
-from lichen.feed.boxes.blobs import PLAIN_BYTES_MAX, box_blob
+from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.attaching import NAME_CHARACTERS_MAX, facts_of
 from lichen.node.errors import ApiError
-from lichen.node.net.blobs import BYTES_MAX
+from lichen.node.net.blobs import RAISE_LIMIT
 from lichen.node.page import Upload
 from lichen.node.peer import Peer
 from lichen.text.lines import clean_line
@@ -98,7 +98,7 @@ async def publish_release(
     if peer.id not in mirror.trust.counted:
         raise ApiError("refused", N_("Only maintainers can publish a release."))
     commit = await find_commit(mirror, TAGS + tag)
-    _check(files, PLAIN_BYTES_MAX if repo.is_private else BYTES_MAX)
+    _check(files, plain_size(peer.blobs.bytes_max) if repo.is_private else peer.blobs.bytes_max)
     added = [await _add(peer, each, is_private=repo.is_private) for each in files]
     content: Content = {"type": "git-release", "repo": repo.id, "tag": tag, "commit": commit.sha}
     content |= {"title": clean_line(title, LINE_CHARACTERS_MAX) or tag, "text": text}
@@ -121,12 +121,12 @@ def _check(files: Sequence[Upload], bytes_max: int) -> None:
                 size=len(file.data),
                 most=bytes_max,
             )
-            raise ApiError("limit", words)
+            raise ApiError("limit", words, RAISE_LIMIT)
 
 
 async def _add(peer: Peer, file: Upload, *, is_private: bool) -> tuple[BlobId, Content]:
     key = os.urandom(32)
-    data = box_blob(file.data, key) if is_private else file.data
+    data = box_blob(file.data, key, peer.blobs.bytes_max) if is_private else file.data
     blob = await peer.blobs.add(data, is_shared=False)
     name = clean_line(file.name, NAME_CHARACTERS_MAX)
     mention: Content = {"link": blob, "name": name, "size": len(file.data)}

@@ -33,6 +33,7 @@ DEFAULTS: dict[str, Plain] = {
     "port": Settings().port,
     "hops": HOPS_DEFAULT,
     "verify": Settings().verify,
+    "blob_limit": Settings().blob_limit,
     "lan": "quiet",
     "proxy": "off",
     "metered": False,
