@@ -432,12 +432,12 @@ def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Pat
 
 
 def test_guard_is_lifted_only_by_the_whole_sentence(lichen: Lichen, client: Any) -> None:
-    client.answers["lichen.liftGuard"] = True
+    client.answers |= {"lichen.liftGuard": True, "status": {}}
     for words in ((), ("yes",)):
         ended = lichen("allow-publishing", *words)
         assert ended.code == Exit.USAGE
         assert OVERRIDE_WORDS in ended.err
-    assert not client.calls
+    assert not client.asked("lichen.liftGuard")
     assert lichen("allow-publishing", OVERRIDE_WORDS + ".").code == Exit.DONE
     assert client.asked("lichen.liftGuard")
 

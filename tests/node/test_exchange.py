@@ -173,7 +173,7 @@ def test_imported_identity_publishes_once_two_peers_were_asked(
                 )
                 result = await asyncio.wrap_future(friend.store.ingest(written))
                 friend.shell.ingested(result, None)
-            with pytest.raises(ApiError, match="Nothing is published yet") as refused:
+            with pytest.raises(ApiError, match="Publishing is paused") as refused:
                 await new.publish([POST])
             assert refused.value.slug == "refused"
             assert "allow-publishing" in refused.value.hint
@@ -200,7 +200,7 @@ def test_guard_stays_over_a_restart_until_it_is_lifted_in_words(open_peer: OpenP
             async with open_peer(identity=identity) as peer:
                 assert peer.shell.is_guarded
                 for name, args in (("publish", POST), ("lichen.publishMany", [POST])):
-                    with pytest.raises(ApiError, match="Nothing is published yet"):
+                    with pytest.raises(ApiError, match="Publishing is paused"):
                         await OfflineClient(peer).call(name, args)
         async with open_peer() as peer:
             await OfflineClient(peer).call("lichen.liftGuard")
@@ -222,7 +222,7 @@ def test_log_that_was_put_back_from_a_copy_is_guarded(open_peer: OpenPeer) -> No
         log.write_bytes(copy)
         async with open_peer() as peer:
             assert peer.store.log.received(peer.keyring.id) == 1
-            with pytest.raises(ApiError, match="Nothing is published yet"):
+            with pytest.raises(ApiError, match="Publishing is paused"):
                 await peer.publish([POST])
 
     asyncio.run(run())

@@ -230,7 +230,7 @@ def test_own_feed_healed_or_restored_publishes_after_peers_were_asked(
         async with open_peer("again") as again, open_peer("bert") as bert:
             assert again.keyring.id == own
             assert again.store.log.received(own) == 20
-            with pytest.raises(ApiError, match="Nothing is published yet"):
+            with pytest.raises(ApiError, match="Publishing is paused"):
                 await again.publish([POST])
             await link_up(again, bert)
             await until(lambda: again.store.log.received(own) == 25)

@@ -158,7 +158,7 @@ def test_what_was_written_while_the_door_closed_comes_back(visit: Visit) -> None
     "fault",
     [
         StoreWriteFailed(DISK_FULL),
-        ApiError("refused", "Nothing is published yet."),
+        ApiError("refused", "Publishing is paused."),
     ],
 )
 def test_what_cannot_be_published_is_still_there(

@@ -1,9 +1,13 @@
 """A key that was used elsewhere: told before anybody writes, followed, and let go in words."""
 
+import asyncio
+import shutil
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from lichen.cli.commands import identity
+from lichen.feed.message import FeedState
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.paths import segment_of
 from lichen.web.framing import PEERS_ASKED_MIN
@@ -25,7 +29,7 @@ def test_it_is_told_wherever_one_publishes(visit: Visit, writer: Any) -> None:
             house.service.shell.is_guarded = is_guarded
             for path in paths:
                 page = (await house.get(path)).text
-                assert ("Nothing is published yet" in page) is is_guarded, path
+                assert ("Publishing is paused" in page) is is_guarded, path
                 assert ('href="/publishing"' in page) is is_guarded, path
                 assert ("No connected peer can be asked yet." in page) is is_guarded, path
 
@@ -58,3 +62,35 @@ def test_the_way_out_takes_the_words_of_the_terminal(visit: Visit) -> None:
 
 def test_pages_count_as_the_brain_does() -> None:
     assert PEERS_ASKED_MIN == GUARD_PEERS_MIN
+
+
+def test_a_copy_and_a_fork_are_told_on_every_page_until_the_owner_decides(
+    visit: Any, tmp_path: Path
+) -> None:
+    async def original(house: Any) -> None:
+        await house.service.publish([{"type": "post", "text": "shared"}])
+
+    async def copied(house: Any) -> None:
+        await decide(house, "this data folder is a copy", "This is the only copy")
+        store = house.service.store
+        (mine,) = await house.service.publish([{"type": "post", "text": "mine"}])
+        rival = house.service.format.create(
+            b'{"type":"post"}', house.service.keyring.identity, FeedState(1, mine.previous), 1.0
+        )
+        await asyncio.wrap_future(store.ingest([rival]))
+        await decide(house, "your feed is forked", "continue this branch")
+        assert (await house.service.publish([{"type": "post", "text": "mine"}]))[
+            0
+        ].previous == mine.key
+
+    async def decide(house: Any, told: str, sentence: str) -> None:
+        for path in ("/people", "/settings", "/publishing"):
+            assert told in (await house.get(path)).text
+        assert (await house.get("/-/health")).json() == {"status": "paused"}
+        assert (await house.post("/publishing", {"words": "yes"})).status_code == 400
+        await house.post("/publishing", {"words": sentence})
+        assert told not in (await house.get("/settings")).text
+
+    visit(original)
+    shutil.copytree((tmp_path / "house").rename(tmp_path / "old"), tmp_path / "house")
+    visit(copied)

@@ -242,6 +242,18 @@ class Groups:
         (stored,) = await self._service.peer_for("").publish([{**content, "recps": [group]}])
         return stored
 
+    async def publish_after_leaving(self, content: dict[str, JsonValue], group: str) -> Stored:
+        """Publish a content for a group that the owner has left, to settle what was open then.
+
+        Members get it only if they still fetch the owner's feed. Raises ApiError.
+        """
+        found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if found is None:
+            raise ApiError("not-found", N_("You are not in this group."))
+        said: dict[str, JsonValue] = {**content, "recps": [group]}
+        data = encode_for_group(said, found.group, await self._tips(found.group), ())
+        return await self._send(data, found.group)
+
     async def seal(self, contents: Sequence[JsonValue]) -> list[bytes | Letter]:
         """Return contents as the store takes them: letters if their ``recps`` begin with a group.
 

@@ -61,6 +61,8 @@ class Standing(msgspec.Struct, frozen=True):
     """Clocks were exchanged with some peer, in this run or an earlier one."""
     is_paused: bool = False
     """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
+    rooms: tuple[tuple[FeedId, str], ...] = ()
+    """The joined rooms, each with its name."""
 
 
 class Peer:
@@ -292,6 +294,7 @@ class Peer:
             nearby=tuple((each.peer, each.address) for each in brain.staged),
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),
+            rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
         )
 
     async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:

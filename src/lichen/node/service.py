@@ -55,7 +55,7 @@ from lichen.node.shell import Shell
 from lichen.node.store_news import StoreNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
-from lichen.store.errors import StoreError, Unreadable, opening
+from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
@@ -202,10 +202,7 @@ class Service:
                 raise ApiError("refused", predecessor.WAITING)
             raise ApiError(
                 "refused",
-                N_(
-                    "Nothing is published yet: this key may have been used elsewhere, and a "
-                    "message written now could split its feed for good."
-                ),
+                PublishGuarded().message,
                 N_(
                     "Connect to at least two peers that know you, or, if you are sure that no "
                     "newer message of yours exists, run lichen allow-publishing or open the page "

@@ -147,8 +147,8 @@ class PublishGuarded(StoreError):
     def __init__(self) -> None:
         super().__init__(
             N_(
-                "Nothing is published yet: this key may have been used elsewhere, and a message "
-                "written now could split its feed for good."
+                "Publishing is paused: your secret key may have been used elsewhere, and a "
+                "message written now could split your feed for good."
             ),
             N_("Connect to at least two peers that know you, or allow publishing explicitly."),
         )
@@ -159,7 +159,7 @@ class OwnFeedUnaudited(StoreError):
 
     def __init__(self) -> None:
         super().__init__(
-            N_("Nothing is published yet: your messages from elsewhere are still being checked."),
+            N_("Publishing is paused: your messages from elsewhere are still being checked."),
             N_("Try again in a moment."),
         )
 

@@ -350,11 +350,11 @@ class Store:
         ready: list[Task[Publication, list[Message]]] = []
         for task in tasks:
             try:
-                if pause := self.pause:
-                    raise pause
                 if self.local.guard().is_guarded:
                     raise PublishGuarded
                 self._bind(task.asked.identity.id)
+                if pause := self.pause:
+                    raise pause
             except StoreError as error:
                 task.future.set_exception(error)
             else:

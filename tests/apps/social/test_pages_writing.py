@@ -89,7 +89,7 @@ def test_while_publishing_waits_nothing_is_lost(visit: Visit) -> None:
         assert "Been here before" in welcome
         answer = await house.post("/write", {"text": "hello", "act": "publish"})
         assert answer.status_code == 400
-        assert "Nothing is published yet" in answer.text
+        assert "Publishing is paused" in answer.text
         assert ">\nhello</textarea>" in answer.text
         for path, fields in (
             ("/welcome/name", {"name": "Anna"}),

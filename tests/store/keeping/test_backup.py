@@ -6,7 +6,6 @@ import json
 import os
 import stat
 import threading
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +19,7 @@ from lichen.store.errors import (
     NewerFormat,
     NotWritable,
     PublishGuarded,
+    RestoreUnfinished,
     StoreWriteFailed,
 )
 from lichen.store.keeping import backup as backing
@@ -299,13 +299,12 @@ def test_disk_that_fills_up_leaves_nothing(
     assert peer.check().damages == []
 
 
-@pytest.mark.parametrize("step", ["_copy_file", "note_changed_log"])
-def test_restoring_broken_off_never_publishes(
+@pytest.mark.parametrize("step", ["hash_file", "_copy_file", "note_changed_log"])
+def test_restoring_broken_off_is_refused_until_it_is_repeated(
     peer: Peer, backup: Path, tmp_path: Path, step: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """After every step of it: what lies there does not open, or is guarded."""
-    home = tmp_path / "home"
-    for survived in range(4):
+    home = peer.directory = tmp_path / "home"
+    for survived in range({"note_changed_log": 1}.get(step, 3)):
         target: Any = Restore if step == "_copy_file" else restoring
         real, count = getattr(target, step), 0
 
@@ -318,13 +317,14 @@ def test_restoring_broken_off_never_publishes(
 
         with monkeypatch.context() as broken:
             broken.setattr(target, step, fail_late)
-            with suppress(KeyboardInterrupt):
+            with pytest.raises(KeyboardInterrupt):
                 restore(backup, home)
-        if (home / "log.db").exists():
-            peer.directory = home
-            store = peer.open()
-            assert store.local.guard().is_guarded
-            store.close()
+        with pytest.raises(RestoreUnfinished):
+            peer.open()
+        assert restore(backup, home).manifest.messages == 181
+        store = peer.open()
+        assert (store.local.guard().is_guarded, store.pause) == (True, None)
+        store.close()
         home.rename(tmp_path / f"home-{survived}")
 
 
@@ -340,8 +340,23 @@ def test_restoring_to_a_full_disk_leaves_room_for_another_try(
         with pytest.raises(StoreWriteFailed, match="disk full") as caught:
             restore(backup, home)
     assert str(home) in caught.value.hint
-    assert [path.name for path in home.iterdir()] == ["lock"]
+    assert not home.exists()
     assert restore(backup, home).manifest.messages == 181
+
+
+def test_repeating_a_restore_replaces_nothing_that_it_did_not_write(
+    backup: Path, tmp_path: Path
+) -> None:
+    home = tmp_path / "home"
+    work = Restore(backup, home).run()
+    next(work)
+    work.close()
+    for name in ("secret", "letter.txt"):
+        (home / name).write_text("not from the backup")
+        with pytest.raises(BackupRefused, match="not empty"):
+            restore(backup, home)
+        assert (home / name).read_text() == "not from the backup"
+        (home / name).unlink()
 
 
 @pytest.mark.parametrize("name", ["log.db", "local.db"])

@@ -74,20 +74,19 @@ async def import_command(
         session = await prepare_import(session, folder)
     request: dict[str, JsonValue] = {"noViews": no_views, "verify": session.settings.verify}
     total = _Total()
+    last: JsonValue = None
     async with session.client() as client:
         meter = _Meter(session.out)
         for number, path in enumerate(found, 1):
             waits = wait_audit and number == len(found)
-            last: JsonValue = None
             with _spooled(path) as there:
                 asked = request | {"path": str(there), "waitAudit": waits}
                 async for record in client.source("lichen.importFile", asked):
                     meter.show(record, str(path), total.counts["read"])
                     last = record
             total.add(last, str(path) if len(found) > 1 else "")
-        status = await client.call("status")
     code = _report_import(session.out, total, meter)
-    warn_of_pause(session.out, status)
+    warn_of_pause(session.out, last)
     if any(map(Path.is_dir, found)):
         start = shlex.join(["lichen", "start", *named_home])
         session.out.words(_("Run: {command}").format(command=start))

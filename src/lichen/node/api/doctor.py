@@ -18,7 +18,7 @@ import msgspec
 from lichen import __version__
 from lichen.feed.message import FeedId
 from lichen.node.api.people import explain_failure
-from lichen.node.apps import left_out_of
+from lichen.node.apps import failed_folds, left_out_of
 from lichen.node.home import keeps_permissions
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxying import find_problem
@@ -98,7 +98,7 @@ def _secret(service: "Service") -> Iterator[Finding]:
             "secret", "fail", N_("Other users can read your secret file."), f"chmod 600 {quoted}"
         )
     else:
-        words = N_("You are {id}; only you can read the key.", id=service.keyring.id)
+        words = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
         yield Finding("secret", "ok", words)
 
 
@@ -199,7 +199,9 @@ def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
                 count=words,
                 feeds=", ".join(sorted(forked)),
             ),
-            N_("Contact the person in another way; usually, one key was used on two devices."),
+            N_(
+                "Contact the person in another way; usually, one secret key was used on two devices."
+            ),
         )
     else:
         yield Finding("log", "ok", words)
@@ -247,6 +249,8 @@ def distrusted_peers(service: "Service") -> tuple[FeedId, ...]:
 
 
 def _views(service: "Service") -> Iterator[Finding]:
+    failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
+    yield from failed
     for progress in service.store.views.progress():
         behind = progress.total - progress.folded
         if behind:
@@ -261,7 +265,8 @@ def _views(service: "Service") -> Iterator[Finding]:
                 N_("Wait: a running peer does this automatically."),
             )
             return
-    yield Finding("views", "ok", N_("All views are up to date."))
+    if not failed:
+        yield Finding("views", "ok", N_("All views are up to date."))
 
 
 def _blobs(service: "Service") -> Iterator[Finding]:
@@ -329,7 +334,7 @@ _LAN_WORDS = {
 TITLES = {
     "version": N_("Version"),
     "apps": N_("Apps"),
-    "secret": N_("Key"),
+    "secret": N_("Secret key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),
     "log": N_("Log"),

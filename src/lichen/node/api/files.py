@@ -21,6 +21,7 @@ from lichen.node.api.lines import READ_FAULTS, Batch, Block, open_lines, read_bl
 from lichen.node.app import Item, OwnCall, finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.moving.folder import can_import
+from lichen.node.pause import pause_json
 from lichen.store.checking.work import Chained, chain_block, chain_records
 from lichen.store.ingest import IngestResult
 from lichen.words import N_
@@ -56,6 +57,7 @@ class Tally(msgspec.Struct):
     unaudited: int = 0
     cut: int = 0
     done: bool = False
+    paused: JsonValue = None
 
     def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
         """Count a refusal, and tell the first ones; ``text`` is what stands in the line."""
@@ -131,7 +133,7 @@ async def import_file(call: OwnCall) -> AsyncIterator[Item]:
             N_("{path} cannot be read completely: {reason}.", path=path, reason=fault),
             N_("What was read so far is kept; import the file again once it is complete."),
         ) from fault
-    tally.done = True
+    tally.done, tally.paused = True, pause_json(service.store.pause)
     _look_at_audit(service, tally, cuts)
     yield to_json(tally)
 

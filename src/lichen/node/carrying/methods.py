@@ -20,6 +20,7 @@ from lichen.node.carrying.steps import in_threads
 from lichen.node.carrying.unpacking import Unpacking
 from lichen.node.errors import ApiError
 from lichen.node.home import HOPS_DEFAULT
+from lichen.node.pause import pause_json
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -104,6 +105,7 @@ async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
     unpacking = Unpacking(service, path, head)
     async with aclosing(unpacking.run()) as steps:
         async for tally in steps:
+            tally.paused = pause_json(service.store.pause)
             yield to_json(tally)
     tally = unpacking.tally
     if tally.is_broken:

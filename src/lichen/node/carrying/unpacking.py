@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import events
@@ -57,6 +58,7 @@ class Unpacked(msgspec.Struct, rename="camel"):
     blobs_refused: int = 0
     is_broken: bool = False
     done: bool = False
+    paused: JsonValue = None
 
 
 class Unpacking:

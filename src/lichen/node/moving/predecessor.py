@@ -26,8 +26,8 @@ if TYPE_CHECKING:
 
 SETTING = "predecessors"
 WAITING = N_(
-    "Nothing is published yet, also by programs: the imported folder could be an old copy, so "
-    "Lichen first asks two peers for your feed. If your key published only there, end the wait "
+    "Publishing is paused, also by programs: the imported folder could be an old copy, so "
+    "Lichen first asks two peers for your feed. If you published only there, end the wait "
     "with lichen allow-publishing."
 )
 """Programs show an error without its hint, so the remedy is part of the text."""

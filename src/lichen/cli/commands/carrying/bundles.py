@@ -127,7 +127,7 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
                 _report_read(out, record)
             elif out.is_error_tty:
                 out.progress(_unpacked(record))
-        warn_of_pause(out, await client.call("status"))
+    warn_of_pause(out, record)
     if not any(member(record, name) for name in _FAULTS):
         return Exit.DONE
     is_partly = any(member(record, name) for name in ("accepted", "duplicates", "blobs"))
