@@ -105,7 +105,7 @@ def _run(
     clock: dict[str, int],
     subjects: Mapping[str, str],
 ) -> dict[str, float]:
-    shutil.copytree(prepared, here / "sender", ignore=shutil.ignore_patterns("*.socket"))
+    shutil.copytree(prepared, here / "sender", ignore=shutil.ignore_patterns("*.socket", "origin"))
     sender = make_peer(pair[0], here / "sender").start()
     receiver = make_peer(pair[1], here / "receiver")
     try:

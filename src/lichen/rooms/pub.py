@@ -35,8 +35,9 @@ class Pub(Server):
 
     @property
     def is_healthy(self) -> bool:
-        """Tell whether the book is applied and messages can be stored."""
-        return super().is_healthy and self._service.store.trouble is None
+        """Tell whether the book is applied and messages can be stored and published."""
+        store = self._service.store
+        return super().is_healthy and store.trouble is None and store.pause is None
 
     def figures(self) -> dict[str, int]:
         """Return what is going on, by the names of the metrics."""

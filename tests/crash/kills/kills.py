@@ -123,7 +123,7 @@ def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> 
         return
     copy = story.folder / "copy"
     shutil.rmtree(copy, ignore_errors=True)
-    shutil.copytree(story.home, copy, ignore=shutil.ignore_patterns("*.socket"))
+    shutil.copytree(story.home, copy, ignore=shutil.ignore_patterns("*.socket", "origin"))
     notices: list[str] = []
     with by_turns():
         store = Store.open(
@@ -227,7 +227,7 @@ def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None 
     """Tell one story; what is wrong names its seed."""
     folder = made.parent / "story"
     shutil.rmtree(folder, ignore_errors=True)
-    shutil.copytree(made, folder)
+    shutil.copytree(made, folder, ignore=shutil.ignore_patterns("origin"))
     story = Story(folder, seed, None if bug is None else BUGS[bug])
     try:
         tell(story, tally, kills)

@@ -199,9 +199,7 @@ def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
                 count=words,
                 feeds=", ".join(sorted(forked)),
             ),
-            N_(
-                "Contact the person in another way; usually, one secret key was used on two devices."
-            ),
+            N_("Contact the person in another way; usually, two devices share a secret key."),
         )
     else:
         yield Finding("log", "ok", words)
