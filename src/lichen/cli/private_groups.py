@@ -1,6 +1,7 @@
 """Private groups in the terminal: what people type for one, how it is called, writing to it."""
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -29,10 +30,13 @@ async def find_group(client: "Client", text: str) -> JsonValue:
 
 
 async def find_invitation(client: "Client", text: str) -> JsonValue:
-    """Return the one open invitation that a text means: it begins with the group's name."""
-    found = list_member(await client.call("groups.invitations"))
+    """Return the one invitation that a text means: it begins with the group's name."""
+    found = list_member(await client.call("groups.invitations", {"declined": True}))
     named = [(each, text_member(each, "text").partition("\n")[0]) for each in found]
-    return _find(named, text, _("Open invitations: lichen group list"))
+    hint = _("Open invitations: lichen group list")
+    with suppress(ApiError):  # an open one goes before a declined one of the same name
+        return _find([pair for pair in named if not member(pair[0], "declined")], text, hint)
+    return _find(named, text, hint)
 
 
 def _find(named: Iterable[tuple[JsonValue, str]], text: str, hint: str) -> JsonValue:
