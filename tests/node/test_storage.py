@@ -22,11 +22,6 @@ async def call(peer: Any, name: str, *args: Any) -> Any:
     return await OfflineClient(peer).call(name, *args)
 
 
-async def sync(peer: Any) -> None:
-    reports = [each async for each in once.Once(peer, once.Goal(replicas=0)).run()]
-    assert not reports[-1].is_timed_out
-
-
 @pytest.mark.parametrize("way", ["follow", "mirror", "raise"])
 def test_a_feed_stops_at_the_limit_until_it_is_lifted(
     open_peer: Any, link_up: Any, until: Any, way: str
@@ -49,7 +44,8 @@ def test_a_feed_stops_at_the_limit_until_it_is_lifted(
             async with open_peer() as peer:
                 await link_up(peer, friend)
                 await until(lambda: peer.store.log.received(friend.keyring.id) == 5)
-                await sync(peer)
+                *_, report = [each async for each in once.Once(peer, once.Goal(replicas=0)).run()]
+                assert (report.is_timed_out, report.limited_feeds) == (False, [feed])
                 assert peer.store.log.received(feed) == 3
                 status = await call(peer, "status")
                 assert (status["limitedFeeds"], status["network"]["feeds_forked"]) == ([feed], 0)

@@ -22,6 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.ties import ties_of
 from lichen.store.errors import StoreError
+from lichen.store.saving import saving
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -175,6 +176,7 @@ class FeedLimit:
         if feeds or before:  # also if it is the same: a failed audit ends a pause
             service.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
-            service.store.local.set_setting(STOPPED, to_json(feeds) or None)
+            with saving():  # on a full disk, listing and removing feeds must not fail for this
+                service.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
             service.hub.tell("limited", feed=feed)

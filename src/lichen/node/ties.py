@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 
-class Tie(msgspec.Struct, frozen=True):
+class Tie(msgspec.Struct, frozen=True, rename="camel"):
     """Something that would lack messages without a feed: an account, a group, a repository."""
 
     kind: str

@@ -19,8 +19,7 @@ from lichen.store.schema import connect
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
 
-FILES = (PRIVATE_FILE, VIEWS_FILE, LOG_FILE)
-"""The smallest first: it may make the room that the next one needs."""
+FILES = (LOG_FILE, VIEWS_FILE, PRIVATE_FILE)
 SPARE_BYTES = 1 << 20
 """Left free while a file is compacted, for the other files."""
 
@@ -37,13 +36,20 @@ def disk_bytes(directory: Path) -> int:
 
 def compact(directory: Path) -> None:
     """Compact log and views; nothing else may write meanwhile. Raises ``StoreWriteFailed``."""
-    paths = [directory / name for name in FILES if (directory / name).exists()]
-    for path in paths:  # this takes next to no room, and can free much
+    needed: dict[Path, int] = {}
+    for path in filter(Path.exists, (directory / name for name in FILES)):
         with closing(_connect(path)) as db:
-            _empty_write_ahead_log(db)
-    for path in paths:
-        with closing(_connect(path)) as db:
-            _vacuum(db, path)
+            _empty_write_ahead_log(db)  # this takes next to no room, and can free much
+            used = (db.pragma("page_count") - db.pragma("freelist_count")) * db.pragma("page_size")
+        needed[path] = 2 * used + SPARE_BYTES  # a temporary copy, and the write-ahead log
+    for path in sorted(needed, key=needed.__getitem__):  # one may make room for the next
+        if shutil.disk_usage(directory).free < needed[path] or not _vacuum(path):
+            hint = N_(
+                "Compacting needs {size} MiB of free space, half of it in the folder for temporary "
+                "files. Until then, new messages fill the unused space.",
+                size=max(needed.values()) >> 20,
+            )
+            raise StoreWriteFailed(DISK_FULL, hint)
 
 
 def _connect(path: Path) -> apsw.Connection:
@@ -55,26 +61,16 @@ def _connect(path: Path) -> apsw.Connection:
     return db
 
 
-def _vacuum(db: apsw.Connection, path: Path) -> None:
-    used = (db.pragma("page_count") - db.pragma("freelist_count")) * db.pragma("page_size")
-    needed = 2 * used + SPARE_BYTES  # a temporary copy, and the write-ahead log
-    no_room = StoreWriteFailed(
-        DISK_FULL,
-        N_(
-            "Compacting {path} needs {size} MiB of free space, half of it in the folder for "
-            "temporary files. Until then, new messages use the unused space in the file.",
-            path=path,
-            size=needed >> 20,
-        ),
-    )
-    if shutil.disk_usage(path.parent).free < needed:
-        raise no_room
-    try:
-        db.execute("VACUUM")
-    except apsw.FullError as error:
-        raise no_room from error
-    finally:
-        _empty_write_ahead_log(db)
+def _vacuum(path: Path) -> bool:
+    """Rewrite a file; tell whether there was room."""
+    with closing(_connect(path)) as db:
+        try:
+            db.execute("VACUUM")
+        except apsw.FullError:
+            return False
+        finally:
+            _empty_write_ahead_log(db)
+    return True
 
 
 def _empty_write_ahead_log(db: apsw.Connection) -> None:

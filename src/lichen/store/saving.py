@@ -38,7 +38,10 @@ _current: ContextVar[Saving | None] = ContextVar("saving", default=None)
 
 @contextmanager
 def saving() -> Iterator[Saving]:
-    """Note the writes of a block, also those of the tasks and threads that it starts."""
+    """Note the writes of a block, also those of the tasks and threads that it starts.
+
+    The writes of an inner block are no concern of the outer one.
+    """
     writes = Saving()
     token = _current.set(writes)
     try:

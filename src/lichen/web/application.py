@@ -138,7 +138,13 @@ class Application:
         fields, _ = await read_form(request)
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
-            self._access.end_others(cookie)
+            try:
+                with saving() as writes:
+                    self._access.end_others(cookie)
+                await writes.done(with_desk=False)
+            except StoreError as error:
+                visit = self._framing.visit(request)
+                return await self._show(_fault_page(error, visit), visit, request)
             return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
         self._access.end_session(cookie)
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)

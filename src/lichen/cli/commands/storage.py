@@ -16,7 +16,7 @@ from lichen.cli.session import (
     number_member,
     text_member,
 )
-from lichen.cli.words import WORDS, _
+from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 
 _SIZE = re.compile(r"(\d{1,9}(?:[.,]\d{1,2})?)\s*(?:([mgt])(?:(i)?b)?)?")
@@ -111,6 +111,17 @@ def _tell_unused(out: Output, answer: JsonValue) -> None:
     if number_member(answer, "unusedBytes"):
         words = _("{size} of it is unused. To give it back: lichen compact")
         out.words(words.format(size=size_member(answer, "unusedBytes")))
+
+
+def limited_words(answer: JsonValue) -> str:
+    """Say how many feeds the limit stops; empty for none."""
+    count = len(list_member(answer, "limitedFeeds"))
+    words = ngettext(
+        "{n} feed has reached the limit per feed; see: lichen storage",
+        "{n} feeds have reached the limit per feed; see: lichen storage",
+        count,
+    )
+    return words.format(n=WORDS.number(count)) if count else ""
 
 
 def size_member(value: JsonValue, *path: str) -> str:

@@ -73,6 +73,7 @@ class Report(msgspec.Struct, frozen=True, rename="camel"):
     peers: list[PeerReport]
     done: bool
     paused: JsonValue = None
+    limited_feeds: list[FeedId] = []
 
 
 class Once:
@@ -265,6 +266,7 @@ class Once:
             peers=peers,
             done=is_done,
             paused=pause_json(pause),
+            limited_feeds=self._service.feed_limit.feeds(),
         )
 
     def _peer(self, peer: FeedId) -> PeerReport:

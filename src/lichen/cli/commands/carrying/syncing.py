@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.commands.storage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.output import Output
@@ -106,6 +107,8 @@ async def sync_command(
         _show_peers(out, report, names)
     out.value(report, _summary(report))
     out.flush()
+    if limited := limited_words(report):
+        out.warning(limited)
     if text_member(report, "paused", "reason") == "fork":
         raise ApiError(text_member(report, "outcome"), *pause_words(report))
     warn_of_pause(out, report)

@@ -21,7 +21,16 @@ if TYPE_CHECKING:
 
 WAITING_MAX = 1000
 SUM_S = 1.0
-WARNINGS = {"lan-failed", "fork", "taken-back", "store-failed", "store-works", "aside", "damaged"}
+WARNINGS = {
+    "lan-failed",
+    "fork",
+    "taken-back",
+    "store-failed",
+    "store-works",
+    "aside",
+    "damaged",
+    "limited",
+}
 """The topics that are told with ``--quiet``."""
 
 
