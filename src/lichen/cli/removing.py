@@ -50,7 +50,7 @@ def _is_confirmed(session: Session) -> bool:
 
 def _lines(preview: JsonValue, names: Names, *, is_private: bool) -> Iterator[str]:
     yield _(
-        "To be removed of {name}: messages {messages} ({size}), files {files} ({file_size})"
+        "To be removed: {name}, messages {messages} ({size}), files {files} ({file_size})"
     ).format(
         name=names.name(text_member(preview, "feed", "id")),
         messages=count_member(preview, "feed", "messages"),

@@ -11,10 +11,11 @@ import orjson
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
-from lichen.node.errors import ApiError, store_faults
+from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.net.further import held_blobs
 from lichen.node.ties import Tie, ties_of
 from lichen.store.compacting import disk_bytes
+from lichen.store.errors import StoreWriteFailed
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
@@ -112,8 +113,12 @@ class Storage:
         """Delete a feed's messages from one on, and compact if that is worth it and possible."""
         store, before = self._service.store, self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
-        with store_faults():
+        try:
             await asyncio.wrap_future(store.register.delete(feed, sequence))
+        except StoreWriteFailed as error:
+            fault = store_fault(error.given_up())
+            words = N_("The messages could not be removed: {reason}.", reason=error.reason)
+            raise ApiError(fault.slug, words, fault.hint) from error
         self._service.hub.log_grew()  # open pages look again
         await self.limit.look()
         total, unused = store.log.file_bytes()

@@ -122,6 +122,11 @@ class StoreWriteFailed(StoreError):
         super().__init__(N_("Nothing was written: {reason}.", reason=reason), hint)
         self.reason = reason
 
+    def given_up(self) -> "StoreWriteFailed":
+        """Return the fault for a write that does not wait for room."""
+        again = N_("Free up disk space, then try again.")
+        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
+
 
 class NotSaved(StoreWriteFailed):
     """A local fact counts, but is in memory alone until the disk takes it."""
@@ -133,11 +138,6 @@ class NotSaved(StoreWriteFailed):
         )
         StoreError.__init__(self, words, cause.hint)
         self.reason = cause.reason
-
-    def given_up(self) -> StoreWriteFailed:
-        """Return the fault once the change was taken back."""
-        again = N_("Free up disk space, then try again.")
-        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
 
 
 class StoreReadFailed(StoreError):

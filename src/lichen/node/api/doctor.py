@@ -164,7 +164,7 @@ def _feed_limit(service: "Service") -> Iterator[Finding]:
     if feeds := service.feed_limit.feeds():
         words = N_many(
             "{n} feed has reached the limit per feed; no more of it is fetched.",
-            "{n} feeds have reached the limit per feed; no more of them is fetched.",
+            "{n} feeds have reached the limit per feed; no more of them are fetched.",
             len(feeds),
         )
         remedy = N_("Follow the author, raise the limit, or remove the feed. See: lichen storage")
