@@ -131,7 +131,7 @@ def tell_ingested(hub: Hub, store: Store, result: IngestResult, peer: FeedId | N
     for fork in result.forks:
         hub.tell("fork", peer=peer, feed=fork.first.author, sequence=fork.first.sequence)
         if fork.first.author == store.own():
-            hub.tell("paused", detail=OwnFeedForked(fork.first.author, fork.first.sequence).message)
+            hub.tell("paused", detail=OwnFeedForked(store.directory, fork.first.sequence).message)
 
 
 def _tell_message(hub: Hub, stored: Stored, peer: FeedId | None, *, is_checked: bool) -> None:

@@ -8,6 +8,7 @@ Messages that are refused are not errors but values (``lichen.feed.message.Rejec
 # ruff: noqa: N818 (each name says what is the case)
 
 import errno
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -175,7 +176,7 @@ class DataDirCopied(PublishPaused):
 
     reason = "copy"
 
-    def __init__(self) -> None:
+    def __init__(self, directory: Path) -> None:
         super().__init__(
             N_(
                 "Publishing is paused: this data folder is a copy. Publishing from two copies "
@@ -184,7 +185,7 @@ class DataDirCopied(PublishPaused):
             N_(
                 "If the other folder is never used again and you published nothing there after "
                 "copying, run: {command}",
-                command=f'lichen allow-publishing "{ONLY_COPY}"',
+                command=_allowing(ONLY_COPY, directory),
             ),
         )
 
@@ -194,7 +195,7 @@ class OwnFeedForked(PublishPaused):
 
     reason = "fork"
 
-    def __init__(self, feed: FeedId, sequence: int) -> None:
+    def __init__(self, directory: Path, sequence: int) -> None:
         super().__init__(
             N_(
                 "Publishing is paused: your feed is forked. Your identity was also used in "
@@ -205,10 +206,14 @@ class OwnFeedForked(PublishPaused):
             N_(
                 "Stop using the other copy. Then start again with a new identity, or, if most "
                 "peers have this version, run: {command}",
-                command=f'lichen allow-publishing "{THIS_BRANCH}"',
+                command=_allowing(THIS_BRANCH, directory),
             ),
         )
-        self.feed = feed
+
+
+def _allowing(sentence: str, directory: Path) -> str:
+    """Return the command that ends a pause; it names the directory, since there are two."""
+    return f'lichen allow-publishing "{sentence}" --home {shlex.quote(str(directory))}'
 
 
 class RestoreUnfinished(StoreError):

@@ -218,8 +218,8 @@ class Store:
         own = self._own
         fork = self.log.fork(own) if own is not None and self.log.is_forked(own) else None
         if fork is not None:
-            return OwnFeedForked(fork.feed, fork.sequence)
-        return DataDirCopied() if self._is_copy else None
+            return OwnFeedForked(self.directory, fork.sequence)
+        return DataDirCopied(self.directory) if self._is_copy else None
 
     def confirm_only_copy(self) -> None:
         """Take this directory for the original. Waits for the disk; raises ``StoreError``."""
