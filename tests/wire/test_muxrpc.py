@@ -267,12 +267,29 @@ class TestTolerated:
         assert session.receive_data(request(1, kind="async")) == []
         assert sent_by(session)[0].body == encode_error("unsupported stream type")
 
-    def test_an_answer_of_the_other_manner_is_dropped(self) -> None:
+    def test_an_answer_with_the_stream_flag_counts_and_its_end_is_dropped(self) -> None:
         session = Session(8)
         session.perform(OpenCall(1, ("a",), b"[]", CallKind.ASYNC))
-        session.perform(OpenCall(2, ("a",), b"[]", CallKind.SOURCE))
-        assert session.receive_data(frame(STREAM | JSON, -1, b"1")) == []
-        assert session.receive_data(frame(JSON, -2, b"1")) == []
+        session.data_to_send()
+        data = frame(STREAM | JSON, -1, b"1") + frame(END_STREAM, -1, b"true")
+        assert session.receive_data(data) == [AnswerReceived(1, JSON, b"1")]
+        assert sent_by(session) == []
+
+    def test_an_error_in_the_form_of_scuttlego_ends_an_async_call(self) -> None:
+        session = Session(8)
+        session.perform(OpenCall(1, ("a",), b"[]", CallKind.ASYNC))
+        session.data_to_send()
+        refusal = frame(END_STREAM, -1, b'{"error":"handler not found"}')
+        assert session.receive_data(refusal) == [CallEnded(1, "handler not found")]
+        assert sent_by(session) == []
+
+    def test_without_the_stream_flag_an_item_is_dropped_and_an_error_ends_our_stream(self) -> None:
+        session = Session(8)
+        session.perform(OpenCall(1, ("a",), b"[]", CallKind.SOURCE))
+        session.data_to_send()
+        assert session.receive_data(frame(JSON, -1, b"1")) == []
+        assert session.receive_data(frame(END | JSON, -1, NO_STACK_ERROR)) == [CallEnded(1, "no")]
+        assert sent_by(session) == [Frame(END_STREAM, 1, NO_STACK_ERROR)]
 
 
 class TestLimits:

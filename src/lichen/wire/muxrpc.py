@@ -20,6 +20,9 @@ same error. With ``holds_ends`` a normal end of the remote peer's call stays una
 dropped. Frames for numbers that were never a call, or are one no more, are dropped too; so is what
 we are told to send on a call that is over by now, because its end may have crossed our decision.
 
+What answers or ends a call of ours counts with and without the stream flag: scuttlego sets that
+flag on every answer.
+
 Refused: a number used twice at once, and more streams kept half ended than any honest peer has.
 Malformed calls, and calls above the limit, are answered with an error like any other refusal.
 """
@@ -121,6 +124,11 @@ class Session:
         return self._reader.unread_bytes
 
     @property
+    def arriving_call(self) -> int:
+        """The call of the frame that is not whole yet, 0 before its header has come."""
+        return -self._reader.arriving_number
+
+    @property
     def is_between_frames(self) -> bool:
         """Nothing of an unfinished frame is kept."""
         return self._reader.is_between_frames
@@ -206,13 +214,11 @@ class Session:
         if call is None:
             if number < 0 and not (is_stream and is_end):
                 self._receive_request(number, frame, events)
-        elif call.is_stream is not is_stream:
-            if number < 0:
-                raise _reused(number)
-        elif is_stream:
-            self._receive_end(number, call, frame, events)
-        elif number < 0:
+        elif number < 0 and not (call.is_stream and is_stream):
             raise _reused(number)
+        elif call.is_stream:
+            if is_end:
+                self._receive_end(number, call, frame, events)
         else:
             del self._calls[number]
             if is_end:
@@ -263,7 +269,7 @@ class Session:
             if error is None:
                 self._send(STREAM | END | BodyType.JSON, number, TRUE)
             else:
-                self._send(frame.flags & (STREAM | END | BODY_TYPE_MASK), number, frame.body)
+                self._send(STREAM | END | frame.flags & BODY_TYPE_MASK, number, frame.body)
             if number < 0:
                 self._remote_count -= 1
         elif number < 0:

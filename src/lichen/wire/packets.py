@@ -64,6 +64,14 @@ class FrameReader:
         return len(self._buffer)
 
     @property
+    def arriving_number(self) -> int:
+        """The request number of the frame that is not whole yet, 0 before its header."""
+        if len(self._buffer) < HEADER_BYTES:
+            return 0
+        number: int = _header.unpack_from(self._buffer)[2]
+        return number
+
+    @property
     def is_between_frames(self) -> bool:
         """Nothing of a next frame has come yet."""
         return not self._buffer
@@ -128,7 +136,9 @@ class _RequestBody(msgspec.Struct):
 
 
 class _ErrorBody(msgspec.Struct):
-    message: str
+    message: str | None = None
+    error: object = None
+    """Where scuttlego puts the message."""
     name: object = None
     details: msgspec.Raw = msgspec.Raw()
 
@@ -204,10 +214,13 @@ def parse_end(frame: Frame) -> tuple[str | None, str, bytes]:
     if isinstance(end, str):
         return end[:ERROR_CHARS_MAX], ERROR_NAME, b""
     if isinstance(end, _ErrorBody):
+        message = end.error if end.message is None else end.message
+        if not isinstance(message, str):
+            return WORDLESS, ERROR_NAME, b""
         name = end.name if isinstance(end.name, str) else ERROR_NAME
         # Copied: a raw part keeps the whole frame alive.
         details = bytes(end.details) if len(end.details) <= ERROR_DETAILS_BYTES_MAX else b""
-        return end.message[:ERROR_CHARS_MAX], name[:ERROR_CHARS_MAX], details
+        return message[:ERROR_CHARS_MAX], name[:ERROR_CHARS_MAX], details
     return None, ERROR_NAME, b""
 
 
