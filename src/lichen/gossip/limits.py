@@ -43,6 +43,12 @@ NOTE_BYTES_MAX = 4 * 1024 * 1024
 EBT_ANSWER_S_MAX = 15.0
 """Without the other's first notes after so long, feeds are asked for one by one instead."""
 
+EBT_NOTES_S_MAX = 600.0
+"""The same while first notes are under way: at 1,200 bit/s those of 200 feeds take 80 s."""
+
+EBT_NOTE_S = 1.0
+"""The time that one of our first notes may take to reach the peer, which cannot answer before."""
+
 EBT_SESSIONS_MAX = 20
 """Times a peer may begin ebt.replicate anew on one connection: each one costs a whole clock."""
 

@@ -27,6 +27,7 @@ from lichen.wire.events import (
     CallReceived,
     Command,
     EndCall,
+    ItemsReceived,
     MuxrpcEvent,
     OpenCall,
     SendItems,
@@ -94,7 +95,7 @@ class Channel(LinkOwner):
         elif isinstance(event, AnswerReceived):
             call._put([event.body], event.body_type)
             call._finish(None)
-        else:
+        elif isinstance(event, ItemsReceived):
             call._put(event.items, event.body_type)
 
     def open(self, name: str, kind: CallKind, args: Sequence[object]) -> "Call":

@@ -97,6 +97,11 @@ class Unboxer:
         self.is_ended = False
         self.fault: RemoteProtocolError | None = None
 
+    @property
+    def is_between_boxes(self) -> bool:
+        """Nothing of a next box has come yet."""
+        return not (self._buffer or self._body_bytes)
+
     def receive_data(self, data: bytes) -> bytes:
         """Take bytes in, return what opened. Look at ``fault`` and ``is_ended`` afterwards."""
         if self.is_ended or self.fault is not None:

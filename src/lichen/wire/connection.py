@@ -20,7 +20,7 @@ from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.wire.boxstream import Boxer, Unboxer
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
-from lichen.wire.events import Command, GoodbyeReceived, Identified, Ready, WireEvent
+from lichen.wire.events import Command, FrameArriving, GoodbyeReceived, Identified, Ready, WireEvent
 from lichen.wire.handshake import ClientHandshake, HandshakeState, ServerHandshake
 from lichen.wire.limits import CALLS_LOCAL_MAX, CALLS_STRANGER_MAX
 from lichen.wire.muxrpc import Session
@@ -43,6 +43,7 @@ class Connection:
         "_handshake",
         "_is_ready_told",
         "_outgoing",
+        "_reports_arriving",
         "_session",
         "_unboxer",
         "close_reason",
@@ -85,6 +86,7 @@ class Connection:
         self._outgoing = bytearray()
         self._early_data = b""
         self._is_ready_told = False
+        self._reports_arriving = False
         self.peer: FeedId | None = None
         self.close_reason: str | None = None
 
@@ -115,6 +117,10 @@ class Connection:
     def hold_ends(self) -> None:
         """Leave the remote peer's normal end of a stream unanswered until we end it ourselves."""
         self._session.holds_ends = True
+
+    def report_arriving(self) -> None:
+        """Report parts of frames from now on, so that a slow peer is not taken for a silent one."""
+        self._reports_arriving = True
 
     def receive_data(self, data: bytes) -> list[WireEvent]:
         """Take bytes from the socket, return what they mean.
@@ -243,6 +249,10 @@ class Connection:
                     raise RemoteProtocolError("frame-cut-short", "the goodbye came inside a frame")
                 self._session.has_received_goodbye = True
                 events.append(GoodbyeReceived())
+        if self._reports_arriving and data and not events:
+            is_between_boxes = unboxer is None or unboxer.is_between_boxes
+            if not (is_between_boxes and self._session.is_between_frames):
+                events.append(FrameArriving(self._session.arriving_call))
         self._notice_end()
 
     def _notice_end(self) -> None:

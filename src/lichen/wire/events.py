@@ -80,11 +80,20 @@ class CallEnded(msgspec.Struct, frozen=True):
     """The JSON text of the error object's ``details``, empty if it has none."""
 
 
+class FrameArriving(msgspec.Struct, frozen=True):
+    """Bytes have come that complete no frame; only after ``Connection.report_arriving``.
+
+    ``call`` is 0 while the header of the frame cannot be read: a box is opened only when whole.
+    """
+
+    call: int
+
+
 class GoodbyeReceived(msgspec.Struct, frozen=True):
     """The remote peer will send nothing more; the connection may be closed."""
 
 
-MuxrpcEvent = CallReceived | ItemsReceived | AnswerReceived | CallEnded
+MuxrpcEvent = CallReceived | ItemsReceived | AnswerReceived | CallEnded | FrameArriving
 WireEvent = Identified | Ready | MuxrpcEvent | GoodbyeReceived
 
 

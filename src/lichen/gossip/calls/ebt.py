@@ -1,9 +1,9 @@
 """ebt.replicate and ebt.clock: items become notes and messages for ``exchange.ebt``.
 
 The side that dialled calls, and speaks second. A peer that refuses, says nothing or ends the call
-too often is asked feed by feed instead. Refused, with the texts that JavaScript peers know: other
-versions and formats. Items that are neither message nor notes are counted, and too many of them
-end the connection.
+too often is asked feed by feed instead; notes that are under way on a slow line are waited for.
+Refused, with the texts that JavaScript peers know: other versions and formats. Items that are
+neither message nor notes are counted, and too many of them end the connection.
 """
 
 from collections.abc import Mapping
@@ -16,6 +16,7 @@ from lichen.gossip.calls.part import CallPart, Method, first_option
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.choosing.mute import WAIT_S, MutePeers, asks_for_all, is_of_go_ssb
 from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, Sharing
 from lichen.gossip.exchange.choosing.spares import GATHER_S
 from lichen.gossip.exchange.ebt import Verdict
@@ -23,6 +24,8 @@ from lichen.gossip.exchange.notes import looks_like_notes, parse_notes
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import (
     EBT_ANSWER_S_MAX,
+    EBT_NOTE_S,
+    EBT_NOTES_S_MAX,
     EBT_RETRIES_MAX,
     EBT_RETRY_S,
     EBT_SESSIONS_MAX,
@@ -30,7 +33,14 @@ from lichen.gossip.limits import (
     SAVE_CLOCK_S,
 )
 from lichen.gossip.parts import Parts
-from lichen.wire.events import BodyType, CallEnded, CallKind, CallReceived, ItemsReceived
+from lichen.wire.events import (
+    BodyType,
+    CallEnded,
+    CallKind,
+    CallReceived,
+    FrameArriving,
+    ItemsReceived,
+)
 
 EBT_REPLICATE = ("ebt", "replicate")
 
@@ -43,12 +53,13 @@ _RECONNECTED = "reconnected to peer"
 class EbtCalls(CallPart):
     """Deals with EBT, one session on each connection."""
 
-    __slots__ = ("_history", "_listener", "_sharing")
+    __slots__ = ("_history", "_listener", "_mute", "_sharing")
 
     def __init__(self, parts: Parts, history: HistoryCalls) -> None:
         super().__init__(parts)
         self._history = history
         self._sharing = Sharing(parts.ebt.sources, parts.ebt.sessions)
+        self._mute = MutePeers(parts.own, parts.log, parts.replication, parts.ebt.sources)
         self._listener = Listener(items=self._receive, end=self._ended)
         replicate = Method(CallKind.DUPLEX, self._serve)
         self.methods = {
@@ -61,6 +72,9 @@ class EbtCalls(CallPart):
             "clocks": self._save_clocks,
             "first-word": self._check_news,
             "share": self._share,
+            "mute-test": self._test_mute,
+            "mute-wait": self._wait_for_source,
+            "mute": self._ask_mute,
             "spares": lambda _connection, now: parts.ebt.spares.ask(now),
         }
 
@@ -111,14 +125,26 @@ class EbtCalls(CallPart):
         self._expect(session, now)
 
     def _expect(self, session: Session, now: float) -> None:
-        """Give a peer time to say its first notes."""
-        self._parts.timers.set("ebt", now + EBT_ANSWER_S_MAX, session.connection)
+        """Give a peer time to say its first notes, and to receive ours if they go first."""
+        sending_s = 0.0 if session.ebt is None else len(session.ebt.notes) * EBT_NOTE_S
+        wait_s = min(max(EBT_ANSWER_S_MAX, sending_s), EBT_NOTES_S_MAX)
+        self._parts.timers.set("ebt", now + wait_s, session.connection)
+
+    def hear_arriving(self, session: Session, event: FrameArriving, now: float) -> None:
+        """Take note of bytes that are, or may be, part of an item."""
+        if session.ebt is not None and event.call in (0, session.ebt.call):
+            session.ebt.arriving_at = now
 
     def _check(self, connection: ConnectionId, now: float) -> None:
         """Call ebt.replicate again after it had ended, or do without it."""
         session = self._parts.sessions[connection]
-        if session.ebt is not None and session.ebt.has_heard:
-            return
+        if (ebt := session.ebt) is not None:
+            if ebt.has_heard:
+                return
+            due_at = min(ebt.arriving_at + EBT_ANSWER_S_MAX, ebt.begun_at + EBT_NOTES_S_MAX)
+            if now < due_at:
+                self._parts.timers.set("ebt", due_at, connection)
+                return
         if session.is_client and session.ebt is None and session.ebt_retries < EBT_RETRIES_MAX:
             session.ebt_retries += 1
             self._open(session, now)
@@ -138,6 +164,7 @@ class EbtCalls(CallPart):
         """End the EBT session of a connection, if there is one, and keep the peer's clock."""
         if session.ebt is not None:
             ended, session.ebt = session.ebt, None
+            self._cancel_mute(session.connection)
             session.saved_clock = self._parts.ebt.close(session.connection, now)
             self._parts.out.append(SaveClock(session.peer, session.saved_clock))
             if self._parts.ebt.spares.count_loss(ended, now):
@@ -165,6 +192,41 @@ class EbtCalls(CallPart):
         if ebt.backlog_at == now and len(parts.ebt.sessions) > 1:
             ebt.recent_count += len(batch)
             parts.timers.set_if_unset("share", now + SHARE_S)
+
+    # Mute peers
+
+    def _watch(self, ebt: EbtSession, item: bytes, notes: Mapping[str, object], now: float) -> None:
+        """Tell from notes whether a peer may be mute."""
+        if ebt.announces:
+            return
+        if ebt.has_heard or not asks_for_all(ebt.peer, notes):
+            ebt.announces, ebt.is_mute = True, False
+            self._cancel_mute(ebt.connection)
+        elif is_of_go_ssb(item):
+            self._parts.timers.set("mute", now, ebt.connection)
+        else:
+            self._parts.timers.set("mute-test", now + WAIT_S + ebt.lag_s, ebt.connection)
+
+    def _test_mute(self, connection: ConnectionId, now: float) -> None:
+        ebt = self._parts.ebt.sessions[connection]
+        if self._mute.test(ebt):
+            self._parts.timers.set("mute", now + WAIT_S + ebt.lag_s, connection)
+
+    def _ask_mute(self, connection: ConnectionId, now: float) -> None:
+        ebt, timers = self._parts.ebt.sessions[connection], self._parts.timers
+        if not ebt.is_mute:
+            self._mute.adopt(ebt)
+            ebt.on_unasked = lambda: timers.set("mute-wait", 0.0, connection)
+        self._mute.ask(ebt)
+        if ebt.unasked:
+            self._wait_for_source(connection, now)
+
+    def _wait_for_source(self, connection: ConnectionId, now: float) -> None:
+        self._parts.timers.set_if_unset("mute", now + WAIT_S, connection)
+
+    def _cancel_mute(self, connection: ConnectionId) -> None:
+        for kind in ("mute", "mute-test", "mute-wait"):
+            self._parts.timers.cancel(kind, connection)
 
     # Clocks
 
@@ -228,6 +290,9 @@ class EbtCalls(CallPart):
         if members is None:
             session.malformed_count += 1
             return
+        if not ebt.has_heard and ebt.arriving_at >= ebt.begun_at:
+            ebt.lag_s = min(now - ebt.begun_at, EBT_NOTES_S_MAX)
+        self._watch(ebt, item, members, now)
         parts.ebt.receive_notes(ebt, members, now)
         if session.caller is not None:
             self._history.stop(session)

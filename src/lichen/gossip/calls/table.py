@@ -29,6 +29,7 @@ from lichen.wire.events import (
     CallEnded,
     CallKind,
     CallReceived,
+    FrameArriving,
     ItemsReceived,
     MuxrpcEvent,
 )
@@ -41,6 +42,7 @@ class Calls:
     """Gives what peers say to the part of the protocol that it belongs to."""
 
     __slots__ = (
+        "_ebt",
         "_parts",
         "_table",
         "blobs",
@@ -58,6 +60,7 @@ class Calls:
     def __init__(self, parts: Parts, schedule: Schedule) -> None:
         self._parts = parts
         self.history = HistoryCalls(parts)
+        self._ebt = EbtCalls(parts, self.history)
         self.receipts = Receipts(parts)
         self.introductions = Introductions(parts)
         self.blobs = BlobCalls(parts)
@@ -65,7 +68,7 @@ class Calls:
         self.whoami = Whoami(parts)
         self.rooms = RoomCalls(parts, schedule, self.whoami)
         self._table: tuple[CallPart, ...] = (
-            EbtCalls(parts, self.history),
+            self._ebt,
             self.history,
             self.receipts,
             self.introductions,
@@ -110,6 +113,8 @@ class Calls:
             if event.error is not None and not listener.expects_error:
                 session.last_error = event.error[:200]
             listener.end(session, event, now)
+        elif isinstance(event, FrameArriving):
+            self._ebt.hear_arriving(session, event, now)
         else:
             assert isinstance(event, AnswerReceived), "there are no other events"
             session.calls.pop(event.call, _NOBODY).answer(session, event, now)

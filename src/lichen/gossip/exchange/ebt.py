@@ -17,6 +17,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.choosing.first_word import FirstWord
+from lichen.gossip.exchange.choosing.mute import unasked_feeds
 from lichen.gossip.exchange.choosing.spares import Spares
 from lichen.gossip.exchange.notes import Note, decode_note, encode_note
 from lichen.gossip.exchange.replication import Replication
@@ -74,6 +75,7 @@ class Ebt:
     ) -> EbtSession:
         """Begin a session; the side that was dialled notes at once."""
         session = EbtSession(connection, peer, call, self.dirty)
+        session.begun_at = now
         session.claims = {
             feed: sequence
             for feed, sequence in saved_clock.items()
@@ -88,6 +90,7 @@ class Ebt:
         """End a session; ask others for what it was sending. Return the peer's clock."""
         session = self.sessions.pop(connection)
         self.dirty.pop(connection, None)
+        clock = self.clock_of(session)
         for feed, slot in session.slots.items():
             if not self.sources.release(session, feed):
                 continue
@@ -95,7 +98,7 @@ class Ebt:
                 continue
             if slot.heard_at:
                 self.sources.hand_over_idle(feed, now)
-        return self.clock_of(session)
+        return clock
 
     def clock_of(self, session: EbtSession) -> dict[FeedId, int]:
         """Return what to remember of a peer: its claims on feeds that we exchange with it.
@@ -103,8 +106,15 @@ class Ebt:
         A feed that we declined is left out, so that it is noted anew if it is exchanged later. So
         is one that we declined for a while: if the note that took this back was lost, the peer
         remembers the refusal and says nothing of the feed, and both would be silent for ever.
+
+        A peer that may be mute leaves out what it was told not to send. Such a feed is remembered
+        as behind, so that we do not leave it out as well.
         """
         clock = session.claims.copy()
+        if not session.announces:
+            for feed in unasked_feeds(session):
+                if clock.get(feed, 0) > 0:
+                    clock[feed] = max(0, min(clock[feed], self._log.received(feed)) - 1)
         for feed in session.unsaved:
             clock.pop(feed, None)
         return clock
@@ -212,8 +222,10 @@ class Ebt:
             session.claims[author] = sequence
             slot.heard_at = now
         slot.sent = max(slot.sent, sequence)
+        if session.is_mute:
+            session.unconfirmed[author] = slot.sent
         if sequence <= self._log.received(author):
-            if not slot.is_asked and now >= slot.resync_at:
+            if not (slot.is_asked or session.is_mute) and now >= slot.resync_at:
                 slot.resync_at = now + RESYNC_S_MIN
                 session.note(author, self._log.audited(author), receives=False)
             return Verdict.DUPLICATE
@@ -359,10 +371,10 @@ class Ebt:
             return
         self.sources.frozen[feed] = None
         self.spares.dismiss(feed)
-        source = self.sources.source(feed)
-        if source is not None:
-            self.sources.release(source, feed)
-            source.note(feed, self._log.audited(feed), receives=False)
+        for session in self.sessions.values():
+            was_source = self.sources.release(session, feed)
+            if was_source or (session.is_mute and session.can_send(feed, -1)):
+                session.note(feed, self._log.audited(feed), receives=False)
 
 
 def _as_number(note: Note) -> int:

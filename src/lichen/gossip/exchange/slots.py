@@ -4,6 +4,9 @@ Per feed a slot: does the peer want messages, do we ask for them, how far were t
 peer's claims (what it says it has) stand apart, because they outlive the session as its clock.
 """
 
+from collections.abc import Callable
+from math import inf
+
 import msgspec
 
 from lichen.feed.message import FeedId
@@ -39,7 +42,10 @@ class EbtSession:
     __slots__ = (
         "_dirty",
         "_was_fresh",
+        "announces",
+        "arriving_at",
         "backlog_at",
+        "begun_at",
         "call",
         "claims",
         "connection",
@@ -50,13 +56,18 @@ class EbtSession:
         "has_spoken",
         "heard_at",
         "heard_count",
+        "is_mute",
+        "lag_s",
         "misses",
         "must_note",
         "notes",
+        "on_unasked",
         "peer",
         "ready",
         "recent_count",
         "slots",
+        "unasked",
+        "unconfirmed",
         "unsaved",
     )
 
@@ -72,6 +83,21 @@ class EbtSession:
         self.call = call
         self.has_heard = False
         """The peer's first notes have come."""
+        self.announces = False
+        """The peer has shown that it sends further notes when it gets messages."""
+        self.is_mute = False
+        """The peer is taken to send no notes but its first (``choosing.mute``)."""
+        self.unasked: dict[FeedId, None] = {}
+        """Feeds that a mute peer is not asked for at present."""
+        self.on_unasked: Callable[[], None] = lambda: None
+        """Called when there is one more."""
+        self.unconfirmed: dict[FeedId, int] = {}
+        """The last message of each feed that a mute peer has sent since our last notes."""
+        self.begun_at = 0.0
+        self.arriving_at = -inf
+        """When a part of an item last came."""
+        self.lag_s = 0.0
+        """How long the first notes took, if they came in parts: ours may take as long."""
         self.has_spoken = False
         """Our first notes are written (perhaps not sent yet)."""
         self.must_note = False
@@ -119,8 +145,22 @@ class EbtSession:
 
     def note(self, feed: FeedId, sequence: int, *, receives: bool) -> None:
         """Write a note to be sent with the next ones."""
+        if self.is_mute:
+            self._note_to_mute(feed, receives=receives)
         self.notes[feed] = encode_note(sequence, receives=receives)
         self._dirty[self.connection] = None
+
+    def _note_to_mute(self, feed: FeedId, *, receives: bool) -> None:
+        """Confirm what has come: at any note, go-ssb repeats every feed from its last note on."""
+        for each, sequence in self.unconfirmed.items():
+            if each not in self.unasked:
+                self.notes.setdefault(each, encode_note(sequence, receives=True))
+        self.unconfirmed.clear()
+        if receives:
+            self.unasked.pop(feed, None)
+        else:
+            self.unasked[feed] = None
+            self.on_unasked()
 
     def make_ready(self, feed: FeedId) -> None:
         """Put a feed in the row of those to be sent from."""

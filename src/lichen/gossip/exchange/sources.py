@@ -321,7 +321,8 @@ class Sources:
         wait_s = LIAR_RETRY_S if is_liar else STALL_S * 2**slot.broken
         if self.hand_over(feed, source.connection, now):
             self.count_broken(source, feed)
-        elif silent_s >= wait_s:
+        elif silent_s >= wait_s + source.lag_s and now - source.arriving_at >= STALL_S:
+            # Not while question or answer may be on a slow line: all would be sent twice.
             self.count_broken(source, feed)
             self.ask(source, feed, now)
 

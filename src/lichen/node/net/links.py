@@ -84,6 +84,10 @@ class Link(asyncio.Protocol):
         """Leave the peer's normal end of a stream unanswered until we end it."""
         self._connection.hold_ends()
 
+    def report_arriving(self) -> None:
+        """Tell the owner also of frames that are not whole yet."""
+        self._connection.report_arriving()
+
     @property
     def transport(self) -> asyncio.Transport:
         """Return the socket's transport."""
