@@ -1,7 +1,6 @@
 """``--since``: the option of every list that has times."""
 
 import datetime as dt
-import re
 import time
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, NamedTuple
@@ -10,27 +9,13 @@ import click
 
 from lichen.cli.command import PAGE_MAX
 from lichen.cli.session import member, number_member
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
 
-_DAY_S = 86_400
-_UNITS_S = {
-    name: seconds
-    for seconds, names in {
-        1: "s sec second seconds",
-        60: "m min minute minutes",
-        3600: "h hour hours",
-        _DAY_S: "d day days",
-        7 * _DAY_S: "w week weeks",
-        30 * _DAY_S: "mo month months",
-        365 * _DAY_S: "y year years",
-    }.items()
-    for name in names.split()
-}
-_SPAN = r"(\d{1,9}(?:\.\d+)?) *([a-z]+) *"
 Asked = dict[str, JsonValue]
 
 
@@ -82,37 +67,18 @@ class Since(NamedTuple):
 
 def parse_since(text: str, now_s: float) -> float:
     """Return the milliseconds that a span, date or timestamp means. Raises ``BadParameter``."""
+    from lichen.node import times  # noqa: PLC0415 (few commands need it)
+
+    examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
     try:
-        return max(0.0, _parse_ms(text.strip(), now_s))
-    except (ValueError, OverflowError, OSError) as error:
+        moment = times.parse_past(text, dt.datetime.fromtimestamp(now_s, times.local_zone().rules))
+    except ApiError as fault:
+        words = _("Examples: {examples}").format(examples=examples)
+        raise click.BadParameter(f"{WORDS.tell(fault.message)} {words}") from fault
+    if moment is None:
         words = _("{value} is not a time. Examples: {examples}")
-        examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
-        raise click.BadParameter(words.format(value=text, examples=examples)) from error
-
-
-def span_s(text: str) -> float | None:
-    """Return the seconds of a span such as ``1d 12h``; None for any other text."""
-    if re.fullmatch(r"[\d.]+ *M *", text):
-        return None  # months in some programs, minutes in others
-    text = text.lower()
-    spans = re.findall(_SPAN, text)
-    if re.fullmatch(f"(?:{_SPAN})+", text) and all(unit in _UNITS_S for _count, unit in spans):
-        return sum(float(count) * _UNITS_S[unit] for count, unit in spans)
-    return None
-
-
-def _parse_ms(text: str, now_s: float) -> float:
-    if (seconds := span_s(re.sub(r"(?i)ago$", "", text))) is not None:
-        return 1000 * (now_s - seconds)
-    text = text.lower()
-    if stamp := re.fullmatch(r"@?((\d{10}|\d{13})(?:\.\d+)?)", text):
-        return float(stamp[1]) * (1000 if len(stamp[2]) == 10 else 1)
-    if text in {"today", "yesterday"}:
-        today = dt.datetime.fromtimestamp(now_s, dt.UTC).astimezone().date()
-        text = str(today - dt.timedelta(days=text == "yesterday"))
-    elif re.fullmatch(r"\d{4}(?:-\d\d)?", text):
-        text = f"{text}-01-01"[:10]
-    return 1000 * dt.datetime.fromisoformat(text.upper()).astimezone(dt.UTC).timestamp()
+        raise click.BadParameter(words.format(value=text, examples=examples))
+    return max(0.0, 1000 * moment.timestamp())
 
 
 def _read(_context: click.Context, _param: click.Parameter, text: str | None) -> Since:

@@ -10,7 +10,7 @@ contents and other keys; ``feed/boxes`` is the place for them, and nothing here 
 
 import asyncio
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -34,8 +34,8 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.formats.recipients import group_of, recipients_of
-from lichen.feed.formats.sealing import Letter
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
+from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.memberships import Membership, Memberships, Offer
@@ -52,6 +52,8 @@ INVITED_MAX: Final = 15
 """People that one message can add to a group: each takes a slot, and so does the group."""
 OFFERS_MAX: Final = 200
 """Messages with invitations that are looked at, the newest first."""
+DECLINED_MAX: Final = 50
+"""Invitations to one group that one answer names: more do not fit into a message."""
 _ALONE: Final = "groups"
 """Steps that look at the owner's groups first and then publish are taken one at a time."""
 
@@ -84,6 +86,7 @@ class Invitation(Hidden, frozen=True):
     invited_by: FeedId
     text: str
     message: MsgId
+    is_declined: bool = False
 
 
 class Groups:
@@ -105,19 +108,24 @@ class Groups:
         found = self.memberships.joined().get(GroupId(group))
         return None if found is None else self._info(found)
 
-    def invitations(self) -> list[Invitation]:
-        """Return invitations that were neither accepted nor declined, newest first.
+    def invitations(self, *, with_declined: bool = False) -> list[Invitation]:
+        """Return the open invitations, one for each group, newest first; then the declined ones.
 
         Those of people whom the owner blocks are left out.
         """
-        answered = {*self.memberships.joined(), *self.memberships.declined()}
-        graph, own = self._service.shell.brain.graph, self._service.keyring.id
+        joined = self.memberships.joined()
         found: dict[GroupId, Invitation] = {}
-        for offer in self.memberships.offers(OFFERS_MAX):
-            group, inviter = offer.group, offer.stored.feed
-            if group.id not in answered and graph.value(own, inviter) != BLOCK:
+        for offer, is_declined in self._offers():
+            group, stored = offer.group, offer.stored
+            if group.id not in joined and (with_declined or not is_declined):
                 invitation = Invitation(
-                    group.id, group.root, offer.creator, inviter, offer.text, offer.stored.key
+                    group.id,
+                    group.root,
+                    offer.creator,
+                    stored.feed,
+                    offer.text,
+                    stored.key,
+                    is_declined,
                 )
                 found.setdefault(group.id, invitation)
         return list(found.values())
@@ -126,22 +134,54 @@ class Groups:
         """Wait until groups and invitations show what the log got last, but not for long."""
         await self.memberships.private.folded("groups")
 
-    async def create(self) -> GroupInfo:
-        """Begin a group with the owner as its only member. Raises ApiError."""
+    async def create(
+        self,
+        naming: Callable[[MsgId], dict[str, JsonValue]] | None = None,
+        feeds: Collection[FeedId] = (),
+        text: str = "",
+    ) -> GroupInfo:
+        """Begin a group, name it and invite people, all in one transaction. Raises ApiError.
+
+        ``naming`` makes the content with the name from the id of the group's first message.
+        """
         service, own = self._service, self._service.keyring.id
-        key = os.urandom(KEY_BYTES)
+        key, people = os.urandom(KEY_BYTES), list(dict.fromkeys(feeds))
+        if people:
+            _check_count(people)
+        if reason := next(filter(None, map(self.why_not_invite_to_new, people)), None):
+            raise ApiError("refused", reason)
         slots = [Recipient(key, GROUP_SCHEME), *service.keyring.slots([own])]
-        (init,) = await service.publish_sealed([Letter(encode_group_init(), slots)])
-        group = identify_group(init, key)
-        assert group is not None, "it was just made"
+
+        def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
+            group, tips = _begun(made, key), Tips([made[-1].key], [each.key for each in made[1:2]])
+            return self._letter(encode_add_member(group, feeds, tips, text), group, feeds)
+
+        def named(made: Sequence[Message]) -> Letter:
+            assert naming is not None, "only then it is called"
+            group = _begun(made, key)
+            data = encode_for_group(naming(group.root), group, Tips([made[-1].key]))
+            return self._letter(data, group, ())
+
+        letters: list[OwnContent] = [
+            Letter(encode_group_init(), slots),
+            partial(adding, feeds=[own]),
+        ]
+        letters += [named] if naming else []
+        letters += [partial(adding, feeds=people, text=text)] if people else []
+        made = await service.publish_sealed(letters)
+        return await self._take_up(_begun(made, key), made)
+
+    async def _take_up(self, group: Group, made: Sequence[Message]) -> GroupInfo:
+        """Use the key of a new group; its first messages may have been folded without it."""
+        service = self._service
         service.keyring.add_group(group)
-        # No older message can be for it.
-        note = partial(note_read, groups=[group.id])
-        await asyncio.wrap_future(service.store.read_again(PRIVATE_FILE, (), note))
-        stored = await self._send(encode_add_member(group, [own], Tips([])), group, [own])
-        self.memberships.hear(stored)
-        await self.folded()
-        return self._info(Membership(group, own, None))
+        stored = [each for message in made if (each := service.store.log.get(message.key))]
+        self.memberships.hear(stored[1])
+        note = partial(note_read, groups=[group.id])  # no older message can be for it
+        numbers = [each.received_no for each in stored]
+        await asyncio.wrap_future(service.store.read_again(PRIVATE_FILE, numbers, note))
+        await self.memberships.caught_up()
+        return self._info(Membership(group, service.keyring.id, None))
 
     async def invite(self, group: str, feeds: Collection[FeedId], text: str = "") -> Stored:
         """Give people the key, with a text for them; return the message that does.
@@ -149,12 +189,7 @@ class Groups:
         At most ``INVITED_MAX`` at once. Raises ApiError, also for what ``why_not_invite`` says.
         """
         people = list(dict.fromkeys(feeds))
-        if not 0 < len(people) <= INVITED_MAX:
-            raise ApiError(
-                "usage",
-                N_("An invitation is for 1 to {most} people.", most=INVITED_MAX),
-                N_("Invite the others after that."),
-            )
+        _check_count(people)
         await self.folded()
         found = await self._own_group(group)
         for feed in people:
@@ -167,27 +202,39 @@ class Groups:
         return stored
 
     def why_not_invite(self, group: str, feed: FeedId) -> Phrase | None:
-        """Return why somebody cannot be invited, a whole sentence; None: it is possible."""
+        """Return why somebody cannot be invited, a whole sentence; None: it is possible.
+
+        An invitation can be sent again: nobody is told whether it was accepted, declined or lost.
+        """
         membership = self.memberships.joined().get(GroupId(group))
         if membership is None:
             return N_("You are not in this group.")
         own, graph = self._service.keyring.id, self._service.shell.brain.graph
         if self.memberships.is_left(GroupId(group)):
             return N_("You are no longer in this group.")
-        if feed == own or feed in self.memberships.members(GroupId(group)):
+        if feed == membership.creator:
             return N_("This person is in the group already.")
         if self.memberships.is_left(GroupId(group), feed):
             return N_("This person has left the group or was removed. Nobody can be added again.")
-        if graph.value(own, feed) == BLOCK:
-            return N_("You block this person.")
-        if curve_public(feed) is None:
-            return N_("Nobody can write to this person in private: the id is not a usable key.")
+        if reason := self.why_not_invite_to_new(feed):
+            return reason
         if own != membership.creator and graph.value(feed, membership.creator) != FOLLOW:
             # JavaScript peers end when the message that began a group is not there.
             return N_(
                 "This person does not follow whoever created the group, and some programs fail "
                 "then. Only the creator can invite this person."
             )
+        return None
+
+    def why_not_invite_to_new(self, feed: FeedId) -> Phrase | None:
+        """Return why somebody cannot be invited to any group, not even to a new one."""
+        own, graph = self._service.keyring.id, self._service.shell.brain.graph
+        if feed == own:
+            return N_("This person is in the group already.")
+        if graph.value(own, feed) == BLOCK:
+            return N_("You block this person.")
+        if curve_public(feed) is None:
+            return N_("Nobody can write to this person in private: the id is not a usable key.")
         return None
 
     async def accept(self, group: str) -> GroupInfo:
@@ -213,13 +260,28 @@ class Groups:
         return self._info(joined)
 
     async def decline(self, group: str) -> None:
-        """Leave an invitation aside, for all devices of the owner. Raises ApiError."""
+        """Decline the open invitations to a group, for all own devices. Raises ApiError."""
         await self.folded()
         async with self._service.alone(_ALONE):
             if GroupId(group) in await asyncio.to_thread(self.memberships.joined):
                 raise ApiError("refused", N_("You are in this group."), N_("Leave it instead."))
-            if GroupId(group) not in self.memberships.declined():
-                await self._answer(Decline((await self._offer(group)).group.id))
+            await self._offer(group)
+            keys = [
+                offer.stored.key
+                for offer, is_declined in await asyncio.to_thread(self._offers)
+                if offer.group.id == group and not is_declined
+            ]
+            for start in range(0, len(keys), DECLINED_MAX):
+                await self._answer(Decline(GroupId(group), (*keys[start : start + DECLINED_MAX],)))
+
+    async def unsettled(self, group: str) -> list[Phrase]:
+        """Return a sentence for each thing that apps have open in a group, such as a debt."""
+        return [
+            sentence
+            for app in self._service.apps
+            if app.open_in_group is not None
+            for sentence in await app.open_in_group(self._service.peer_for(app.name), group)
+        ]
 
     async def leave(self, group: str) -> None:
         """Leave a group, for good: nobody can be added a second time. Raises ApiError.
@@ -242,17 +304,20 @@ class Groups:
         (stored,) = await self._service.peer_for("").publish([{**content, "recps": [group]}])
         return stored
 
-    async def seal(self, contents: Sequence[JsonValue]) -> list[bytes | Letter]:
+    async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
         """Return contents as the store takes them: letters if their ``recps`` begin with a group.
 
         As ssb-tribes does it, ``tangles`` are set, and people named beside the group can read, too.
         Raises ApiError: the owner is not in the group, or the content cannot be published.
         """
-        sealed: list[bytes | Letter] = []
+        sealed: list[OwnContent] = []
         for index, content in enumerate(contents):
+            if callable(content):
+                sealed.append(partial(_encode_sequel, content))
+                continue
             named = group_of(content)
             if named is None or not isinstance(content, dict):
-                sealed.append(encode_compact(content).encode("utf-8", "surrogatepass"))
+                sealed.append(_encode(content))
                 continue
             own = self._service.keyring.id
             try:
@@ -291,9 +356,18 @@ class Groups:
             )
         return found.group
 
+    def _offers(self) -> list[tuple[Offer, bool]]:
+        """Return invitations of people who are not blocked, and which are declined; those last."""
+        graph, own = self._service.shell.brain.graph, self._service.keyring.id
+        found = [
+            (offer, self.memberships.is_declined(offer))
+            for offer in self.memberships.offers(OFFERS_MAX)
+            if graph.value(own, offer.stored.feed) != BLOCK
+        ]
+        return sorted(found, key=lambda pair: pair[1])
+
     async def _offer(self, group: str) -> Offer:
-        offers = await asyncio.to_thread(lambda: list(self.memberships.offers(OFFERS_MAX)))
-        for offer in offers:
+        for offer, _is_declined in await asyncio.to_thread(self._offers):
             if offer.group.id == group:
                 return offer
         raise ApiError("not-found", N_("Nobody has invited you to the group {id}.", id=group))
@@ -317,3 +391,26 @@ class Groups:
         stored = self._service.store.log.get(message.key)
         assert stored is not None, "a published message is in the log"
         return stored
+
+
+def _begun(made: Sequence[Message], key: bytes) -> Group:
+    group = identify_group(made[0], key)
+    assert group is not None, "it was just made"
+    return group
+
+
+def _check_count(people: Collection[FeedId]) -> None:
+    if not 0 < len(people) <= INVITED_MAX:
+        raise ApiError(
+            "usage",
+            N_("An invitation is for 1 to {most} people.", most=INVITED_MAX),
+            N_("Invite the others after that."),
+        )
+
+
+def _encode(content: JsonValue) -> bytes:
+    return encode_compact(content).encode("utf-8", "surrogatepass")
+
+
+def _encode_sequel(sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
+    return _encode(sequel(made))

@@ -33,6 +33,7 @@ from lichen.store.views import groups as tables
 from lichen.store.views.base import PRIVATE
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.queries import Page
+from lichen.store.views.rows import decode_row
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -99,6 +100,23 @@ class Memberships:
     def declined(self) -> set[GroupId]:
         """Return the groups that the owner has declined, also those joined later."""
         return {said.group for said in self._own_words() if isinstance(said, Decline)}
+
+    def is_declined(self, offer: Offer) -> bool:
+        """Tell whether the owner has declined this very invitation, not only an earlier one."""
+        self._read_news()
+        return any(
+            offer.stored.key in said.invitations if said.invitations else self._is_older(offer, no)
+            for no, said in self._said.items()
+            if isinstance(said, Decline) and said.group == offer.group.id
+        )
+
+    def _is_older(self, offer: Offer, received_no: int) -> bool:
+        """Tell whether an invitation came, or was written, before an own message."""
+        # A restored own feed comes before the invitations that it answers.
+        return offer.stored.received_no < received_no or any(
+            decode_row(offer.stored).timestamp < decode_row(own).timestamp
+            for own in self._service.store.log.at_numbers([received_no])
+        )
 
     def hear(self, stored: Stored) -> None:
         """Take in an own message that was just published, before the views have it."""

@@ -16,7 +16,14 @@ import msgspec
 
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.formats import ContentError, FeedFormat
-from lichen.feed.formats.sealing import RECPS_MARK, SEAL_BYTES, Letter, seal_content, seal_letter
+from lichen.feed.formats.sealing import (
+    RECPS_MARK,
+    SEAL_BYTES,
+    Letter,
+    OwnContent,
+    seal_content,
+    seal_letter,
+)
 from lichen.feed.identity import Identity
 from lichen.feed.message import (
     ChainedMessage,
@@ -51,7 +58,7 @@ _UNVERIFIED = N_("a message that was just signed does not verify")
 class Publication(msgspec.Struct, frozen=True):
     """What is to be published: JSON texts or letters, by whom, when."""
 
-    contents: Sequence[bytes | Letter]
+    contents: Sequence[OwnContent]
     identity: Identity
     now_ms: float
 
@@ -126,7 +133,9 @@ def _make(
     for index, content in enumerate(asked.contents):
         now_ms = timestamp = next_timestamp(now_ms, timestamp)
         try:
-            sealed = _seal(content, asked.identity.id, state)
+            sealed = _seal(
+                content(made) if callable(content) else content, asked.identity.id, state
+            )
             message = feed_format.create(sealed, asked.identity, state, timestamp)
         except ContentError as error:
             raise ContentRefused(index, Phrase(error.template, error.values)) from error

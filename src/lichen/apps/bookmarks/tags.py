@@ -106,15 +106,23 @@ async def set_tag(peer: Peer, key: MsgId, given: JsonValue, *, is_set: bool) -> 
         tag = find_tag([*mine, *await asyncio.to_thread(own_tags, peer), *there], given)
         if any(each.id == tag for each in mine) == is_set:
             return None
-        contents: list[JsonValue] = []
-        if tag is None:
-            tag = (await peer.publish([{"type": TYPE, "version": 1}]))[0].key
-            contents.append(encode_name(tag, _parse_name(given)))
-        elif is_set and is_msg_id(given) and (await find_entry(peer, tag)).type != TYPE:
-            raise ApiError("not-found", N_("There is no tag {name}.", name=tag))
         use: dict[str, JsonValue] = {"type": TYPE, "version": 1, "tagged": is_set, "message": key}
-        contents.append({**use, "root": tag, "branch": [_last_use(peer, tag)]})
-        return (await peer.publish(contents))[-1]
+        if tag is None:
+            return await _use_new_tag(peer, _parse_name(given), use)
+        if is_set and is_msg_id(given) and (await find_entry(peer, tag)).type != TYPE:
+            raise ApiError("not-found", N_("There is no tag {name}.", name=tag))
+        return (await peer.publish([{**use, "root": tag, "branch": [_last_use(peer, tag)]}]))[0]
+
+
+async def _use_new_tag(peer: Peer, name: str, use: dict[str, JsonValue]) -> Stored:
+    *_, stored = await peer.publish(
+        [
+            {"type": TYPE, "version": 1},
+            lambda made: encode_name(made[0].key, name),
+            lambda made: {**use, "root": made[0].key, "branch": [made[0].key]},
+        ]
+    )
+    return stored
 
 
 def _last_use(peer: Peer, tag: MsgId) -> MsgId:

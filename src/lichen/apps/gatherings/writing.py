@@ -29,7 +29,7 @@ from lichen.feed.refs import is_blob_id, msg_id_from_bytes
 from lichen.node.attachments.attaching import facts_of, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.store.views.rows import decode_value
+from lichen.node.times import local_zone
 from lichen.text.lines import clean_line
 from lichen.words import N_, N_many, Phrase
 
@@ -50,15 +50,23 @@ class Written(msgspec.Struct, frozen=True):
 
 async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> Written:
     """Announce a gathering that the owner attends. Raises ApiError."""
-    fields = await asyncio.to_thread(_fields, peer, {"title": "", "start": "", **details}, None)
+    zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
+    details = {"title": "", "start": "", **details, "zone": zone}
+    fields = await asyncio.to_thread(_fields, peer, details, None)
     # With the title in the first message, search finds the gathering and its thread has a name.
     root: Content = {"type": "gathering", "title": fields["title"]}
-    async with peer.alone(LOCK):
-        key = _NO_ID if is_dry_run else await _publish_root(peer, root)
-        contents = [encode_update(key, fields, key), encode_answer(key, peer.id, True)]
-        if not is_dry_run:
-            await _publish(peer, contents, details)
-    return Written(key, [root, *contents])
+    key = _NO_ID
+    if not is_dry_run:
+        first, *_ = await peer.publish(
+            [
+                root,
+                lambda made: encode_update(made[0].key, fields, made[0].key),
+                lambda made: encode_answer(made[0].key, peer.id, True),
+            ]
+        )
+        key = first.key
+        _share(peer, details)
+    return Written(key, [root, encode_update(key, fields, key), encode_answer(key, peer.id, True)])
 
 
 async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool = False) -> Written:
@@ -68,7 +76,8 @@ async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool 
         fields = await asyncio.to_thread(_fields, peer, details, old)
         contents = [encode_update(old.id, fields, old.changed_in)] if fields else []
         if contents and not is_dry_run:
-            await _publish(peer, contents, details)
+            await peer.publish(contents)
+            _share(peer, details)
     return Written(old.id, contents)
 
 
@@ -102,16 +111,7 @@ def details_of(gathering: Gathering | None) -> dict[str, str]:
     }
 
 
-async def _publish_root(peer: Peer, root: Content) -> MsgId:
-    """Publish the first message, unless an attempt that failed after it has left it behind."""
-    last = peer.log.at(peer.id, peer.log.received(peer.id))
-    if last is None or decode_value(last.data).get("content") != root:
-        (last,) = await peer.publish([root])
-    return last.key
-
-
-async def _publish(peer: Peer, contents: list[Content], details: Details) -> None:
-    await peer.publish(contents)
+def _share(peer: Peer, details: Details) -> None:
     share_files(peer.blobs, details.get("description", ""))
     if is_blob_id(image := details.get("image")):
         peer.blobs.share(image)
@@ -156,22 +156,26 @@ def _times(new: Details, was: Details, old: Gathering | None, *, keeps_length: b
     """Return start and end, always together; nothing if both stay."""
     if not new["start"]:
         raise ApiError("usage", N_("A gathering needs a start."))
-    zone = times.parse_zone(new["zone"] or was["zone"])
+    zone = new["zone"] or was["zone"]
+    is_same_zone = times.parse_zone(zone) == was["zone"]
     old_start, old_end = (old.start_ms, old.end_ms) if old else (None, None)
     # What was not typed anew is not read anew: a time of day may occur twice in a night.
-    stays = (new["start"], zone) == (was["start"], was["zone"])
-    start = old_start if old_start and stays else times.parse_time(new["start"], zone)
+    stays = {name for name in ("start", "end") if is_same_zone and new[name] == was[name]}
+    start = old_start if old_start and "start" in stays else times.parse_time(new["start"], zone)
     if keeps_length:
         end = start + old_end - old_start if old_start and old_end else None
+    elif "end" in stays:
+        end = old_end
     else:
         end = times.parse_time(new["end"], zone, start) if new["end"] else None
     if end is not None and end <= start:
         raise ApiError("usage", N_("The end must be after the start."))
-    if (start, end, zone) == (old_start, old_end, was["zone"]):
+    name = times.encode_zone(zone, start)
+    if (start, end) == (old_start, old_end) and (is_same_zone or (old and name == old.zone)):
         return {}
-    fields: Content = {START: {"epoch": start, "tz": zone}}
+    fields: Content = {START: {"epoch": start, "tz": name}}
     if end is not None:
-        fields[END] = {"epoch": end, "tz": zone}
+        fields[END] = {"epoch": end, "tz": name}
     elif old_end is not None:
         fields[END] = {"remove": True}
     return fields

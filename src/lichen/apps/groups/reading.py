@@ -134,6 +134,17 @@ def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
     return {FeedId(str(feed)): FeedId(str(by)) for feed, by in rows if feed != by}
 
 
+def active_members(peer: Peer, group: Group) -> set[FeedId]:
+    """Return the members who are known to have joined; the others may have declined."""
+    rows = peer.private.views.read(
+        "SELECT DISTINCT feed FROM groups_said WHERE group_id = ?", (group.mark,)
+    )
+    marks = {mark for (mark,) in rows}
+    wrote = (feed for feed in group.info.members if feed_mark(feed) in marks)
+    known = {peer.id, group.info.creator, *wrote, *inviters(peer, group).values()}
+    return known.intersection(group.info.members)
+
+
 def summaries(peer: Peer) -> list[Summary]:
     """Return all groups, by their last messages: unread ones first, and left ones last."""
     groups = groups_of(peer, peer.groups.all())

@@ -6,12 +6,14 @@
 import asyncio
 from collections.abc import AsyncIterator
 
+import msgspec
+
 from lichen.apps.groups import reading, writing
 from lichen.apps.groups.reading import Group, Message, Summary, Thread
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.app import Call, Method, answer, source
+from lichen.node.app import Call, Method, answer, phrase_json, source
 from lichen.node.errors import ApiError
 from lichen.node.fitting import parse_warning
 from lichen.node.groups import Invitation
@@ -38,13 +40,14 @@ async def list_groups(call: Call) -> JsonValue:
 
 
 async def invitations(call: Call) -> JsonValue:
-    """Return the invitations that were not answered, newest first.
+    """Return the open invitations, newest first; with ``{declined: true}`` then the declined ones.
 
-    Each is ``{id, root, creator, invitedBy, text, message}``: the group, who began it, who sends
-    the invitation, and the id of the message that it came with.
+    Each is ``{id, root, creator, invitedBy, text, message, declined}``: the group, who began it,
+    who sends the invitation, and the id of the message that it came with.
     """
     await writing.folded(call.peer)
-    found = await asyncio.to_thread(call.peer.groups.invitations)
+    with_declined = bool(call.options().get("declined"))
+    found = await asyncio.to_thread(call.peer.groups.invitations, with_declined=with_declined)
     return [_invitation(each) for each in found]
 
 
@@ -95,15 +98,12 @@ async def create(call: Call) -> JsonValue:
     ``people``: whom to invite at once, ``text``: a few words for them; both may be left out. If
     somebody cannot be invited, the fault says that the group is there all the same.
     """
-    name, people = call.options().get("name"), _people(call)
-    writing.check_people(people)
-    group = await writing.begin(call.peer, name if isinstance(name, str) else "")
-    try:
-        if people:
-            await writing.invite(call.peer, group, people, _text(call))
-    except ApiError as error:
+    given = call.options().get("name")
+    name = given if isinstance(given, str) else ""
+    group, fault = await writing.begin(call.peer, name, _people(call), _text(call))
+    if fault is not None:
         hint = N_("The group {name} was started, but nobody was invited.", name=group.name)
-        raise ApiError(error.slug, error.message, hint) from error
+        raise ApiError(fault.slug, fault.message, hint)
     return _summary(Summary(await _named(call, group.info.id)))
 
 
@@ -116,7 +116,7 @@ async def invite(call: Call) -> JsonValue:
 async def accept(call: Call) -> JsonValue:
     """Accept an invitation: ``{group}``; answers the group as ``groups.list`` does.
 
-    The feeds of its members are fetched from then on.
+    It may be one that was declined. The feeds of its members are fetched from then on.
     """
     info = await call.peer.groups.accept((await _invited(call)).id)
     return _summary(Summary(await _named(call, info.id)))
@@ -126,14 +126,25 @@ async def decline(call: Call) -> JsonValue:
     """Decline an invitation: ``{group}``; answers the invitation."""
     invitation = await _invited(call)
     await call.peer.groups.decline(invitation.id)
-    return _invitation(invitation)
+    return _invitation(msgspec.structs.replace(invitation, is_declined=True))
+
+
+async def unsettled(call: Call) -> JsonValue:
+    """Return what is not settled in a group, such as a debt: ``{group}``.
+
+    Each is ``{text, phrase}``: an English sentence, and how it is made, for translating it.
+    """
+    group = await _group(call)
+    found = [] if group.info.is_left else await call.peer.groups.unsettled(group.info.id)
+    return [{"text": str(each), "phrase": phrase_json(each)} for each in found]
 
 
 async def leave(call: Call) -> JsonValue:
-    """Leave a group for good: ``{group}``; answers it as ``groups.list`` does."""
-    group = await _group(call)
-    if not group.info.is_left:
-        await call.peer.groups.leave(group.info.id)
+    """Leave a group for good: ``{group, anyway}``; answers it as ``groups.list`` does.
+
+    Without ``anyway`` it is refused while ``groups.unsettled`` lists something.
+    """
+    await writing.leave(call.peer, await _group(call), is_forced=bool(call.options().get("anyway")))
     return _summary(Summary(await _group(call)))
 
 
@@ -200,7 +211,7 @@ async def _invited(call: Call) -> Invitation:
     """Return the invitation to the group that a call names. Raises ApiError."""
     await writing.folded(call.peer)
     named = call.options().get("group")
-    known = await asyncio.to_thread(call.peer.groups.invitations)
+    known = await asyncio.to_thread(call.peer.groups.invitations, with_declined=True)
     found = [each for each in known if named in (each.id, each.root)]
     if not found:
         raise ApiError("not-found", N_("There is no open invitation to {id}.", id=str(named)))
@@ -260,6 +271,7 @@ def _invitation(invitation: Invitation) -> JsonValue:
         "invitedBy": invitation.invited_by,
         "text": invitation.text,
         "message": invitation.message,
+        "declined": invitation.is_declined,
     }
 
 
@@ -292,6 +304,7 @@ METHODS: dict[str, Method] = {
     "groups.invite": answer(invite),
     "groups.accept": answer(accept),
     "groups.decline": answer(decline),
+    "groups.unsettled": answer(unsettled),
     "groups.leave": answer(leave),
     "groups.write": answer(write),
 }

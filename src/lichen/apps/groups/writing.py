@@ -7,7 +7,7 @@ import msgspec
 
 from lichen.apps.groups.content import encode_name
 from lichen.apps.groups.measuring import check_content
-from lichen.apps.groups.reading import Group, read_thread
+from lichen.apps.groups.reading import Group, active_members, read_thread
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.boxes.hidden import Hidden
@@ -37,12 +37,22 @@ async def folded(peer: Peer) -> None:
     await peer.private.folded(GroupsView.name)
 
 
-async def begin(peer: Peer, name: str) -> Group:
-    """Begin a group with a name; return it once both are durable. Raises ApiError."""
+async def begin(
+    peer: Peer, name: str, people: Collection[FeedId] = (), text: str = ""
+) -> tuple[Group, ApiError | None]:
+    """Begin a group with its name and invitation, or do nothing. Raises ApiError.
+
+    If somebody cannot be invited, nobody is; the group is returned with that fault.
+    """
+    check_people(people)
     called = check_name(name)
-    info = await peer.groups.create()
-    await peer.groups.publish(encode_name(info.root, called), info.id)
-    return Group(info, called)
+    reason = next(filter(None, map(peer.groups.why_not_invite_to_new, people)), None)
+    info = await peer.groups.create(
+        lambda root: encode_name(root, called),
+        () if reason else people,
+        invitation_text(called, text),
+    )
+    return Group(info, called), ApiError("refused", reason) if reason else None
 
 
 async def rename(peer: Peer, group: Group, name: str) -> Stored:
@@ -56,7 +66,19 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
     check_people(people)
+    if (await asyncio.to_thread(active_members, peer, group)).intersection(people):
+        raise ApiError("refused", N_("This person is in the group already."))
     await peer.groups.invite(group.info.id, people, invitation_text(group.name, text))
+
+
+async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
+    """Leave a group for good. Raises ApiError: unless forced, also if something is not settled."""
+    if group.info.is_left:
+        return
+    if not is_forced and (unsettled := await peer.groups.unsettled(group.info.id)):
+        hint = N_("Settle this first. To leave all the same, add: --anyway")
+        raise ApiError("refused", unsettled[0], hint)
+    await peer.groups.leave(group.info.id)
 
 
 def check_name(name: str) -> str:

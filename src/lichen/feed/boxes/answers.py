@@ -3,7 +3,8 @@
 The format of groups has no answer, so these two types are Lichen's own. They are in the first kind
 of box and for their author alone, and other programs pass over them. ``group/join`` holds all that
 is needed to be in the group again with nothing but one's own feed: the key came in a message of
-somebody else, whose feed may be gone by then. ``group/decline`` names the group only.
+somebody else, whose feed may be gone by then. ``group/decline`` names the group, and the
+invitations that it answers.
 """
 
 from binascii import b2a_base64
@@ -13,7 +14,7 @@ import msgspec
 from lichen.feed.boxes.groups import Group, GroupId, read_group_key
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_cloaked_id, is_feed_id, is_msg_id
 
 JOIN = "group/join"
@@ -29,9 +30,10 @@ class Join(Hidden, frozen=True):
 
 
 class Decline(msgspec.Struct, frozen=True):
-    """The author does not want to be in a group."""
+    """The author does not want to be in a group. Some messages name no ``invitations``."""
 
     group: GroupId
+    invitations: tuple[MsgId, ...] = ()
 
 
 def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
@@ -41,7 +43,8 @@ def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
         return None
     name = GroupId(str(group))
     if kind == DECLINE:
-        return Decline(name)
+        keys = content.get("invitations")
+        return Decline(name, tuple(filter(is_msg_id, keys)) if isinstance(keys, list) else ())
     key, root = read_group_key(content.get("groupKey")), content.get("root")
     creator, invited_by = content.get("creator"), content.get("invitedBy")
     if kind != JOIN or key is None or not is_msg_id(root):
@@ -54,7 +57,7 @@ def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
 def encode_answer(answer: Join | Decline) -> dict[str, JsonValue]:
     """Return the content of an answer; it is to be sealed for its author alone."""
     if isinstance(answer, Decline):
-        return {"type": DECLINE, "group": answer.group}
+        return {"type": DECLINE, "group": answer.group, "invitations": [*answer.invitations]}
     return {
         "type": JOIN,
         "group": answer.group.id,

@@ -5,8 +5,8 @@ a ``.box2``: whoever knows their keys makes a ``Letter``, which is sealed once i
 follows.
 """
 
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Callable, Sequence
+from typing import Final, TypeVar
 
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.boxes.envelope import box2
@@ -18,7 +18,7 @@ from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_js
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.formats.recipients import NO_KEY, group_of, is_private, recipients_of
-from lichen.feed.message import FeedId, MsgId, Reason
+from lichen.feed.message import FeedId, Message, MsgId, Reason
 
 
 def N_(text: str, /) -> str:  # noqa: N802 (gettext's name for it)
@@ -37,6 +37,13 @@ class Letter(Hidden, frozen=True):
 
     content: bytes
     recipients: Sequence[Recipient]
+
+
+Made = TypeVar("Made")
+Sequel = Callable[[Sequence[Message]], Made]
+"""Makes a content from the messages that were signed before it in the same transaction."""
+OwnContent = bytes | Letter | Sequel[bytes | Letter]
+"""What the store signs: a JSON text, a letter, or what makes one."""
 
 
 def seal_letter(letter: Letter, own: FeedId, previous: MsgId | None, message_key: bytes) -> bytes:

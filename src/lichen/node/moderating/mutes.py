@@ -1,7 +1,6 @@
 """Muting a person, a thread or a word. A mute is a fact of the person: no other peer acts on it."""
 
 import datetime as dt
-import re
 import time
 from collections.abc import Mapping
 
@@ -9,6 +8,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
+from lichen.node.times import parse_day, span_s
 from lichen.people.hiding.choices import (
     REASON_CHARACTERS_MAX,
     Mute,
@@ -18,8 +18,7 @@ from lichen.people.hiding.choices import (
 )
 from lichen.words import N_
 
-UNIT_S = {"h": 3_600, "d": 86_400, "w": 604_800}
-YEAR_MAX = 2999
+LAST_DAY = dt.date(2999, 12, 31)
 """Every earlier day can be written in every time zone."""
 
 
@@ -36,7 +35,7 @@ def parse_reason(typed: Mapping[str, JsonValue]) -> str:
 
 def parse_terms(typed: Mapping[str, JsonValue]) -> Mute:
     """Return the mute for ``reason`` and ``until``: a last day, or a span. Raises ApiError."""
-    until = str(typed.get("until") or "").strip().lower()
+    until = str(typed.get("until") or "").strip()
     return Mute(parse_reason(typed), _end_s(until) * 1000 if until else None)
 
 
@@ -58,15 +57,19 @@ async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
 
 
 def _end_s(until: str) -> int:
-    if span := re.fullmatch(r"([1-9][0-9]{0,3}) ?([hdw])", until):
-        return int(time.time()) + int(span[1]) * UNIT_S[span[2]]
+    now_s, latest_s = time.time(), _end_of(LAST_DAY)
+    if seconds := span_s(until):
+        return min(int(now_s + seconds), latest_s)
     try:
-        day = min(dt.date.fromisoformat(until), dt.date(YEAR_MAX, 12, 31))
-        end_s = int(dt.datetime.combine(day, dt.time.max).timestamp())
-    except ValueError:
-        raise ApiError(
-            "usage", N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
-        ) from None
-    if end_s <= time.time():
+        today = dt.date.fromtimestamp(now_s)  # noqa: DTZ012 (the owner's day)
+        end_s = _end_of(min(parse_day(until, today), LAST_DAY))
+    except ApiError as fault:
+        fault.hint = N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
+        raise
+    if end_s <= now_s:
         raise ApiError("usage", N_("The last day of the mute is in the past."))
     return end_s
+
+
+def _end_of(day: dt.date) -> int:
+    return int(dt.datetime.combine(max(day, dt.date(1970, 1, 1)), dt.time.max).timestamp())

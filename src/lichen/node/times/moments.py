@@ -11,8 +11,8 @@ from lichen.node.times.spelling import plain, shown
 from lichen.node.times.zones import Zone, parse_zone
 from lichen.words import N_
 
-YEARS = range(1970, 3000)
-"""When something can take place."""
+DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
+"""The first and the last day on which something can take place."""
 
 _CLOCK = (
     r"(?:(?P<day>.*?)(?:,? (?:at |um |a las? |as |a |- )?|(?<=\d)[t_,]))??"
@@ -45,7 +45,7 @@ def parse_time(
     typed = _read(text, now.astimezone(zone.rules).date(), 1)
     zone = (typed and typed.zone) or zone
     day = (typed and typed.day) or (after and after.astimezone(zone.rules).date())
-    if typed is None or day is None or day.year not in YEARS:
+    if typed is None or day is None or not DAYS[0] <= day <= DAYS[1]:
         raise ApiError(
             "usage",
             N_("“{text}” is not a date with a time of day.", text=shown(text)),
@@ -71,7 +71,7 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
         if stamp := re.fullmatch(r"@?((\d{10}|\d{13})(?:\.\d+)?)", typed):
             seconds = float(stamp[1]) / (1 if len(stamp[2]) == 10 else 1000)
             return dt.datetime.fromtimestamp(seconds, now.tzinfo)
-        if month := re.fullmatch(r"(\d{4})(?:[-/](\d\d?))?", typed):
+        if month := re.fullmatch(r"((?!9999)\d{4})(?:[-/](\d\d?))?", typed):
             return dt.datetime(int(month[1]), int(month[2] or 1), 1, tzinfo=now.tzinfo)
         if found := _read(text, now.date(), -1):
             moment = found.on(found.day or now.date())

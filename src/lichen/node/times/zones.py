@@ -65,6 +65,8 @@ _ALIASES = {
     "Asia/Tokyo": "JST",
     "Australia/Perth": "AWST",
 }
+_MISLEADING = r"GMT[+-]|^[EM]ST$"
+"""Names in the database of fixed offsets, by which people mean something else."""
 _OFFSET = r"\(?(?:utc|gmt|ut)? ?([+-]) ?(\d\d?)(?:[:h.]?([0-5]\d))?h?\)?"
 _ABBREVIATION = r"(?:[A-Za-z]{3,}|<[\w+-]+>)"
 _POSIX_OFFSET = r"[+-]?\d\d?(?::\d\d){0,2}"
@@ -87,9 +89,10 @@ UTC = Zone("UTC", dt.UTC)
 
 def parse_zone(text: str) -> Zone:
     """Read a name, city, abbreviation, offset or POSIX rule with dates. Raises ApiError."""
+    if not re.search(_MISLEADING, text.upper()) and (known := known_zone(text)):
+        return known
     typed = plain(text)
-    found = _offset_zone(typed) or (_rule_zone(text.strip().upper()) if "," in text else None)
-    if found is not None:
+    if found := _offset_zone(typed) or (_rule_zone(text.strip().upper()) if "," in text else None):
         return found
     meant = _abbreviated(typed.upper()) or _named(_key(typed))
     if len({_offsets(zone.rules, time.time()) for zone in meant}) > 1:
@@ -131,12 +134,14 @@ def known_zone(name: str) -> Zone | None:
     if found is None:
         return None
     rules = ZoneInfo(found)
-    return _fixed(rules.utcoffset(None)) if re.match(r"Etc/GMT[+-]", found) else Zone(found, rules)
+    if re.search(_MISLEADING, found):
+        return _fixed(dt.datetime.now(rules).utcoffset())
+    return Zone(found, rules)
 
 
 def zone_names() -> list[str]:
     """Return the names to choose from."""
-    return [name for name in _names().values() if not re.search(r"GMT[+-]", name)]
+    return [name for name in _names().values() if not re.search(_MISLEADING, name)]
 
 
 def database_name(zone: Zone, moment: dt.datetime) -> str:

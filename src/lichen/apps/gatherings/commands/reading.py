@@ -128,7 +128,7 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
     if session.out.is_json:
         session.out.line_of_json({"calendar": text})
     else:
-        session.out.raw(text.encode())
+        session.out.document(text)
 
 
 def _table(out: Output, gatherings: list[JsonValue]) -> None:

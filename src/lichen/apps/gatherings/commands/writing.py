@@ -5,19 +5,25 @@ from pathlib import Path
 
 import click
 
+from lichen.apps.gatherings import times
+from lichen.apps.gatherings.content import END, START, parse_fields
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.output import Output
 from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.node.times import local_zone
 
 PUBLISHES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 _OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
-    click.option("--zone", metavar="NAME", help=_("Time zone of both, such as Europe/Lisbon.")),
+    click.option(
+        "--zone", metavar="NAME", help=_("Time zone of both, such as Europe/Lisbon or UTC+2.")
+    ),
     click.option("--place", "location", metavar="TEXT", help=_("Where it takes place.")),
     click.option("--description", metavar="TEXT", help=_("Markdown; - reads standard input.")),
     click.option(
@@ -59,6 +65,8 @@ async def new_command(
     """
     if details["start"] is None:
         raise usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
+    # A running peer may have been started with another TZ.
+    details["zone"] = details["zone"] or local_zone(is_needed=True).name
     await _write(session, "gatherings.create", details, is_dry_run, encoding)
 
 
@@ -108,6 +116,14 @@ def _find_file(name: str) -> str:
     return str(Path(name).absolute())
 
 
+def _tell_time(out: Output, contents: list[JsonValue]) -> None:
+    """Say how a typed time was understood."""
+    for fields in (dict(parse_fields(each)) for each in contents if isinstance(each, dict)):
+        if start := fields.get(START):
+            end_ms = fields[END].epoch_ms if END in fields else None
+            out.words(f"{_('When')}: {times.tell_span(WORDS, start.epoch_ms, end_ms, start.text)}")
+
+
 async def _write(
     session: Session,
     method: str,
@@ -132,10 +148,12 @@ async def _write(
         out.value(written, _("Nothing to change; nothing was published."))
     elif is_dry_run:
         out.value(written, "\n".join(map(encode_compact, contents)))
+        _tell_time(out, contents)
         size = sum(len(encode_compact(content).encode()) for content in contents)
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
         out.words(words.format(count=WORDS.number(size)))
     else:
         key = text_member(written, "id")
         out.value(written, key)
+        _tell_time(out, contents)
         out.words(_("Published. Show it: lichen gathering show {id}").format(id=key))

@@ -8,13 +8,14 @@ import asyncio
 from collections.abc import Mapping
 from urllib.parse import quote
 
-from lichen.apps.gatherings import times, writing
+from lichen.apps.gatherings import writing
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
 from lichen.apps.gatherings.pages.shared import gathering_at, key_in, path_of
 from lichen.apps.gatherings.reading import Gathering
 from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
+from lichen.node.times.zones import zone_names
 
 TIMES = frozenset({"start", "end", "zone"})
 """Details that only make sense together."""
@@ -70,7 +71,7 @@ def _form(
         "gathering": old,
         "typed": typed,
         "was": was,
-        "zones": list(times.zones().values()),
+        "zones": zone_names(),
         "line_max": LINE_CHARACTERS_MAX,
         "fault": fault,
     }

@@ -9,9 +9,11 @@ from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.private_groups import called, find_group, find_invitation
-from lichen.cli.session import Session, list_member, text_member
-from lichen.cli.words import _
+from lichen.cli.session import Session, list_member, member, text_member
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
@@ -107,6 +109,7 @@ async def decline_command(session: Session, group: str) -> None:
     async with session.client() as client:
         ref = text_member(await find_invitation(client, group), "id")
         session.out.value(await client.call("groups.decline", {"group": ref}), ref)
+    session.out.words(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
 
 
 @command("leave", examples=("lichen group leave family --for-good",), exits=CHANGES)
@@ -114,20 +117,26 @@ async def decline_command(session: Session, group: str) -> None:
 @click.option(
     "--for-good", "is_sure", is_flag=True, help=_("Confirm that nobody can invite you again.")
 )
-async def leave_command(session: Session, group: str, is_sure: bool) -> None:
+@click.option("--anyway", is_flag=True, help=_("Also if something is not settled, such as a debt."))
+async def leave_command(session: Session, group: str, is_sure: bool, anyway: bool) -> None:
     """Leave a private group. This is final: nobody can invite you to it again.
 
     What you have received stays readable for you, and what you wrote stays with the others. With
     --json the group is given as groups.list does.
     """
     async with session.client() as client:
-        found = await find_group(client, group)
+        asked: dict[str, JsonValue] = {"group": text_member(await find_group(client, group), "id")}
+        unsettled = list_member(await client.call("groups.unsettled", asked))
+        # A refusal of the peer names the first.
+        for each in unsettled[1:] if is_sure and not anyway else unsettled:
+            said = parse_phrase(member(each, "phrase")) or text_member(each, "text")
+            session.out.words(clean_line(WORDS.tell(said)))
         if not is_sure:
             raise usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
                 _("If you are sure, add: --for-good"),
             )
-        left = await client.call("groups.leave", {"group": text_member(found, "id")})
+        left = await client.call("groups.leave", {**asked, "anyway": anyway})
         session.out.value(left, text_member(left, "id"))
     session.out.words(_("You have left this group."))
 

@@ -26,14 +26,15 @@ LIMIT_DEFAULT = 10
     "list",
     examples=("lichen group list", "lichen group list --json | jq -r .name"),
 )
-async def list_command(session: Session) -> None:
+@click.option("--declined", is_flag=True, help=_("Also list the invitations that you declined."))
+async def list_command(session: Session, declined: bool) -> None:
     """List your private groups and invitations.
 
     Open invitations come first, then groups with new messages. With --json there is a line for each
     invitation, as groups.invitations gives it, and one for each group, as groups.list does.
     """
     async with session.client() as client:
-        invitations = list_member(await client.call("groups.invitations"))
+        invitations = list_member(await client.call("groups.invitations", {"declined": declined}))
         groups = list_member(await client.call("groups.list"))
         names = Names(client)
         await names.learn(
@@ -59,6 +60,8 @@ def _invitation(invitation: JsonValue, names: Names) -> str:
         name=names.name(text_member(invitation, "invitedBy")), id=ref
     )
     said = first_words(text_member(invitation, "text"))
+    if member(invitation, "declined"):
+        head += "  " + _("declined")
     lines = [said, _("Next: lichen group accept {id}").format(id=ref)]
     return "\n".join([head, *(indented(line) for line in lines if line), ""])
 

@@ -12,20 +12,17 @@ from lichen.node.typed import chosen_in
 
 async def begin(visit: Visit) -> Answer:
     """Ask for a name and the first members, and begin the group."""
-    name, group = visit.form.get("name", ""), None
+    name = visit.form.get("name", "")
     if visit.form.get("act") != "begin":
         return await show_choice(visit, "groups/new.html", {"name_typed": name})
     people, text = chosen_in(visit.form), visit.form.get("text", "")
     try:
-        writing.check_people(people)
-        group = await writing.begin(visit.peer, name)
-        if people:
-            await writing.invite(visit.peer, group, people, text)
+        group, refusal = await writing.begin(visit.peer, name, people, text)
     except ApiError as fault:
-        if group is None:
-            return await show_choice(visit, "groups/new.html", {"name_typed": name}, fault=fault)
+        return await show_choice(visit, "groups/new.html", {"name_typed": name}, fault=fault)
+    if refusal is not None:
         # The group is there: only the choice of people is to be mended.
-        return await show_inviting(visit, group, fault)
+        return await show_inviting(visit, group, refusal)
     return Moved(path_of(group.info.root))
 
 
@@ -58,8 +55,8 @@ async def answer_invitation(visit: Visit) -> Answer:
 
 
 async def invitation_at(visit: Visit) -> Invitation | None:
-    """Return the invitation to the group of a path; None if it was answered, or never came."""
+    """Return the invitation to the group of a path; None if it was accepted, or never came."""
     root = message_at(visit, "group")
     await writing.folded(visit.peer)
-    found = await asyncio.to_thread(visit.peer.groups.invitations)
+    found = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)
     return next((each for each in found if each.root == root), None)

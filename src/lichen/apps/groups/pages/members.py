@@ -51,20 +51,22 @@ async def invite(visit: Visit) -> Answer:
     return await show_inviting(visit, group, fault)
 
 
-async def show_leaving(visit: Visit) -> Answer:
-    """Say what leaving a group means, and ask whether to do so."""
+async def show_leaving(visit: Visit, status: int = 200) -> Answer:
+    """Say what leaving a group means and what is not settled in it, and ask whether to do so."""
     group = await group_at(visit)
     data = {
         "group": group,
         "group_path": path_of(group.info.root),
+        "unsettled": await visit.peer.groups.unsettled(group.info.id),
         "faces": await visit.peer.faces(group.first_members),
     }
-    return Shown("groups/leave.html", data)
+    return Shown("groups/leave.html", data, status)
 
 
 async def leave(visit: Visit) -> Answer:
     """Leave a group for good."""
     group = await group_at(visit)
-    if not group.info.is_left:
-        await visit.peer.groups.leave(group.info.id)
+    if not visit.form.get("anyway") and await visit.peer.groups.unsettled(group.info.id):
+        return await show_leaving(visit, 400)
+    await writing.leave(visit.peer, group, is_forced=True)
     return Moved("/groups")

@@ -45,7 +45,7 @@ async def show_all(visit: Visit) -> Answer:
     peer = visit.peer
     await writing.folded(peer)
     found = await asyncio.to_thread(reading.summaries, peer)
-    invitations = await asyncio.to_thread(peer.groups.invitations)
+    invitations = await asyncio.to_thread(peer.groups.invitations, with_declined=True)
     people = {feed for each in found for feed in each.group.first_members}
     people |= {each.last.feed for each in found if each.last is not None}
     people |= {each.invited_by for each in invitations}
@@ -53,7 +53,8 @@ async def show_all(visit: Visit) -> Answer:
         "groups/all.html",
         {
             "groups": found,
-            "invitations": invitations,
+            "invitations": [each for each in invitations if not each.is_declined],
+            "declined": [each for each in invitations if each.is_declined],
             "path_of": path_of,
             "first_words": first_words,
             "faces": await peer.faces(people),

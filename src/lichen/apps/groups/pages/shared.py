@@ -7,7 +7,7 @@ group is sent by forms, so that no address holds it.
 import asyncio
 from collections.abc import Iterable, Mapping
 
-from lichen.apps.groups.reading import Group, find_group, read_thread
+from lichen.apps.groups.reading import Group, active_members, find_group, read_thread
 from lichen.apps.groups.writing import folded
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_said
@@ -82,7 +82,8 @@ async def show_choice(
     await folded(peer)
     wanted = visit.form.get("find", "").strip()[:NAME_TYPED_MAX]
     chosen = chosen_in(visit.form)
-    left_out = {*chosen, *(group.info.members if group else ())}
+    active = await asyncio.to_thread(active_members, peer, group) if group else ()
+    left_out = {*chosen, *active}
     offered = await asyncio.to_thread(people_called, peer, peer.id, wanted, besides=left_out)
     people = [*chosen, *offered]
     reasons = await asyncio.to_thread(_reasons, peer, group, people) if group else {}
@@ -91,6 +92,7 @@ async def show_choice(
         "chosen": chosen,
         "offered": offered,
         "refused": reasons,
+        "invited": group.info.members if group else (),
         "field": CHOSEN,
         "invited_max": INVITED_MAX,
         "note": visit.form.get("text", ""),

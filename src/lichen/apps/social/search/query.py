@@ -10,12 +10,15 @@ reaches FTS5 as syntax: ``matching`` quotes what was read. Pure: what time it is
 import datetime as dt
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import cast
 
 import msgspec
 
 from lichen.apps.social.search import words
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
+from lichen.node.errors import ApiError
+from lichen.node.times import parse_past, span_s
 from lichen.words import N_, Phrase
 
 QUERY_CHARACTERS_MAX = 500
@@ -26,8 +29,8 @@ BEGINNING_LETTERS_MIN = 2
 """Letters before a ``*``: what begins with one letter is a good part of everything."""
 DAYS_AGO_MAX = 36_500
 """How far back ``7d`` and the like may reach."""
-YEAR_MIN, YEAR_MAX = 1970, 9998
-"""Years that every clock of this program can tell."""
+YEAR_MIN = 1970
+"""No message is older."""
 
 NEWEST, BEST = "newest", "best"
 PEOPLE = ("author", "mentions")
@@ -39,9 +42,6 @@ _PART = re.compile(
     r"(?P<minus>-?)(?:(?P<operator>[A-Za-z]+):(?P<value>\"[^\"]*\"?|[^\s\"]*)"
     r"|\"(?P<phrase>[^\"]*)\"?(?P<star>\*?)|(?P<word>[^\s\"]+))"
 )
-_DATE = re.compile(r"(\d{4})(?:-(\d{1,2})(?:-(\d{1,2}))?)?")
-_AGO = re.compile(r"(\d{1,5})([hdwmy])")
-_HOURS = {"h": 1, "d": 24, "w": 7 * 24, "m": 30 * 24, "y": 365 * 24}
 
 
 class Said(msgspec.Struct, frozen=True):
@@ -345,24 +345,15 @@ EXAMPLES: dict[str, Phrase] = {
 
 def _moment(value: str, now: dt.datetime, operator: str) -> dt.datetime:
     """Return where a date begins, or how long ago something is."""
-    today = now.replace(hour=0, minute=0, second=0, microsecond=0)
-    value = value.lower()
-    if value in {"today", "yesterday"}:
-        return today - dt.timedelta(days=value == "yesterday")
-    ago, date = _AGO.fullmatch(value), _DATE.fullmatch(value)
+    typed = re.sub(r"(?i)^(\d+)m$", r"\1mo", value)  # nobody searches by minutes
     try:
-        if ago is not None and int(ago[1]) * _HOURS[ago[2]] <= 24 * DAYS_AGO_MAX:
-            moment = now - dt.timedelta(hours=int(ago[1]) * _HOURS[ago[2]])
-            return max(moment, today.replace(year=YEAR_MIN, month=1, day=2))
-        if date is not None and YEAR_MIN <= int(date[1]) <= YEAR_MAX:
-            year, month, day = (int(part or 1) for part in date.groups())
-            return today.replace(year=year, month=month, day=day)
-        if "t" in value:
-            moment = dt.datetime.fromisoformat(value.upper())
-            return moment.replace(tzinfo=moment.tzinfo or now.tzinfo).astimezone(dt.UTC)
-    except (ValueError, OverflowError):
-        pass
-    raise _Unclear(N_("{value} is not a date.", value=value), EXAMPLES[operator])
+        moment = parse_past(typed, now)
+    except ApiError as fault:
+        raise _Unclear(cast("Phrase", fault.message), EXAMPLES[operator]) from fault
+    if moment is None or moment.year < YEAR_MIN or (span_s(typed) or 0) > DAYS_AGO_MAX * 86_400:
+        raise _Unclear(N_("{value} is not a date.", value=value), EXAMPLES[operator])
+    # Times with and without a zone cannot be compared.
+    return dt.datetime.fromtimestamp(moment.timestamp(), now.tzinfo) if moment.tzinfo else moment
 
 
 def _not_excluding(operator: str) -> _Unclear:

@@ -5,9 +5,10 @@ import click
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session, list_member, member, number_member, text_member
-from lichen.cli.since import Since, since_option, span_s
+from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.times import span_s
 
 
 def _parse_lifetime(text: str) -> float | None:
