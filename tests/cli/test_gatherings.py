@@ -5,6 +5,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from lichen.cli.exits import Exit
 
 
@@ -33,3 +35,23 @@ def test_a_gathering_from_announcement_to_calendar(
     assert "SUMMARY:Seed swap\r\nLOCATION:Hall\r\n" in run("calendar", key).out
     assert run("decline", key).code == Exit.DONE
     assert run("list", "attending").out == ""
+
+
+@pytest.mark.parametrize(
+    ("variable", "more", "name"),
+    [("UTC", ("--zone", "GMT+2"), "Etc/GMT-2"), ("CET-1CEST,M3.5.0,M10.5.0/3", (), "CET")],
+)
+def test_six_in_the_evening_is_four_in_utc(
+    lichen: Callable[..., Any],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    variable: str,
+    more: tuple[str, ...],
+    name: str,
+) -> None:
+    monkeypatch.setenv("TZ", variable)
+    new = ("gathering", "new", "Swap", "--start", "17.05.2031 18:00", *more, "--dry-run")
+    ended = lichen("--home", str(tmp_path / "home"), *new)
+    start = ended.lines[1]["startDateTime"]
+    assert (time.gmtime(start["epoch"] / 1000)[:5], start["tz"]) == ((2031, 5, 17, 16, 0), name)
+    assert "May 17, 2031, 6:00" in ended.err

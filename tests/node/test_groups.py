@@ -239,7 +239,7 @@ async def test_whom_nobody_can_invite(open_peer: OpenPeer, link_up: Any, until: 
         with pytest.raises(ApiError, match="already"):
             await groups.invite(group.id, [BOB.id, ADA.id])
         await groups.invite(group.id, [BOB.id])
-        assert "already" in str(why(BOB.id))
+        assert why(BOB.id) is None, "an invitation can be sent again"
         with pytest.raises(ApiError, match="Nobody has invited you"):
             await groups.accept("%" + "A" * 43 + "=.cloaked")
 

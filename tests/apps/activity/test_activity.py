@@ -79,6 +79,40 @@ def test_each_kind_is_listed_once_until_it_is_withdrawn(visit: Any, writer: Any)
     visit(scene)
 
 
+@pytest.mark.usefixtures("either_way")
+def test_host_and_guests_are_told_of_changes_to_a_gathering(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, bert, start = writer(1), writer(2), {"epoch": 4e12}
+        asked = {"title": "Mine", "start": "2131-05-17 18:30"}
+        mine = (await house.call("gatherings.create", asked))["id"]
+        attended, declined, other = (anna.write(type="gathering") for _ in range(3))
+        await house.receive(anna)
+        late = anna.write(type="gathering")
+        anna.write(type="about", about=late, title="Walk", startDateTime=start)
+        for key in (attended, declined, late):
+            await say(house, type="about", about=key, attendee={"link": house.own})
+        for key in (mine, declined):
+            await house.call("gatherings.attend", {"id": key, "attending": False})
+        for key in (mine, declined, other, await say(house, text="No gathering")):
+            bert.write(type="about", about=key, startDateTime=start)
+        bert.write(type="about", about=mine, title="Cancelled")
+        bert.write(type="about", about=attended, attendee={"link": bert.id})
+        anna.write(type="about", about=late, location="Yard")
+        await house.receive(bert)
+        await house.receive(anna)
+        items = (await house.call("activity.list", {"unread": True}))["items"]
+        assert [(each["text"], each["detail"]) for each in reversed(items)] == [
+            ("Mine", "time"),
+            ("Mine", "text"),
+            ("Walk", "place"),
+        ]
+        page = (await house.get("/activity?kind=gathering")).text
+        assert "changed the time of a gathering" in page
+        assert f'href="/gatherings/{segment_of(mine)}"' in page
+
+    visit(scene)
+
+
 @pytest.mark.parametrize("is_secret", [False, True])
 def test_a_block_hides_what_is_listed(visit: Any, writer: Any, is_secret: bool) -> None:
     async def scene(house: Any) -> None:

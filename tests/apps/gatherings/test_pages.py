@@ -54,6 +54,8 @@ def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, wri
         await house.receive(bert, anna)
         one = await house.call("gatherings.get", {"id": key})
         assert (one["title"], one["endMs"]) == ("Moved", None)
+        assert one["hostVersion"]["startMs"] == start["epoch"]
+        assert "Place given by the host: <bdi>Hall" in (await house.get(path_of(key))).text
         assert one["editors"] == one["attendees"] == [bert.id]
         assert (await listed(house, "upcoming"), await listed(house, "past")) == ([], ["Moved"])
 
@@ -119,19 +121,29 @@ def test_a_faulty_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> Non
 
 
 def test_sending_again_makes_one_gathering(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
-    publish = Peer.publish
-
-    async def fail_at_details(peer: Peer, contents: Any) -> Any:
-        if contents[0]["type"] == "about":
-            monkeypatch.undo()
-            raise ApiError("limit", "The disk is full.")
-        return await publish(peer, contents)
+    async def fail_once(_peer: Peer, _contents: Any) -> Any:
+        monkeypatch.undo()
+        raise ApiError("limit", "The disk is full.")
 
     async def scene(house: Any) -> None:
-        monkeypatch.setattr(Peer, "publish", fail_at_details)
+        monkeypatch.setattr(Peer, "publish", fail_once)
         sent = [await house.post("/gatherings/new", {**SWAP, "once": "a"}) for _ in range(3)]
         assert [each.status_code for each in sent] == [400, 303, 303]
         assert [each["type"] for each in house.own_messages()] == ["gathering", "about", "about"]
+
+    visit(scene)
+
+
+@pytest.mark.parametrize(
+    ("zone", "shown"), [("GMT+2", "UTC+2"), ("+05:30", "Asia/Kolkata"), ("cest", "CET")]
+)
+def test_a_typed_zone_is_kept_by_later_changes(visit: Visit, zone: str, shown: str) -> None:
+    async def scene(house: Any) -> None:
+        key = (await house.call("gatherings.create", {**SWAP, "zone": zone}))["id"]
+        form = fields_in(await house.get(f"{path_of(key)}/edit"))
+        assert (form["start"], form["zone"]) == (SWAP["start"], shown)
+        for same in ({"zone": shown}, {"zone": zone}, {"start": "17.5.2131 6:30 pm"}):
+            assert (await house.call("gatherings.edit", {"id": key, **same}))["contents"] == []
 
     visit(scene)
 

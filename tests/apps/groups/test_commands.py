@@ -53,6 +53,9 @@ def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> N
     assert "invites you to the group" in invited
     assert "Kin Welcome" in invited
     assert lichen("bo", "group", "show", "kin").returncode == 4
+    assert lichen("bo", "group", "decline", "kin").returncode == 0
+    assert lines(lichen("bo", "group", "list", "--json")) == []
+    assert "declined" in lichen("bo", "group", "list", "--declined").stdout
     assert lichen("bo", "group", "accept", "kin").stdout.strip() == ref
     (group,) = lines(lichen("bo", "group", "list", "--json"))
     assert (group["name"], group["unread"], group["last"]["text"]) == ("Kin", 1, "Supper at eight")

@@ -6,11 +6,13 @@ from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
+import msgspec
 import pytest
 
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
+from lichen.words import N_
 
 Visit = Callable[[Any], None]
 SECRET = "the heron stands by the weir"
@@ -237,17 +239,76 @@ def test_an_invitation_says_who_sends_it_and_what_accepting_means(
     visit(scene)
 
 
-def test_a_declined_invitation_is_gone(visit: Visit, member: Any) -> None:
+def test_a_declined_invitation_can_be_sent_again_and_accepted(visit: Visit, member: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = member(1)
+        path = f"{path_of(anna)}/invitation"
+        for _ in range(2):
+            anna.invite(house.own)
+            await house.receive(anna.writer)
+            assert count_in(await house.get("/groups")) == 1
+            answer = await house.post(path, {"act": "decline"})
+            assert answer.headers["location"] == "/groups"
+            page = await house.get("/groups")
+            assert "No groups yet" in page.text
+            assert count_in(page) == 0
+        assert path in page.text.partition("Declined invitations")[2]
+        assert "You declined this invitation." in (await house.get(path)).text
+        await house.call("groups.decline", {"group": anna.group.id})
+        assert len(house.own_messages()) == 2
+        await join(house, anna)
+        assert "Declined invitations" not in (await house.get("/groups")).text
+
+    visit(scene)
+
+
+def test_a_decline_that_names_no_invitation_answers_those_before_it(
+    visit: Visit, member: Any
+) -> None:
     async def scene(house: Any) -> None:
         anna = member(1)
         anna.invite(house.own)
         await house.receive(anna.writer)
-        path = f"{path_of(anna)}/invitation"
-        answer = await house.post(path, {"act": "decline"})
-        assert answer.headers["location"] == "/groups"
-        page = await house.get("/groups")
-        assert "No groups yet" in page.text
-        assert count_in(page) == 0
+        decline = {"type": "group/decline", "group": anna.group.id}
+        await house.call("private.publish", decline, [house.own])
+        assert await house.call("groups.invitations") == []
+        await house.call("groups.accept", {"group": anna.group.id})
+        assert len(await house.call("groups.list")) == 1
+
+    visit(scene)
+
+
+def test_only_who_has_not_written_is_invited_again(visit: Visit, member: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = member(1)
+        bert, cleo = member(2, anna.group), member(3, anna.group)
+        anna.invite(house.own, bert.id, cleo.id)
+        bert.say("Here")
+        cleo.writer.write(type="contact", contact=anna.id, following=True)
+        await join(house, anna, bert, cleo)
+        found = await house.post(f"{path_of(anna)}/invite", {"act": "find", "find": cleo.id})
+        assert "has not written yet" in found.text
+        await house.call("groups.invite", {"group": anna.group.id, "people": [cleo.id]})
+        with pytest.raises(ApiError, match="already"):
+            await house.call("groups.invite", {"group": anna.group.id, "people": [bert.id]})
+
+    visit(scene)
+
+
+def test_leaving_names_what_an_app_has_open(visit: Visit) -> None:
+    async def open_in_group(_peer: Any, _group: str) -> list[Any]:
+        return [N_("You owe {what}.", what="<8 h>")]
+
+    async def scene(house: Any) -> None:
+        first, *others = house.service.apps
+        house.service.apps = [msgspec.structs.replace(first, open_in_group=open_in_group), *others]
+        path = f"{await begin(house, 'Kin')}/leave"
+        assert "You owe &lt;8 h&gt;." in (await house.get(path)).text
+        assert (await house.post(path, {})).status_code == 400
+        with pytest.raises(ApiError, match="You owe"):
+            await house.call("groups.leave", {"group": "Kin"})
+        await house.post(path, {"anyway": "on"})
+        assert (await house.call("groups.list"))[0]["left"] is True
 
     visit(scene)
 

@@ -14,7 +14,7 @@ from weakref import WeakKeyDictionary
 import msgspec
 
 from lichen.apps.activity import rules
-from lichen.apps.activity.rules import FOLLOWED, KINDS, Concern, Interests
+from lichen.apps.activity.rules import FOLLOWED, GATHERING, KINDS, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.app import finish
@@ -25,7 +25,7 @@ from lichen.people.rules import believable_ms
 from lichen.store.log import Stored, link_mark
 from lichen.store.views.base import IndexView
 from lichen.store.views.intervals import Interval, count, without_interval
-from lichen.store.views.rows import decode_row
+from lichen.store.views.rows import FoldRow, decode_row
 
 EVENTS_MAX = 5_000
 """Events of one kind that are kept, those received last: some 3 MB."""
@@ -80,11 +80,12 @@ class _OwnFeed:
     def __init__(self) -> None:
         self.written: dict[MsgId, MsgId] = {}
         self.joined: dict[MsgId, float] = {}
+        self.attended: dict[MsgId, float] = {}
         self.moved_ms = 0.0
         self._sequence = 0
 
     def read_on(self, peer: Peer) -> list[MsgId]:
-        """Read the own messages that are new; return them and the threads that they joined."""
+        """Read the own messages that are new; return them and what they joined or attend."""
         found, last = [], peer.log.received(peer.id)
         while run := peer.log.run(peer.id, self._sequence + 1, last, RUN_BYTES_MAX):
             for row in map(decode_row, run):
@@ -95,8 +96,21 @@ class _OwnFeed:
                 if row.type == "post" and thread != row.key and thread not in self.joined:
                     self.joined[thread] = believable_ms(row.timestamp, row.received_ms)
                     found.append(thread)
+                found += self._note_gathering(row)
             self._sequence = run[-1].sequence
         return found
+
+    def _note_gathering(self, row: FoldRow) -> list[MsgId]:
+        if row.type == GATHERING:
+            self.attended[row.key] = 0
+        elif answer := rules.answer_of(row.content, row.feed):
+            key, is_attending = answer
+            if is_attending:
+                self.attended.setdefault(key, believable_ms(row.timestamp, row.received_ms))
+                return [key]
+            if key not in self.written:
+                self.attended.pop(key, None)
+        return []
 
 
 class _Collector:
@@ -111,10 +125,9 @@ class _Collector:
     def _begin(self, choices: Mapping[MsgId, Choice]) -> None:
         followed = {key: each.since_ms for key, each in choices.items() if each.state == FOLLOWED}
         self._choices = choices
-        self._interests = Interests(self._owner, self._own.written, self._own.joined, followed)
-        self._latest: dict[str, dict[tuple[FeedId, MsgId | None], Event]] = {
-            kind: {} for kind in KINDS
-        }
+        own = self._own
+        self._interests = Interests(self._owner, own.written, own.joined, followed, own.attended)
+        self._latest: dict[str, dict[tuple[FeedId, object], Event]] = {kind: {} for kind in KINDS}
         self._events: dict[str, Sequence[Event]] = dict.fromkeys(KINDS, ())
 
     def inbox(self) -> Inbox:
@@ -136,10 +149,10 @@ class _Collector:
         for interval in seen:
             fresh = without_interval(fresh, interval)
         if count(fresh) <= BATCH_MESSAGES:
-            self._take(each for interval in fresh for each in peer.log.between(*interval))
+            self._take(peer, (each for interval in fresh for each in peer.log.between(*interval)))
         else:
             known = self._interests
-            targets = {known.owner, *known.written, *known.joined, *known.followed}
+            targets = {known.owner, *known.written, *known.joined, *known.followed, *known.attended}
             self._take_linking(peer, targets, fresh)
 
     def _take_linking(
@@ -160,19 +173,21 @@ class _Collector:
             for number in linking[bisect_left(linking, first) : bisect_right(linking, last)]
         ]
         for start in range(0, len(numbers), BATCH_MESSAGES):
-            self._take(peer.log.at_numbers(numbers[start : start + BATCH_MESSAGES]))
+            self._take(peer, peer.log.at_numbers(numbers[start : start + BATCH_MESSAGES]))
 
-    def _take(self, messages: Iterable[Stored]) -> None:
+    def _take(self, peer: Peer, messages: Iterable[Stored]) -> None:
         changed = set()
         for event in filter(None, map(self._event_of, messages)):
-            latest, slot = self._latest[event.concern.kind], (event.feed, event.concern.subject)
+            if event.concern.kind == GATHERING and not _is_change(peer, event):
+                continue
+            latest, slot = self._latest[event.concern.kind], (event.feed, event.concern.topic)
             if slot not in latest or latest[slot].received_no < event.received_no:
                 latest[slot] = event
                 changed.add(event.concern.kind)
         for kind in changed:
             events = sorted(self._latest[kind].values(), key=NUMBER, reverse=True)
             for old in events[EVENTS_MAX:]:
-                del self._latest[kind][old.feed, old.concern.subject]
+                del self._latest[kind][old.feed, old.concern.topic]
             self._events[kind] = [
                 each for each in events[:EVENTS_MAX] if not each.concern.is_withdrawn
             ]
@@ -188,6 +203,24 @@ class _Collector:
             return None
         shown_ms = believable_ms(row.timestamp, row.received_ms)
         return Event(row.received_no, row.feed, shown_ms, concern)
+
+
+def announcement_of(peer: Peer, key: MsgId | None) -> list[FoldRow]:
+    """Return the first message of a gathering and, if it is here, the next with its details."""
+    root = None if key is None else peer.log.get(key)
+    if root is None or (first := decode_row(root)).type != GATHERING:
+        return []
+    following = peer.log.at(root.feed, root.sequence + 1)
+    second = None if following is None else decode_row(following)
+    if second and isinstance(second.content, dict) and second.content.get("about") == key:
+        return [first, second]
+    return [first]
+
+
+def _is_change(peer: Peer, event: Event) -> bool:
+    """Tell whether an event is about a gathering, and not a part of its announcement."""
+    first = announcement_of(peer, event.concern.subject)
+    return bool(first) and event.received_no not in map(NUMBER, first)
 
 
 _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()

@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.apps.activity import reading, telling
 from lichen.apps.activity.inbox import inbox_of
-from lichen.apps.activity.rules import KINDS
+from lichen.apps.activity.rules import GATHERING, KINDS
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.people.circle import circle_of
@@ -55,7 +55,9 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     oldest_ms = (now - AGE_S_MAX) * 1000
     fresh = {
         kind: [
-            each for each in reading.unread(peer, inbox, kind, after) if each.shown_ms > oldest_ms
+            each
+            for each in reading.unread(peer, inbox, kind, after)
+            if each.shown_ms > oldest_ms or kind == GATHERING  # it may still lie ahead
         ]
         for kind in KINDS
     }

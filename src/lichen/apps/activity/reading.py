@@ -11,8 +11,8 @@ from itertools import islice
 
 import msgspec
 
-from lichen.apps.activity.inbox import NUMBER, Event, Inbox
-from lichen.apps.activity.rules import KINDS, MENTION, REPLY, excerpt_of
+from lichen.apps.activity.inbox import NUMBER, Event, Inbox, announcement_of
+from lichen.apps.activity.rules import GATHERING, KINDS, MENTION, REPLY, excerpt_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
@@ -47,6 +47,8 @@ class Item(msgspec.Struct, frozen=True, rename="camel"):
         """Return the page that shows the message, or else its author."""
         if self.subject is None:
             return f"/people/{segment_of(self.author)}"
+        if self.kind == GATHERING:
+            return f"/gatherings/{segment_of(self.subject)}"
         return f"/thread/{segment_of(self.subject)}#m-{segment_of(self.subject)}"
 
 
@@ -145,9 +147,17 @@ def excerpts(
     circle = Circle(peer.id) if shows_hidden else circle_of(peer, peer.id)
     return {
         row.key: excerpt_of(row.content)
+        or (_title_of(peer, row.key) if row.type == GATHERING else "")
         for row in map(decode_row, peer.log.with_keys(keys).values())
         if not circle.cause_of(row.feed, row.content if isinstance(row.content, dict) else None)
     }
+
+
+def _title_of(peer: Peer, key: MsgId) -> str:
+    """Return the first title of a gathering; other apps give it in its second message."""
+    contents = (row.content for row in announcement_of(peer, key)[1:])
+    titles = (each.get("title") for each in contents if isinstance(each, dict))
+    return excerpt_of({"title": next(titles, None)})
 
 
 def _place(events: Sequence[Event], before: int) -> int:

@@ -15,7 +15,10 @@ from lichen.text.beginning import first_words
 from lichen.text.lines import clean_line
 
 MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow", "name"
-KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME)
+GATHERING = "gathering"
+KINDS = (MENTION, REPLY, REACTION, FOLLOW, NAME, GATHERING)
+TIME, PLACE, TIME_AND_PLACE, TEXT = "time", "place", "time and place", "text"
+"""What was changed of a gathering."""
 FOLLOWED, MUTED, DEFAULT = "followed", "muted", "default"
 STATES = (FOLLOWED, MUTED, DEFAULT)
 """What the owner can choose for a thread."""
@@ -34,20 +37,23 @@ class Interests(msgspec.Struct, frozen=True):
     """What a message is compared with.
 
     ``written``: each own message to its thread. ``joined`` and ``followed``: a thread to the time
-    in ms at which the owner first wrote in it, or chose to follow it.
+    in ms at which the owner first wrote in it, or chose to follow it. ``attended``: a gathering
+    to the time at which the owner announced it or promised to come.
     """
 
     owner: FeedId
     written: Mapping[MsgId, MsgId]
     joined: Mapping[MsgId, float]
     followed: Mapping[MsgId, float]
+    attended: Mapping[MsgId, float]
 
 
 class Concern(msgspec.Struct, frozen=True, gc=False):
     """How a message concerns the owner.
 
     ``subject``: the message to look at. Of one author, kind and subject the latest counts; that may
-    be one that ``is_withdrawn``. ``detail``: the name given, or the reaction unless it is a like.
+    be one that ``is_withdrawn``. ``detail``: the name given, the reaction unless it is a like, or
+    what was changed of a gathering.
     """
 
     kind: str
@@ -55,6 +61,11 @@ class Concern(msgspec.Struct, frozen=True, gc=False):
     thread: MsgId | None = None
     detail: str = ""
     is_withdrawn: bool = False
+
+    @property
+    def topic(self) -> object:
+        """Return what a later message replaces; a new title does not hide a new time."""
+        return (self.subject, self.detail) if self.kind == GATHERING else self.subject
 
 
 def concern_of(
@@ -70,7 +81,7 @@ def concern_of(
             contact = contact_of(interests.owner, 0, content)
             return Concern(FOLLOW, is_withdrawn=contact is None or contact.value != 1)
         case "about":
-            return _name(content, interests.owner)
+            return _name(content, interests.owner) or _change(content, received_ms, interests)
     return None
 
 
@@ -78,6 +89,16 @@ def thread_of(key: MsgId, content: JsonValue) -> MsgId:
     """Return the thread that a message is in: its own if it replies to nothing."""
     root = link_of(content.get("root")) if isinstance(content, dict) else None
     return root if is_msg_id(root) else key
+
+
+def answer_of(content: JsonValue, author: FeedId) -> tuple[MsgId, bool] | None:
+    """Return a gathering and whether the author attends it; None for any other content."""
+    if not isinstance(content, dict) or content.get("type") != "about":
+        return None
+    key, attendee = content.get("about"), content.get("attendee")
+    if is_msg_id(key) and isinstance(attendee, dict) and attendee.get("link") == author:
+        return key, not attendee.get("remove")
+    return None
 
 
 def excerpt_of(content: JsonValue) -> str:
@@ -115,6 +136,22 @@ def _reaction(vote: JsonValue, interests: Interests) -> Concern | None:
         "" if expression.casefold() in _PLAIN_LIKES else expression,
         is_withdrawn=not (isinstance(value, int | float) and value > 0),
     )
+
+
+def _change(content: Content, received_ms: float, interests: Interests) -> Concern | None:
+    key = content.get("about")
+    if not is_msg_id(key) or interests.attended.get(key, received_ms) >= received_ms:
+        return None
+    has_time = any(isinstance(content.get(name), dict) for name in ("startDateTime", "endDateTime"))
+    has_place, *has_texts = (
+        content.get(name) is not None for name in ("location", "title", "description")
+    )
+    # Without a thread: who mutes the discussion still wants to know when and where to go.
+    if has_time:
+        return Concern(GATHERING, key, detail=TIME_AND_PLACE if has_place else TIME)
+    if has_place or any(has_texts):
+        return Concern(GATHERING, key, detail=PLACE if has_place else TEXT)
+    return None
 
 
 def _name(content: Content, owner: FeedId) -> Concern | None:

@@ -2,12 +2,29 @@
 
 from collections.abc import Mapping
 
-from lichen.apps.activity.rules import FOLLOW, FOLLOWED, MENTION, MUTED, NAME, REACTION, REPLY
+from lichen.apps.activity import rules
+from lichen.apps.activity.rules import (
+    FOLLOW,
+    FOLLOWED,
+    GATHERING,
+    MENTION,
+    MUTED,
+    NAME,
+    REACTION,
+    REPLY,
+)
 from lichen.words import Words
 
 
 def sentence(words: Words, kind: str, detail: str) -> str:
     """Return what happened, with ``{name}`` and ``{detail}`` still to be filled in."""
+    if kind == GATHERING:
+        return {
+            rules.TIME: words.gettext("{name} changed the time of a gathering"),
+            rules.PLACE: words.gettext("{name} changed the place of a gathering"),
+            rules.TIME_AND_PLACE: words.gettext("{name} changed the time and place of a gathering"),
+            rules.TEXT: words.gettext("{name} changed the title or description of a gathering"),
+        }[detail]
     if kind == REACTION and not detail:
         return words.gettext("{name} liked your message")
     return {
@@ -27,6 +44,9 @@ def summary(words: Words, counts: Mapping[str, int], private: int = 0) -> str:
         REACTION: words.ngettext("{n} reaction", "{n} reactions", counts[REACTION]),
         FOLLOW: words.ngettext("{n} new follower", "{n} new followers", counts[FOLLOW]),
         NAME: words.ngettext("{n} name for you", "{n} names for you", counts[NAME]),
+        GATHERING: words.ngettext(
+            "{n} change to a gathering", "{n} changes to gatherings", counts[GATHERING]
+        ),
         "private": words.ngettext("{n} private message", "{n} private messages", private),
     }
     counts = {**counts, "private": private}

@@ -44,6 +44,10 @@ WHERE key IN (SELECT value FROM json_each(:keys))
         OR author = (SELECT host FROM gatherings g WHERE g.key = f.key))
 GROUP BY key, field
 """
+_OF_HOST = """
+SELECT field, said_ms, author, message, text, epoch_ms, link FROM gatherings_fields
+WHERE key = ? AND author = ?
+"""
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND is_attending = 1"
 # These three give every start that an author gave, also those that were changed by another.
 _UPCOMING = """
@@ -145,6 +149,13 @@ def read_gatherings(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Gatherin
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
     heads = msgspec.convert(peer.views.read(_HOSTS, asked), list[_Head])
     return {head.key: _assemble(head, fields[head.key]) for head in heads}
+
+
+def host_version(peer: Peer, one: Gathering) -> Gathering:
+    """Return a gathering as it would be without the changes of others than its host."""
+    rows = peer.views.read(_OF_HOST, (one.id, one.host))
+    head = _Head(one.id, one.host, one.received_no, one.attendee_count, one.is_attending)
+    return _assemble(head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
 
 
 def attendees_of(peer: Peer, key: MsgId) -> list[FeedId]:

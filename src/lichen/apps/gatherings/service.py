@@ -9,6 +9,7 @@ from lichen.apps.gatherings.reading import (
     LISTS,
     attendees_of,
     folded,
+    host_version,
     list_gatherings,
     open_gathering,
 )
@@ -37,10 +38,11 @@ async def list_some(call: Call) -> AsyncIterator[JsonValue]:
 
 
 async def get(call: Call) -> JsonValue:
-    """Return a gathering with its ``attendees``: ``{id}``."""
+    """Return a gathering with its ``attendees`` and its ``hostVersion``: ``{id}``."""
     gathering = await open_gathering(call.peer, call.options().get("id"))
     told = to_json(gathering)
     assert isinstance(told, dict), "a struct is an object"
+    told["hostVersion"] = to_json(await asyncio.to_thread(host_version, call.peer, gathering))
     return {**told, "attendees": [*await asyncio.to_thread(attendees_of, call.peer, gathering.id)]}
 
 

@@ -74,6 +74,7 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Where"): text_member(one, "location"),
         _("Hosted by"): names.name(host),
         _("Changed by"): ", ".join(map(names.name, editors)),
+        **_overruled(one),
         _("Attendees"): ", ".join(map(names.name, attendees)),
         _("Picture"): text_member(one, "image"),
     }
@@ -129,6 +130,18 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
         session.out.line_of_json({"calendar": text})
     else:
         session.out.document(text)
+
+
+def _overruled(one: JsonValue) -> dict[str, str]:
+    """Return the time and the place of the host, as far as somebody else has changed them."""
+    hosts, facts = member(one, "hostVersion"), {}
+    start, end = _time(hosts, "startMs"), _time(hosts, "endMs")
+    if start and (start, end) != (_time(one, "startMs"), _time(one, "endMs")):
+        zone = text_member(hosts, "zone")
+        facts[_("Time given by the host")] = times.tell_span(WORDS, start, end, zone)
+    if member(hosts, "location") != member(one, "location"):
+        facts[_("Place given by the host")] = text_member(hosts, "location")
+    return facts
 
 
 def _table(out: Output, gatherings: list[JsonValue]) -> None:

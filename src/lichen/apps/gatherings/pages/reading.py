@@ -12,6 +12,7 @@ from lichen.apps.gatherings.reading import (
     attendees_of,
     cause_of,
     folded,
+    host_version,
     list_gatherings,
     open_gathering,
     read_gatherings,
@@ -59,12 +60,15 @@ async def show_one(visit: Visit) -> Answer:
     due = await asyncio.to_thread(reminders.due, peer, now_ms)
     cause = cause_of(circle_of(peer, peer.id), one)
     named = cause.named if cause else ()
+    hosts = await asyncio.to_thread(host_version, peer, one)
     return Shown(
         "gatherings/one.html",
         {
             "gathering": one,
             "spans": await asyncio.to_thread(_spans, words, [one]),
             "local_span": times.tell_span(words, one.start_ms, one.end_ms, times.local_zone()),
+            "hosts": hosts,
+            "hosts_span": times.tell_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
             "picture": _picture(visit, one),
             "attendees": attendees,
             "is_due": any(each.id == one.id for each in due),

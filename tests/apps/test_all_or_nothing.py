@@ -1,0 +1,46 @@
+"""What takes several messages is published in one transaction, so that no kill leaves a part."""
+
+from typing import Any
+
+import pytest
+
+from lichen.node.errors import ApiError
+from lichen.node.service import Service
+
+
+@pytest.mark.parametrize(("what", "count"), [("group", 4), ("gathering", 3), ("tag", 3)])
+def test_one_transaction_has_all_messages(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch, what: str, count: int
+) -> None:
+    publish, sizes = Service.publish_sealed, []
+
+    async def counting(service: Service, texts: Any) -> Any:
+        sizes.append(len(texts))
+        return await publish(service, texts)
+
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        post = anna.write(type="post", text="Bread")
+        await house.receive(anna)
+        monkeypatch.setattr(Service, "publish_sealed", counting)
+        await house.call(
+            *{
+                "group": ("groups.create", {"name": "Kin", "people": [anna.id]}),
+                "gathering": ("gatherings.create", {"title": "Swap", "start": "tomorrow 6pm"}),
+                "tag": ("tags.set", {"id": post, "tag": "recipes"}),
+            }[what]
+        )
+        assert sizes == [count]
+
+    visit(scene)
+
+
+def test_an_invitation_that_is_too_long_begins_no_group(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        with pytest.raises(ApiError):
+            await house.call(
+                "groups.create", {"name": "Kin", "people": [writer(1).id], "text": "x" * 9000}
+            )
+        assert house.own_messages() == []
+
+    visit(scene)
