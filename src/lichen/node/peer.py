@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node import limits
@@ -144,10 +145,11 @@ class Peer:
 
     # Publishing
 
-    async def publish(self, contents: Sequence[JsonValue]) -> list[Stored]:
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
         """Sign contents as the next own messages; return them once they are durable.
 
-        All of them are published, or none. Raises ApiError.
+        All of them are published, or none. A public content that needs the id of an earlier one is
+        given as a function of the messages before it. Raises ApiError.
         """
         with store_faults():
             messages = await self._service.publish(contents)

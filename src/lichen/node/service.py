@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.feed.formats.sealing import Letter
+from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
@@ -190,14 +190,14 @@ class Service:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""
         return self._alone.setdefault(kind, asyncio.Lock())
 
-    async def publish(self, contents: Sequence[JsonValue]) -> list[Message]:
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
         Raises ApiError: a content is refused, or publishing waits for the own feed.
         """
         return await self.publish_sealed(await self.groups.seal(contents))
 
-    async def publish_sealed(self, texts: Sequence[bytes | Letter]) -> list[Message]:
+    async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""
         if pause := self.store.pause:
             raise store_fault(pause)
@@ -216,7 +216,7 @@ class Service:
         await predecessor.catch_up(self)
         return await finish(self._publish(texts))
 
-    async def _publish(self, texts: Sequence[bytes | Letter]) -> list[Message]:
+    async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
         try:
             now_ms = float(int(time.time() * 1000))
             future = self.store.publish(texts, self.keyring.identity, now_ms)

@@ -261,6 +261,7 @@ class Shell:
         connection = ConnectionId(self._connection_last)
         self._remotes[connection] = Remote(connection, link)
         self._connections[link] = connection
+        link.report_arriving()
         self._settle(link.peer, None)
         self.deliver(
             events.Connected(

@@ -16,7 +16,7 @@ from typing import Literal
 from lichen.feed.canonical import parse_json
 from lichen.feed.content import Contact, parse_contact
 from lichen.feed.formats import FeedFormat
-from lichen.feed.formats.sealing import Letter
+from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import Candidate, FeedId, Message, MsgId
 from lichen.store import origin
@@ -203,7 +203,7 @@ class Store:
         return self._auditor.when_audited()
 
     def publish(
-        self, contents: Sequence[bytes | Letter], identity: Identity, now_ms: float
+        self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
         """Sign JSON texts and letters as the next own messages: all of them, durably, or none.
 

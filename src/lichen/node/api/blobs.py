@@ -129,7 +129,7 @@ async def pin(call: OwnCall) -> JsonValue:
         raise _missing(blob)
     is_pinned = call.options().get("isPinned", True) is not False
     mark = call.service.blobs.mark(blob)
-    if mark != ADDED and is_pinned != (mark == PINNED):  # what was added here stays anyway
+    if mark != ADDED and (is_pinned or mark in {PINNED, None}):  # what was added here stays anyway
         call.service.blobs.set_mark(blob, PINNED if is_pinned else None)
     return is_pinned
 

@@ -5,6 +5,7 @@ import click
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.commands.rows import list_rows
 from lichen.cli.commands.scripting.redacting import redact
+from lichen.cli.commands.storage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.folding import progress_words
 from lichen.cli.ids import FEED, Names, resolve
@@ -104,6 +105,8 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
         rows.append((_("publishing"), " ".join(pause)))
     elif member(answer, "isGuarded"):
         rows.append((_("publishing"), _("waiting until other peers have been asked for your feed")))
+    if limited := limited_words(answer):
+        rows.append((_("disk"), limited))
     if forked := list_member(answer, "forkedFeeds"):
         rows.append(
             (
