@@ -442,17 +442,6 @@ def test_guard_is_lifted_only_by_the_whole_sentence(lichen: Lichen, client: Any)
     assert client.asked("lichen.liftGuard")
 
 
-def test_loose_secret_is_refused_with_the_command_that_helps(
-    lichen: Lichen, client: Any, tmp_path: Path
-) -> None:
-    secret = tmp_path / "secret"
-    secret.write_text("{}")
-    secret.chmod(0o644)
-    ended = lichen("--home", str(tmp_path / "home"), "identity", "import", str(secret), "--json")
-    assert ended.code == Exit.REFUSED
-    assert ended.fault["hint"] == f"Run: chmod 600 '{secret}'"
-
-
 @pytest.mark.parametrize("data", [b"", b"{}", b"\xff\xfe", b"hello"])
 def test_damaged_secret_is_refused(
     data: bytes, lichen: Lichen, client: Any, tmp_path: Path

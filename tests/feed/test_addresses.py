@@ -204,3 +204,20 @@ def test_what_cannot_be_dialled_is_refused(text: str) -> None:
 def test_parts_of_another_type_make_no_address(parts: tuple[object, object, object]) -> None:
     with pytest.raises(AddressError):
         make_net_address(*parts)
+
+
+@pytest.mark.parametrize(
+    ("place", "meant"),
+    [
+        ("net:pub.example:8009", "net:pub.example:8009"),
+        ("net:192.0.2.1:8008", "net:192.0.2.1:8008"),
+        ("net:2001:db8::1:8008", "net:2001:db8::1:8008"),
+        ("net:[2001:db8::1]:8008", "net:2001:db8::1:8008"),
+        ("onion:abc.onion:8008", "onion:abc.onion:8008"),
+        ("net:8008", "net:net:8008"),
+    ],
+)
+def test_the_older_form_may_name_its_transport(place: str, meant: str) -> None:
+    text = f"{place}:@{KEY}.ed25519"
+    assert encode_address(parse_net_address(text)) == f"{meant}~shs:{KEY}"
+    assert encode_address(parse_net_address(f"{text}~{KEY}")) == f"{meant}~shs:{KEY}:{KEY}"

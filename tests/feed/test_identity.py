@@ -106,6 +106,21 @@ def test_bytes_that_are_no_text_are_refused_in_words() -> None:
         parse_secret_file(b"\xff\xff")
 
 
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [("\n", " "), ("\n", ""), ("#", ""), ("\n", "\r"), ("\n", "\n> "), (" ", "\xa0"), ('"', "”")],
+)
+def test_a_pasted_secret_file_is_read(old: str, new: str) -> None:
+    assert parse_secret_file(encode_secret_file(ME).replace(old, new)) == ME
+
+
+def test_of_two_pasted_secrets_none_is_chosen() -> None:
+    both = encode_secret_file(ME) + encode_secret_file(generate_identity(b"o" * 32))
+    for text in (both, both.replace("\n", " "), both.replace("#", "").rpartition("}")[0]):
+        with pytest.raises(SecretError, match="one JSON object"):
+            parse_secret_file(text)
+
+
 def test_a_very_old_secret_file_is_refused_with_a_next_step() -> None:
     private = b2a_base64(ME.secret, newline=False).decode() + ".ed25519"
     for text in (private, f"# my key\n{private}\n", private.removesuffix(".ed25519")):

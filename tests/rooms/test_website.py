@@ -24,6 +24,11 @@ async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
     assert (await claim(browser, code, winner.id))["multiserverAddress"] == at.site.address
 
 
+async def test_an_invite_link_may_have_a_slash_before_its_query(at: Any) -> None:
+    code = at.book.invites.create(at.site.id)
+    assert (await at.browser().get(f"/join/?invite={code}&encoding=json")).json()["invite"] == code
+
+
 async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
     browser, invites, banned = at.browser(), at.book.invites, await at.caller()
     good, revoked = invites.create(at.site.id), invites.create(banned.id)

@@ -23,6 +23,7 @@ PORT_DEFAULT = 8008
 ADDRESS_CHARACTERS_MAX = 4096
 """Characters of an address text; real ones have a few hundred."""
 WEB_PORTS = {"ws": 80, "wss": 443}
+TRANSPORTS = ("net", "onion", *WEB_PORTS)
 
 _DATA = r'(?:["-9<-}]|![!~:;])*'
 _PROTOCOL = rf"[a-z][a-z0-9-]+(?::{_DATA})*"
@@ -124,7 +125,7 @@ def _parse_multiserver(text: str) -> NetAddress | OtherAddress:
 
 def _host_and_port(transport: str, place: list[str]) -> tuple[str | None, int | None]:
     """Return host and port of an internet transport, None where one is missing or wrong."""
-    if transport not in ("net", "onion", "ws", "wss") or not place:
+    if transport not in TRANSPORTS or not place:
         return None, None
     *host_parts, port_text = place
     port: int | None = None
@@ -138,10 +139,13 @@ def _host_and_port(transport: str, place: list[str]) -> tuple[str | None, int | 
     if port is None:
         port = _parse_port(port_text)
     # The host of a net address may hold bare colons: then it is IPv6.
-    host = ":".join(host_parts)
-    if transport in WEB_PORTS and ":" in host and host[0] + host[-1] == "[]":
-        host = host[1:-1]
+    host = _without_brackets(":".join(host_parts))
     return host if is_host(host) else None, port
+
+
+def _without_brackets(host: str) -> str:
+    """Return a host without the brackets in which IPv6 is often written."""
+    return host[1:-1] if ":" in host and host[0] + host[-1] == "[]" else host
 
 
 def _parse_legacy(text: str) -> NetAddress:
@@ -153,6 +157,11 @@ def _parse_legacy(text: str) -> NetAddress:
         )
     port = _parse_port(place[-1]) if place and place[-1] else PORT_DEFAULT
     transport, host = _split_host(":".join(place[:-1]))
+    # Both forms get mixed: net:HOST:PORT:@KEY.
+    name, _, rest = host.partition(":")
+    if name in TRANSPORTS and rest:
+        transport, host = name, rest
+    host = _without_brackets(host)
     if not host:
         raise AddressError("this is the id of a peer, not an address: the host is missing")
     if port is None or not is_host(host):

@@ -8,17 +8,21 @@ pair is refused with ``SecretError``, whose words say what to do next.
 import hmac
 import re
 from binascii import a2b_base64, b2a_base64
+from contextlib import suppress
 
 import msgspec
 from nacl._sodium import ffi, lib  # type: ignore[import-not-found]
 from nacl.bindings import crypto_sign, crypto_sign_seed_keypair
 
-from lichen.feed.canonical import JsonError, parse_json
+from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_id_from_bytes, is_canonical_base64
 from lichen.feed.texts import MARK, TextError, decode_text
 
 _COMMENT = re.compile(r"\s*#[^\n]*")
+_OBJECT = re.compile(r"\{[^{}]*\}")
+_AS_TYPED = str.maketrans("\u201c\u201d\u201e", '"""', ">\u200b")
+"""Undoes what word processors and mail programs do to a text: curly quotes, and quoting."""
 _OLD_FILE = re.compile(r"\s*[A-Za-z0-9+/]{86}==(?:\.ed25519)?\s*")
 
 _WARNING = """\
@@ -90,7 +94,8 @@ def parse_secret_file(text: str | bytes) -> Identity:
     """Read a ``secret`` file as ssb-keys does, or raise ``SecretError``.
 
     Only the private key has to be there. What else there is (curve, public key, id) must fit it; an
-    id without a sigil counts for nothing, and so do line breaks, even inside a key.
+    id without a sigil counts for nothing, and so do line breaks, even inside a key. A file that was
+    pasted on one line, or has lost its ``#`` signs, is read as well.
     """
     if isinstance(text, bytes):
         try:
@@ -105,13 +110,7 @@ def parse_secret_file(text: str | bytes) -> Identity:
             "this secret file has a very old format with only the private key; open it once "
             "with the program that created it, save it in the new format, and import that"
         )
-    try:
-        value = parse_json(bare.encode("utf-8", "surrogatepass"))
-    except JsonError:
-        raise SecretError(
-            "this secret file cannot be read: apart from comments it must be one JSON object; "
-            "restore it from a copy"
-        ) from None
+    value = _parse_first(bare, _only_object(text))
     if not isinstance(value, dict):
         raise SecretError(
             "this secret file contains no object with a key pair; restore it from a copy"
@@ -150,6 +149,22 @@ def encode_secret_file(identity: Identity) -> str:
         "# The only part of this file that is safe to share is your public name:\n"
         "#\n"
         f"#   {identity.id}\n"
+    )
+
+
+def _only_object(text: str) -> str:
+    """Return the object in a text without its white space; nothing if there are several."""
+    found = _OBJECT.findall("".join(text.translate(_AS_TYPED).split()))
+    return found[0] if len(found) == text.count("{") == 1 else ""
+
+
+def _parse_first(*readings: str) -> JsonValue:
+    for reading in readings:
+        with suppress(JsonError):
+            return parse_json(reading.encode("utf-8", "surrogatepass"))
+    raise SecretError(
+        "this secret file cannot be read: apart from comments it must be one JSON object; "
+        "restore it from a copy"
     )
 
 

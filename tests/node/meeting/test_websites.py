@@ -38,10 +38,11 @@ ANSWERS = {
 class Website:
     async def request_json(self, url: str, *, method: str = "GET", body: object = None) -> Any:
         assert body == ({"id": MEMBER.id, "invite": "T"} if url.endswith("consume") else None)
-        return 200, ANSWERS.get(f"{method} {url.removeprefix(SITE)}")
+        answer = ANSWERS.get(f"{method} {url.removeprefix(SITE)}")
+        return 200 if answer else 404, answer
 
 
-@pytest.mark.parametrize("path", ["/join?token=T", "/", ""])
+@pytest.mark.parametrize("path", ["/join?token=T", "/join/?token=T", "/", ""])
 def test_an_invite_or_an_open_room_is_claimed(path: str) -> None:
     invite = asyncio.run(look_up(Website(), SITE + path))
     assert isinstance(invite, RoomInvite)

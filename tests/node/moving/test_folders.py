@@ -287,7 +287,8 @@ def test_settings_and_addresses_come_along(old: OldFolder, tmp_path: Path, open_
     ]
     conn = {address(5): {"type": "room", "name": "Hall"}, address(6): {"defunct": True}, "bt:": {}}
     for name, value in {"config": config, "gossip.json": gossip, "conn.json": conn}.items():
-        (old.path / name).write_text(json.dumps(value))
+        stray = b"" if name == "config" else b'": 3\n}}\0\0\xff'
+        (old.path / name).write_bytes(json.dumps(value).encode() + stray)
     old.publish()
     old.add_blob(b"1", b"!")
     done = run_command(home, "import", str(old.path))

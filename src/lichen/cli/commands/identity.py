@@ -5,9 +5,8 @@ good. So an imported key publishes nothing until other peers were asked for its 
 person says in words that no newer message exists.
 """
 
-import os
 import shlex
-import stat
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -43,8 +42,15 @@ async def import_command(session: Session, secret_file: Path) -> None:
     """
     identity, secret = read_secret(secret_file), session.home.secret
     is_guarded = await take_identity(session, identity)
+    is_exposed = warn_if_exposed(session, secret_file)
     session.out.value(
-        {"id": identity.id, "secret": str(secret), "isGuarded": is_guarded}, identity.id
+        {
+            "id": identity.id,
+            "secret": str(secret),
+            "isGuarded": is_guarded,
+            "isExposed": is_exposed,
+        },
+        identity.id,
     )
     session.out.words(_("Imported into {path}.").format(path=secret))
     if is_guarded:
@@ -117,26 +123,30 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     session.out.value({"isGuarded": False}, _("Publishing is allowed."))
 
 
-def read_secret(path: Path, *, must_be_private: bool = True) -> "Identity":
+def warn_if_exposed(session: Session, secret: Path) -> bool:
+    """Warn if other users can read a secret file that was imported; tell whether they can."""
+    with suppress(OSError):
+        if secret.stat().st_mode & 0o044:
+            session.out.warning(_("{path} can be read by other users.").format(path=secret))
+            session.out.warning(
+                _("Whoever reads it can write in your name. Keep it where only you can reach it.")
+            )
+            return True
+    return False
+
+
+def read_secret(path: Path) -> "Identity":
     """Read the secret file of another program. Raises ApiError."""
     from lichen.feed.identity import SecretError, parse_secret_file  # noqa: PLC0415 (slow)
-    from lichen.node.home import keeps_permissions  # noqa: PLC0415
 
     hint = _("Specify the path of the file named secret of the other program.")
     try:
         with path.open("rb") as file:
-            mode = os.fstat(file.fileno()).st_mode
             data = file.read(SECRET_BYTES_MAX + 1)
     except FileNotFoundError as error:
         raise no_file(path, hint) from error
     except OSError as error:
         raise cannot_read(path, error, _("Specify a file that you can read.")) from error
-    if must_be_private and stat.S_IMODE(mode) & 0o077 and keeps_permissions(path):
-        raise ApiError(
-            Exit.REFUSED.slug,
-            _("{path} can be read by other users.").format(path=path),
-            _("Run: chmod 600 '{path}'").format(path=path),
-        )
     try:
         return parse_secret_file(data[:SECRET_BYTES_MAX])
     except SecretError as error:

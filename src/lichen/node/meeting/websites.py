@@ -41,6 +41,8 @@ async def look_up(outward: Outward, url: str) -> RoomInvite | Alias:
     status, answer = await outward.request_json(parts._replace(query=query, fragment="").geturl())
     if not isinstance(answer, dict) and not parts.path.strip("/") and not parts.query:
         return await look_up(outward, await create_invite(outward, url))
+    if status == 404 and parts.path.endswith("/") and (path := parts.path.rstrip("/")):
+        return await look_up(outward, parts._replace(path=path).geturl())
     fields = _fields(status, answer)
     if "alias" in fields:
         alias = parse_alias(fields)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address, parse_net_address
-from lichen.feed.texts import decode_text
+from lichen.feed.texts import MARK, find_encoding
 from lichen.node.app import to_json
 from lichen.node.home import Settings
 from lichen.node.meeting import rooms
@@ -90,7 +90,10 @@ def take_addresses(service: "Service", folder: Path, warn: Callable[[str], None]
 
 
 def _read_book(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
-    book = json.loads(decode_text(path.read_bytes()).strip() or "[]")
+    data = path.read_bytes()
+    text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
+    # A book that was written over a longer one has the rest of that at its end.
+    book, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")
     if isinstance(book, dict):
         book = [each | {"address": key} for key, each in book.items() if isinstance(each, dict)]
     for members in book if isinstance(book, list) else ():

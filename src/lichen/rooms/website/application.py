@@ -40,6 +40,7 @@ class Website:
         pages: list[tuple[str, str, Page]] = [
             ("GET", "/", public.home),
             ("GET", "/join", public.join),
+            ("GET", "/join/", public.join),
             ("POST", public.CLAIM_PATH, public.claim),
             ("POST", "/create-invite", public.create_invite),
             ("GET", "/notice/{name}", public.notice),

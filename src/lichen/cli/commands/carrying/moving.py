@@ -12,7 +12,7 @@ import platformdirs
 
 from lichen.cli.command import usage_error
 from lichen.cli.commands.files import import_news, warn_or_log
-from lichen.cli.commands.identity import read_secret, take_identity
+from lichen.cli.commands.identity import read_secret, take_identity, warn_if_exposed
 from lichen.cli.config import change_config
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
@@ -124,7 +124,7 @@ async def _prepare(session: Session, folder: Path) -> Session:
     session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
     with without_server(folder):
         if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
-            theirs, ours = read_secret(secret, must_be_private=False), load_identity(session.home)
+            theirs, ours = read_secret(secret), load_identity(session.home)
             if ours is None or ours.id != theirs.id:
                 if ours or _has_log(session.home.directory):
                     await take_identity(session, theirs)
@@ -132,8 +132,7 @@ async def _prepare(session: Session, folder: Path) -> Session:
                     make_private_directory(session.home.directory)
                     write_secret(session.home, theirs)
                 session.out.words(f"{_('You are')} {theirs.id}")
-                if secret.stat().st_mode & 0o077:
-                    session.out.warning(_("{path} can be read by other users.").format(path=secret))
+                warn_if_exposed(session, secret)
     return session
 
 
