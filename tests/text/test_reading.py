@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from lichen.apps.social.content import mentions_in
 from lichen.text.reading import blocks_of, links_in, parsed_blocks
-from lichen.text.references import TEXT_CHARACTERS_MAX
+from lichen.text.references import TEXT_CHARACTERS_MAX, channels_meant
 from lichen.web.text.links import PATHS
 from lichen.web.text.markdown import render
 
@@ -32,6 +32,24 @@ def test_mentions_are_those_of_ssb_mentions() -> None:
 def test_where_the_readers_differ_is_known() -> None:
     for case in VECTORS["differ"]:
         assert mentioned(case["text"]) == case["mentions"] != case["ssb-mentions"], case["why"]
+
+
+@pytest.mark.parametrize("ending", ":;…—–。、،؛؟！？，：।։።”»」）’")  # noqa: RUF001
+def test_punctuation_ends_a_tag_in_any_script(ending: str) -> None:
+    assert mentioned(f"#bread{ending}") == mentioned(f"#bread{ending}then") == [["#bread", ""]]
+    assert channels_meant(f"Bread{ending}", [f"#Rye{ending}then"])[-2:] == ["bread", "rye"]
+
+
+@pytest.mark.parametrize(
+    "tag", ["#new-people", "#a_b", "#a/b", "#R&D", "#c++", "#col·lecció", "#ア・イ", "#བོད་ཡིག"]
+)
+def test_signs_within_words_stay_in_a_tag(tag: str) -> None:
+    assert mentioned(f"{tag}: so") == [[tag, ""]]
+    assert channels_meant(None, [tag]) == [tag[1:].lower()]
+
+
+def test_a_tag_needs_no_space_after_punctuation_that_has_none() -> None:
+    assert mentioned("「#パン」、#ご飯。«#pain»") == [["#パン", ""], ["#ご飯", ""], ["#pain", ""]]
 
 
 def test_a_page_links_exactly_what_is_mentioned() -> None:

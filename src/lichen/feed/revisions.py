@@ -1,8 +1,8 @@
 """Revisions: later messages in which an author edits a post, or asks to delete a post or article.
 
 ``{type: "edit", original, text}`` replaces the text and nothing else. ``{type:
-"drop-content-request", sequence, hash}`` leaves only what says where the message belongs. A
-deletion is final; without one the last edit in the feed counts.
+"drop-content-request", sequence, hash}`` leaves only what says in which thread the message is,
+and whom it mentioned. A deletion is final; without one the last edit in the feed counts.
 """
 
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ EDIT = "edit"
 DELETION = "drop-content-request"
 REVISES: Mapping[str | None, tuple[str, ...]] = {EDIT: ("post",), DELETION: ("post", "blog")}
 """The type of a revision, and the types that it applies to."""
-_KEPT = frozenset({"type", "root", "branch", "fork", "reply", "channel", "original"})
+_KEPT = frozenset({"type", "root", "branch", "fork", "reply", "original"})
 
 Content = dict[str, JsonValue]
 
@@ -36,10 +36,10 @@ def revise(content: Content, revision: Content) -> Content:
     if revision["type"] == EDIT:
         return {**content, "text": revision["text"]}
     left = {name: value for name, value in content.items() if name in _KEPT}
-    # Lists of channels and mentions were made of these, perhaps before the deletion came.
+    # Lists of mentions were made of these, perhaps before the deletion came.
     links: list[JsonValue] = [
         {"link": each.link}
         for each in parse_mentions(content.get("mentions"))
-        if each.link[0] in "@#"
+        if each.link.startswith("@")
     ]
     return {**left, "mentions": links} if links else left

@@ -1,14 +1,19 @@
 """What the text of a post refers to: people, messages, blobs, channels, and the web outside.
 
 References are written as JavaScript clients write them: ids in sigil form, ``ssb:`` URIs, and
-``#channel``. How far the name of a channel reaches is what ssb-mentions says: it holds letters and
-marks of any script, and most signs. One stands at the beginning, after white space or after what
-opens a bracket, a quotation or emphasis. Of the web only ``http:``, ``https:`` and ``mailto:`` are
-links; everything else, such as ``javascript:``, ``data:`` or a path of this peer, is not one.
+``#channel``. Such a tag holds letters and marks of any script, and signs that join words. It ends at
+white space, a bracket, a quotation mark, or punctuation that ends a sentence or clause, where
+ssb-mentions would go on. It stands at the beginning, after white space, after what opens a bracket,
+a quotation or emphasis, or after punctuation beyond ASCII, which often has no space behind it. Of
+the web only ``http:``, ``https:`` and ``mailto:`` are links; everything else, such as
+``javascript:``, ``data:`` or a path of this peer, is not one.
 """
 
 import re
-from collections.abc import Iterator
+import unicodedata
+from collections.abc import Iterable, Iterator
+from functools import cache
+from itertools import takewhile
 from typing import Protocol
 from urllib.parse import unquote
 
@@ -35,14 +40,20 @@ URI = (
 )
 """A URI of something that has a page here."""
 _KEY = r"[A-Za-z0-9+/]{43}="
-_NAME = rf"[^{SPACE},.()\[\]\"?!<>'`^]"
-_REFERENCE = re.compile(
-    rf"(?<![A-Za-z0-9+/=&@%])(?:@{_KEY}\.ed25519|[%&]{_KEY}\.sha256)(?![A-Za-z0-9])"
-    r"(?:\?unbox=[A-Za-z0-9+/]+={0,2}(?:\.boxs)?)?"
-    rf"|{URI}"
-    # A name has two UTF-16 units at least, and begins with no digit: "#1" counts something.
-    rf"|(?<![^{SPACE}(\[\"'<>])#(?![0-9])(?:{_NAME}{{2,}}|[\U00010000-\U0010ffff])"
+_ID = re.compile(
+    rf"[@%&][A-Za-z0-9+/%]{{43,132}}(?:=|%3[Dd])\.\w+(?:\?[\w=%+/.&-]*)?|{URI}(?:%3[Dd])?"
 )
+"""An id in any spelling, with the key that may follow it."""
+_ASCII_ENDINGS = ",.:;?!()[]<>\"'`^"
+_IN_WORDS = (
+    "\u00b7\u2027\u30fb\uff65"  # middle dots
+    "\u058a\u05be\u2010\u2011\u30a0\uff0d"  # hyphens
+    "\u05f3\u05f4\u0f0b\u0f0c"  # Hebrew geresh and gershayim, Tibetan syllable marks
+    "\uff06\uff0f\uff3f"  # & / _ in full width
+)
+"""Punctuation beyond ASCII that stands within words, and so ends no tag."""
+_PUNCTUATION_END = 0x1F000
+"""Unicode has no punctuation from here on."""
 _match_key = re.compile(KEY_PATTERN).fullmatch
 _SIGN = re.compile("[@%&#:]")
 _FOREIGN = re.compile(r"(?:https?://|mailto:)[^\s]", re.IGNORECASE)
@@ -114,7 +125,7 @@ def parse_target(href: str) -> Target | None:
 def find_references(text: str) -> Iterator[tuple[str, Target | None]]:
     """Split a text into pieces: plain ones, and bare references with where they lead."""
     end = 0
-    for found in _REFERENCE.finditer(text) if _SIGN.search(text) else ():
+    for found in _references(text.isascii()).finditer(text) if _SIGN.search(text) else ():
         target = parse_target(found.group())
         if target is None:
             continue
@@ -124,6 +135,51 @@ def find_references(text: str) -> Iterator[tuple[str, Target | None]]:
         end = found.end()
     if end < len(text):
         yield text[end:], None
+
+
+def without_references(text: str) -> str:
+    """Return a text without the ids in it: their letters are no words."""
+    return _ID.sub(" ", text) if "=." in text or "%" in text or "ssb:" in text else text
+
+
+def channels_meant(channel: str | None, tags: Iterable[str]) -> list[str]:
+    """Return the normalized channels of a message that names a channel and mentions tags.
+
+    Other programs sign a tag with the punctuation behind it: ``#bread:`` means ``bread``.
+    """
+    named = normalize_channel(channel or "") or ""
+    found = [named, named.rstrip(_endings(named.isascii()))]
+    found += map(_before_ending, filter(None, map(normalize_channel, tags)))
+    return list(dict.fromkeys(filter(None, found)))
+
+
+def _before_ending(name: str) -> str:
+    endings = _endings(name.isascii())
+    return "".join(takewhile(lambda sign: sign not in endings, name))
+
+
+@cache
+def _endings(is_ascii: bool) -> str:
+    """Return the signs that end a tag. Finding those beyond ASCII takes 20 ms."""
+    if is_ascii:
+        return _ASCII_ENDINGS
+    signs = map(chr, range(0x80, _PUNCTUATION_END))
+    found = (each for each in signs if unicodedata.category(each)[0] == "P")
+    # U+22EF is a mathematical sign, but also the ellipsis of Chinese.
+    return _ASCII_ENDINGS + "\u22ef" + "".join(each for each in found if each not in _IN_WORDS)
+
+
+@cache
+def _references(is_ascii: bool) -> re.Pattern[str]:
+    endings = _endings(is_ascii)
+    return re.compile(
+        rf"(?<![A-Za-z0-9+/=&@%])(?:@{_KEY}\.ed25519|[%&]{_KEY}\.sha256)(?![A-Za-z0-9])"
+        r"(?:\?unbox=[A-Za-z0-9+/]+={0,2}(?:\.boxs)?)?"
+        rf"|{URI}"
+        # A name has two UTF-16 units at least, and begins with no digit: "#1" counts something.
+        rf"|(?<![^{SPACE}(\[\"'<>{endings.removeprefix(_ASCII_ENDINGS)}])#(?![0-9])"
+        rf"(?:[^{SPACE}{re.escape(endings)}]{{2,}}|[\U00010000-\U0010ffff])"
+    )
 
 
 def _parse_sigil(href: str) -> Target | None:

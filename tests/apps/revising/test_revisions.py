@@ -5,12 +5,14 @@ import io
 import random
 import re
 import zipfile
+from itertools import permutations
 from typing import Any
 
 import apsw
 import pytest
 
 from lichen.apps.social.search.view import SearchView
+from lichen.apps.social.view import ChannelsView
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -102,6 +104,38 @@ def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
             for word, numbers in {"old": [(3,)], "between": [], "new": [(2,)]}.items():
                 assert db.execute("SELECT rowid FROM search(?)", (word,)).fetchall() == numbers
             assert db.execute("SELECT received_no FROM search_times").get == [2, 3]
+
+    visit(scene)
+
+
+def test_a_deleted_post_leaves_its_channels(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna, log = writer(1), house.service.store.log
+        anna.write(type="post", text="stays #bread: so", mentions=[{"link": "#bread:"}])
+        tags = [{"link": "#bread"}, {"link": "#lawyers"}]
+        key = anna.write(type="post", text="gone", channel="divorce", mentions=tags)
+        await house.receive(anna)
+        assert "lawyers" in (await house.get("/channels")).text
+        anna.write(type=DROP, sequence=2, hash=key)
+        await house.receive(anna)
+
+        thread = f"/thread/{segment_of(key)}"
+        for path in ("/channels", thread, f"{thread}.json", f"/atom/people/{segment_of(anna.id)}"):
+            page = await house.get(path)
+            assert (page.status_code, re.findall("divorce|lawyers", page.text)) == (200, []), path
+        assert "<entry>" not in (await house.get("/atom/channel/divorce")).text
+        listed = (await house.call("social.channels", {}))["others"]
+        assert [(each["name"], each["posts"]) for each in listed] == [("bread", 1)]
+        assert "stays" in (await house.get("/channel/bread")).text
+        assert len(await found(house, "#bread")) == 1
+
+        for rows in permutations(log_rows(log, (1, log.last_no), None).result()):
+            db, view = apsw.Connection(":memory:"), ChannelsView()
+            db.execute(view.schema)
+            for row in rows * 2:
+                view.fold(db, [row])
+            assert db.execute("SELECT * FROM social_channel_names").fetchall() == [("bread", 1)]
+            assert db.execute("SELECT received_no FROM social_channels").fetchall() == [(1,)]
 
     visit(scene)
 

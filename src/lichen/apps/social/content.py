@@ -33,7 +33,7 @@ from lichen.people.abouts import (  # noqa: F401 (most were released in this mod
     parse_about,
 )
 from lichen.text.reading import links_in
-from lichen.text.references import Target
+from lichen.text.references import Target, channels_meant
 
 
 class Post(msgspec.Struct, frozen=True):
@@ -117,9 +117,8 @@ def mentions_in(text: str) -> tuple[Mention, ...]:
 
 def channels_of(post: Post) -> tuple[str, ...]:
     """Return the channels a post is in, each once: its own, and those it mentions."""
-    tags = (normalize_channel(m.link) for m in post.mentions if m.link.startswith("#"))
-    named = (post.channel, *tags)
-    return tuple(dict.fromkeys(channel for channel in named if channel))
+    tags = (each.link for each in post.mentions if each.link.startswith("#"))
+    return tuple(channels_meant(post.channel, tags))
 
 
 def parse_vote(content: JsonValue) -> Vote | None:

@@ -8,9 +8,11 @@
 
 Threads, targets of votes and authors stand by their marks (``store/log/marks.py``).
 
-All folds are commutative and idempotent: rows are only added, or replaced by what the same author
-said later in the same feed. Private messages are not folded here. Votes belong to a message, not to
-the reading order of its thread, and are in no thread.
+All folds are commutative and idempotent: rows are only added, or replaced or removed by what the
+same author said later in the same feed.
+
+Private messages are not folded here. Votes belong to a message, not to the reading order of its
+thread, and are in no thread.
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,6 +24,7 @@ from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
+from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.views import FoldRow
@@ -34,10 +37,15 @@ CHANNELS_OF_POST_MAX = 20
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
 """Types without a row in ``social_starts``: most of a log, and never the card of another app."""
 
+_InChannel = tuple[str, int, bytes, int]
 _ADD_START = "INSERT INTO social_starts VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
 _SET_NEWEST = """
 INSERT INTO social_channel_names(channel, newest_no) VALUES (?, ?)
 ON CONFLICT DO UPDATE SET newest_no = excluded.newest_no WHERE excluded.newest_no > newest_no
+"""
+_RESET_NEWEST = """
+INSERT INTO social_channel_names(channel, newest_no)
+SELECT channel, received_no FROM social_channels WHERE channel = ? ORDER BY received_no DESC LIMIT 1
 """
 _SET_SUBSCRIPTION = """
 INSERT INTO social_subscriptions(feed, channel, sequence, is_subscribed) VALUES (?, ?, ?, ?)
@@ -111,12 +119,15 @@ class ThreadsView:
 
 
 class ChannelsView:
-    """Normalized channel to the posts that are in it, each with the thread it belongs to."""
+    """Normalized channel to the posts that are in it, each with the thread it belongs to.
+
+    A deleted post is in none; ``social_channels_deleted`` keeps it out if it is folded later.
+    """
 
     name = "social_channels"
     title = N_("Channels")
-    version = 3
-    types = frozenset({"post", "channel"})
+    version = 4
+    types = frozenset({"post", "channel", DELETION})
     schema = """
     CREATE TABLE social_channels(
         channel TEXT NOT NULL, received_no INTEGER NOT NULL, thread BLOB NOT NULL,
@@ -125,22 +136,25 @@ class ChannelsView:
     CREATE TABLE social_channel_names(
         channel TEXT PRIMARY KEY, newest_no INTEGER NOT NULL) STRICT, WITHOUT ROWID;
     CREATE INDEX social_channel_names_newest ON social_channel_names(newest_no);
+    CREATE TABLE social_channels_deleted(received_no INTEGER PRIMARY KEY) STRICT;
     CREATE TABLE social_subscriptions(
         feed INTEGER NOT NULL, channel TEXT NOT NULL, sequence INTEGER NOT NULL,
         is_subscribed INTEGER NOT NULL, PRIMARY KEY (feed, channel)) STRICT, WITHOUT ROWID;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add posts to their channels, and take over subscriptions."""
-        found = []
+        """Add posts to their channels, remove deleted ones, and take over subscriptions."""
+        found: list[_InChannel] = []
         for row in rows:
             if row.type == "channel":
                 _fold_subscription(db, row)
+            elif row.original is not None:
+                _fold_deletion(db, row.original)
             elif isinstance(row.content, dict) and (channels := _channels_in(row.content)):
                 root = parse_place({"root": row.content.get("root")}).root
                 thread, feed = message_mark(root or row.key), feed_mark(row.feed)
                 found += [(channel, row.received_no, thread, feed) for channel in channels]
-        if found:
+        if found := _not_deleted(db, found):
             db.executemany(_ADD_TO_CHANNEL, found)
             db.executemany(_SET_NEWEST, dict(sorted(each[:2] for each in found)).items())
 
@@ -178,14 +192,33 @@ def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
             db.execute(_SET_SUBSCRIPTION, (feed_mark(row.feed), name, row.sequence, is_on))
 
 
+def _fold_deletion(db: apsw.Connection, post: FoldRow) -> None:
+    for channel in _channels_in(post.content) if isinstance(post.content, dict) else ():
+        db.execute("INSERT OR IGNORE INTO social_channels_deleted VALUES (?)", (post.received_no,))
+        db.execute(
+            "DELETE FROM social_channels WHERE channel = ? AND received_no = ?",
+            (channel, post.received_no),
+        )
+        db.execute("DELETE FROM social_channel_names WHERE channel = ?", (channel,))
+        db.execute(_RESET_NEWEST, (channel,))
+
+
+def _not_deleted(db: apsw.Connection, found: list[_InChannel]) -> list[_InChannel]:
+    numbers = [each[1] for each in found]
+    rows = db.execute(
+        "SELECT received_no FROM social_channels_deleted WHERE received_no BETWEEN ? AND ?",
+        (min(numbers, default=0), max(numbers, default=0)),
+    )
+    deleted = {number for (number,) in rows}
+    return [each for each in found if each[1] not in deleted]
+
+
 def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
     """Return the channels of a post, and read no more of it than that takes."""
     channel, mentions = content.get("channel"), content.get("mentions")
     if not (channel or mentions) or content.get("type") != "post":
         return ()
-    name = normalize_channel(channel) if isinstance(channel, str) else None
-    if not mentions:
-        return (name,) if name else ()
+    name = channel if isinstance(channel, str) else None
     post = Post(text="", channel=name, mentions=parse_mentions(mentions))
     return channels_of(post)[:CHANNELS_OF_POST_MAX]
 

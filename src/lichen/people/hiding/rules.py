@@ -13,6 +13,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.hiding.choices import Choices
+from lichen.text.references import without_references
 from lichen.words import Words
 
 BLOCK, MUTE, LIST, CIRCLE, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
@@ -81,12 +82,20 @@ def plain_words(text: str) -> str:
 
 
 def has_word(content: Mapping[str, JsonValue], muted: Iterable[str]) -> bool:
-    """Tell whether a content has one of these words or phrases, not as part of a longer word."""
+    """Tell whether a content has one of these words or phrases, not as part of a longer word.
+
+    An id is matched only as a whole, because its letters spell words by chance.
+    """
     texts = [text for text in map(content.get, _TEXTS) if isinstance(text, str)]
     if isinstance(channel := content.get("channel"), str):
         texts.append(f"#{channel}")
     text = "\n".join(map(plain_words, texts))
-    return any(word in text and re.search(_as_whole(word), text) for word in muted)
+    return any(word in text and _stands_in(word, text) for word in muted)
+
+
+def _stands_in(word: str, text: str) -> bool:
+    has_id = without_references(word) != word
+    return re.search(_as_whole(word), text if has_id else without_references(text)) is not None
 
 
 def _as_whole(word: str) -> str:

@@ -78,7 +78,7 @@ class SearchView:
 
     name = "social_search"
     title = N_("Search index")
-    version = 4
+    version = 5
     table = "search"
     schema = f"""{_tables(table)}
     CREATE VIRTUAL TABLE search_names USING fts5(
@@ -129,7 +129,7 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 3
+    version = 4
     table = "private_search"
     schema = _tables(table)
 

@@ -18,8 +18,9 @@ from functools import cache, lru_cache
 from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import feed_key_bytes, is_feed_id, normalize_channel
+from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.people.abouts import link_of
+from lichen.text.references import channels_meant, without_references
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
 """FTS5's part in it; what it calls a letter is what ``is_sayable`` looks for."""
@@ -40,7 +41,6 @@ SIGNS_KEPT_MAX = 10_000
 """Signs of which it is remembered what they are folded to: those of all common scripts."""
 
 _FACET = "\ue000"
-_REFERENCE = re.compile(r"[@%&][A-Za-z0-9+/]{43}=\.\w+(?:\?[\w=%+/.&-]*)?")
 _IMAGE = re.compile(r"!\[[^\[\]]*\]\(&")
 _MARKS = re.compile(
     "[\u0300-\u036f\u0483-\u0487\u0591-\u05bd\u05bf\u05c1\u05c2\u05c4\u05c5\u05c7\u0610-\u061a"
@@ -64,11 +64,6 @@ def searched_text(text: str) -> str:
     # A quotation mark would end FTS5's own, and NUL its text; they are no part of any word.
     folded = fold_text(without_references(text)).replace('"', " ").replace("\0", " ")
     return " ".join(folded.lower().split()) if is_sayable(folded) else ""
-
-
-def without_references(text: str) -> str:
-    """Return a text without the ids in it."""
-    return _REFERENCE.sub(" ", text) if "=." in text else text
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
@@ -99,18 +94,14 @@ def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
     text = content.get("text")
     if isinstance(text, str) and _IMAGE.search(text):
         facets.append(IMAGE)
-    channels, people = set(), set()
-    if isinstance(channel := content.get("channel"), str):
-        channels.add(normalize_channel(channel) or "")
-    if mentions := content.get("mentions"):
-        for mention in parse_mentions(mentions):
-            if mention.link.startswith("#"):
-                channels.add(normalize_channel(mention.link) or "")
-            elif is_feed_id(mention.link):
-                people.add(FeedId(mention.link))
-    if not (channels or people):
+    channel, mentions = content.get("channel"), content.get("mentions")
+    if not (channel or mentions):
         return facets
-    facets += [channel_facet(one) for one in sorted(channels - {""})[:FACETS_OF_A_KIND_MAX]]
+    links = [mention.link for mention in parse_mentions(mentions)]
+    tags = (link for link in links if link.startswith("#"))
+    channels = channels_meant(channel if isinstance(channel, str) else None, tags)
+    people = set(filter(is_feed_id, links))
+    facets += [channel_facet(one) for one in sorted(channels)[:FACETS_OF_A_KIND_MAX]]
     facets += [mention_facet(one) for one in sorted(people)[:FACETS_OF_A_KIND_MAX]]
     return facets
 
