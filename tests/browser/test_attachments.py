@@ -9,6 +9,7 @@ import pytest
 from looking import look_through
 from PIL import Image
 from playwright.sync_api import FilePayload, Page, expect
+from recordings import PLACE, mp4
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
 
 from lichen.node.paths import segment_of
@@ -156,6 +157,26 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
     with page.expect_download() as download:
         page.get_by_role("link", name="plan [1].pdf").click()
     assert download.value.suggested_filename == "plan [1].pdf"
+    look_through(page)
+
+
+def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    window, out = open_window(make_web_peer()), BytesIO()
+    window.go("/write")
+    page, warning = window.page, window.page.get_by_text("says where it was made")
+    choose(page, chosen("garden.mp4", mp4(b"vide", beside=PLACE)))
+    expect(warning).to_be_visible()
+    page.get_by_role("button", name="Remove").click()
+    expect(warning).to_be_hidden()
+
+    Image.new("L", (400, 4000), "white").save(out, "PNG")
+    choose(page, chosen("recipe.png", out.getvalue()))
+    page.get_by_label("What does this picture show?").fill("__Recipe__")
+    page.get_by_role("button", name="Publish").click()
+    page.wait_for_url("**/thread/**")
+    expect(page.get_by_role("img", name="__Recipe__")).to_have_js_property("width", 400)
     look_through(page)
 
 

@@ -1,12 +1,15 @@
 """``lichen post --attach``, and how much room files take."""
 
 import json
+import os
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 from PIL import Image
+from recordings import PLACE, mp4
 
 from lichen.cli.exits import Exit
 
@@ -67,6 +70,36 @@ def test_faults_are_told_before_anything_is_published(
     ):
         assert lichen(*home, "post", *words).code == code, words
     assert lichen(*home, "status", "--json").lines[0]["ownSequence"] == 0
+
+
+def test_a_scan_of_several_pages_is_attached_whole(
+    lichen: Lichen, home: tuple[str, str], tmp_path: Path
+) -> None:
+    page, scan = Image.new("1", (20, 30)), tmp_path / "lease.tiff"
+    page.save(scan, save_all=True, append_images=[page])
+    ended = lichen(*home, "post", "--json", "--attach", str(scan))
+    (mention,) = content_of(ended)["mentions"]
+    assert (mention["name"], mention["type"]) == ("lease.pdf", "application/pdf")
+    assert "several pages" in json.loads(ended.err)["warning"]
+
+
+def test_the_location_of_a_film_is_told_and_a_terminal_is_asked(
+    lichen: Lichen, home: tuple[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    film, terminal = tmp_path / "garden.mp4", tmp_path / "terminal"
+    post = (*home, "post", "--attach", str(film))
+    film.write_bytes(mp4(b"vide"))
+    assert "location" not in lichen(*post, "--dry-run").err
+    film.write_bytes(mp4(b"vide", beside=PLACE))
+    script = lichen(*post)
+    assert (script.code, script.err.startswith("garden.mp4 says where")) == (Exit.DONE, True)
+
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setattr(os, "ctermid", lambda: str(terminal))
+    for answer, code in (("\n", Exit.REFUSED), ("", Exit.REFUSED), ("Y\n", Exit.DONE)):
+        terminal.write_text(answer)
+        assert lichen(*post).code == code
+    assert lichen(*home, "status", "--json").lines[0]["ownSequence"] == 2
 
 
 def test_room_is_shown_and_changed_and_blobs_are_pinned(

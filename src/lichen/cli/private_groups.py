@@ -4,11 +4,11 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from lichen.cli.attaching import with_files
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.naming import IN_A_GROUP, parse_mentions, say
 from lichen.cli.output import AmbiguousId
-from lichen.cli.publishing import with_files
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
 from lichen.cli.words import WORDS, _
@@ -83,7 +83,9 @@ async def write_to_group(
     """Publish a text for the members of a group, and say who can read it. Raises ApiError."""
     async with session.client() as client:
         found = await find_group(client, group)
-        body = await with_files(client, text, files, descriptions, is_private=True)
+        body = await with_files(
+            session.out, client, text, files, descriptions, is_private=True, is_dry_run=is_dry_run
+        )
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "text": body}
         request["dryRun"] = is_dry_run
         if warning:

@@ -56,7 +56,7 @@ def _label(tokens: Sequence["Token"], place: int) -> str:
     """Return what stands between the brackets; nothing where a reference stands bare."""
     token = tokens[place]
     if token.type == "image" or token.markup:
-        return "" if token.markup else token.content
+        return "" if token.markup else _words(token.children or ())
     end = next(i for i in range(place, len(tokens)) if tokens[i].type == "link_close")
     return _words(tokens[place + 1 : end])
 

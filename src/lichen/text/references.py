@@ -1,8 +1,8 @@
 """What the text of a post refers to: people, messages, blobs, channels, and the web outside.
 
 References are written as JavaScript clients write them: ids in sigil form, ``ssb:`` URIs, and
-``#channel``. Such a tag holds letters and marks of any script, and signs that join words. It ends at
-white space, a bracket, a quotation mark, or punctuation that ends a sentence or clause, where
+``#channel``. Such a tag holds letters and marks of any script, and signs that join words. It ends
+at white space, a bracket, a quotation mark, or punctuation that ends a sentence or clause, where
 ssb-mentions would go on. It stands at the beginning, after white space, after what opens a bracket,
 a quotation or emphasis, or after punctuation beyond ASCII, which often has no space behind it. Of
 the web only ``http:``, ``https:`` and ``mailto:`` are links; everything else, such as

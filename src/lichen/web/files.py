@@ -61,5 +61,5 @@ async def watch_files(visit: OwnVisit) -> JsonValue:
         except ValueError:
             continue
         if facts is not None:
-            told[mark] = {"type": facts.type}
+            told[mark] = {"type": facts.type} | ({"isTall": True} if facts.is_tall else {})
     return told

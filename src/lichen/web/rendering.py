@@ -34,7 +34,7 @@ from lichen.web.keys import letters_of
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.places import Tab
-from lichen.web.text.files import Files, file_path, show_files
+from lichen.web.text.files import Files, file_path, located_in, show_files
 from lichen.web.text.length import folded_at
 from lichen.web.text.links import PATHS
 from lichen.web.text.markdown import render, render_long
@@ -152,6 +152,7 @@ class Renderer:
             "original_of": original_of,
             "once": draw_once,
             "undescribed": undescribed,
+            "located_in": located_in,
             "file_path": file_path,
         }
         made.tests["message_id"] = is_msg_id

@@ -10,6 +10,7 @@ from typing import Any
 import httpx
 import pytest
 from PIL import Image
+from recordings import PLACE, mp4
 
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.paths import segment_of
@@ -35,6 +36,29 @@ def typed_in(page: str) -> str:
 async def wanted(house: Any) -> set[str]:
     await asyncio.sleep(0)  # what a thread has asked for reaches the loop
     return set(house.service.shell.brain._parts.blobs.wants)
+
+
+def test_the_form_warns_while_a_film_with_a_location_is_attached(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        for beside in (b"", PLACE):
+            files = [("files", ("a.mp4", mp4(b"vide", beside=beside)))]
+            page = (await house.post("/write", {"text": "", "act": "publish"}, files=files)).text
+            assert ('data-located="" hidden' in page) == (not beside)
+            assert ('data-located="&amp;' in page) == bool(beside)
+        assert house.own_messages() == []
+
+    visit(scene)
+
+
+def test_voice_notes_get_a_player_and_rare_ones_a_link_too(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        notes = {"a.m4a": mp4(b"soun"), "b.aac": b"\xff\xf1\x60\x40", "c.amr": b"#!AMR\n"}
+        files = [("files", each) for each in notes.items()]
+        page = (await house.post("/write", {"text": "", "act": "preview"}, files=files)).text
+        assert re.findall(r'<audio [^>]*aria-label="(.*?)"', page) == list(notes)
+        assert re.findall(r'download="(.*?)"', page) == ["c.amr"]
+
+    visit(scene)
 
 
 def test_files_come_with_the_form_and_are_described_before_they_are_published(visit: Visit) -> None:

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 from PIL import Image
+from recordings import PLACE, box, mp4
 
 from lichen.feed.boxes.blobs import PLAIN_BYTES_MAX
 from lichen.feed.boxes.links import parse_unbox_link
@@ -23,6 +24,7 @@ from lichen.node.attachments.attaching import (
     undescribed,
 )
 from lichen.node.attachments.kinds import media_type
+from lichen.node.attachments.recordings import has_location
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import BYTES_MAX
 from lichen.node.page import Upload, Visit
@@ -60,12 +62,20 @@ def with_peer(open_peer: OpenPeer, scene: Callable[[Service], Any]) -> Any:
         (b"\x1aE\xdf\xa3 webm A_OPUS V_VP9", "video/webm"),
         (b"\0\0\0 ftypisom", "video/mp4"),
         (b"\0\0\0 ftypM4A ", "audio/mp4"),
+        (mp4(b"soun"), "audio/mp4"),
+        (mp4(b"soun", brand=b"qt  "), "audio/mp4"),
+        (mp4(b"soun", brand=b"3gp4"), "audio/3gpp"),
+        (mp4(b"soun", b"vide"), "video/mp4"),
+        (b"\xff\xf1\x60\x40", "audio/aac"),
+        (b"#!AMR\n", "audio/amr"),
+        (b"\x1aE\xdf\xa3 webm A_OPUS \x81V_\x07", "audio/webm"),
         (b"\0\0\0 ftypheic", "application/octet-stream"),
         (b"<svg xmlns='http://www.w3.org/2000/svg'/>", "application/octet-stream"),
         (b"<html><script>alert(1)</script>", "application/octet-stream"),
         (b"", "application/octet-stream"),
         (b"\xff", "application/octet-stream"),
     ],
+    ids=lambda value: repr(value[:30]),
 )
 def test_the_type_is_guessed_from_the_bytes(data: bytes, kind: str) -> None:
     assert media_type(data) == kind
@@ -87,6 +97,53 @@ def test_odd_names_end_no_link(open_peer: OpenPeer, name: str, markdown: str) ->
 
     made = with_peer(open_peer, scene)
     assert made.markdown().replace(made.link, ID) == markdown
+
+
+def test_a_file_is_signed_and_saved_with_its_name_and_ending(open_peer: OpenPeer) -> None:
+    odd = ["__init__.py", "a_b_.txt", "~~a~~.txt", "R&amp;D.txt", "<a@b.example>.eml"]
+    cases = [
+        *((name, "", name) for name in odd),
+        ("plan.pdf", "The *plan*", "The *plan* - plan.pdf"),
+        ("plan.pdf", "plan.pdf", "plan.pdf"),
+        ("x" * 200 + ".tar.gz", "", f"{'x' * 79}…{'x' * 13}.tar.gz"),
+    ]
+
+    async def scene(service: Service) -> None:
+        peer = service.peer_for("")
+        for data in (b"text", b"\xff\xf1 sound"):
+            for name, description, label in cases:
+                made = await attach(peer, Upload(name, data), is_private=False)
+                assert file_mentions(peer.blobs, made.markdown(description)) == [
+                    {"link": made.link, "name": label, "type": made.type, "size": len(data)}
+                ]
+
+    with_peer(open_peer, scene)
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_a_voice_note_is_sound_although_only_its_end_says_so(
+    open_peer: OpenPeer, is_private: bool
+) -> None:
+    async def scene(service: Service) -> None:
+        peer, note = service.peer_for(""), mp4(b"soun")
+        made = await attach(peer, Upload("note.m4a", note), is_private=is_private)
+        assert made.markdown().startswith("![audio:note.m4a](")
+        (mention,) = file_mentions(peer.blobs, made.markdown())
+        assert isinstance(mention, dict)
+        assert (mention["type"], mention["size"]) == ("audio/mp4", len(note))
+
+    with_peer(open_peer, scene)
+
+
+def test_a_location_is_found_only_where_a_recording_is_described() -> None:
+    apple = box(b"meta", box(b"mdta", b"com.apple.quicktime.location.ISO6709"))
+    for beside in (PLACE, apple, box(b"udta", box(b"loci", bytes(20)))):
+        film = mp4(b"vide", beside=beside)
+        assert has_location(film)
+        assert not any(has_location(film[:end]) for end in range(40))
+    assert has_location(b"\x1aE\xdf\xa3 V_VP9 \x45\xa3\x88LOCATION")
+    assert not has_location(mp4(b"vide"))
+    assert not has_location(b"A text on GPSLatitude")
 
 
 def test_a_public_picture_is_small_plain_and_kept_quiet_until_it_is_shared(

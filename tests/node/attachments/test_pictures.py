@@ -6,9 +6,10 @@ from io import BytesIO
 from typing import Any
 
 import pytest
-from PIL import Image, ImageDraw, ImageSequence
+from PIL import Image, ImageDraw, ImageSequence, PdfParser
 
 from lichen.node.attachments import shrinking
+from lichen.node.attachments.kinds import is_tall
 from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.attachments.shrinking import shrink_whole
 from lichen.node.errors import ApiError
@@ -46,6 +47,49 @@ def test_the_whole_picture_is_kept_and_only_large_ones_are_made_smaller() -> Non
     made = shrink_whole(turned)
     assert opened(made).size == (100, 400)
     assert SECRET not in made
+
+
+@pytest.mark.parametrize(
+    ("size", "kind", "kept"),
+    [
+        ((1080, 11_000), "PNG", (1080, 11_000)),
+        ((2000, 6000), "JPEG", (1600, 4800)),
+        ((5000, 700), "JPEG", (5000, 700)),
+        ((2, 64_000), "PNG", (1, 32_000)),
+        ((1080, 2400), "PNG", (720, 1600)),
+    ],
+)
+def test_a_long_picture_stays_wide_enough_to_be_read(
+    size: tuple[int, int], kind: str, kept: tuple[int, int]
+) -> None:
+    made = shrink_whole(saved(Image.new("L", size), kind))
+    assert (opened(made).size, is_tall(made)) == (kept, kept[1] > 1600)
+
+
+def test_a_long_picture_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(shrinking, "BYTES_MAX", 60_000)
+    assert 30_000 < len(shrink_whole(saved(Image.effect_noise((200, 2000), 90), "JPEG"))) <= 60_000
+
+
+def test_all_pages_of_a_scan_arrive_in_their_order_or_none() -> None:
+    first, *others = (
+        Image.new(mode, (100, 100 * n)) for n, mode in enumerate(["1", "L", "RGBA"], 1)
+    )
+    scan = saved(first, "TIFF", save_all=True, append_images=others, description=SECRET.decode())
+    made = shrink_whole(scan)
+    assert SECRET not in made
+    with PdfParser.PdfParser(buf=made) as pdf:
+        boxes = [pdf.read_indirect(page)[b"MediaBox"] for page in pdf.pages]
+    assert [round(height / width) for _, _, width, height in boxes] == [1, 2, 3]
+    with pytest.raises(ApiError, match="several pages"):
+        asyncio.run(prepare_picture(scan))
+
+
+def test_the_preview_in_a_tiff_is_no_page() -> None:
+    preview = Image.new("RGB", (4, 4))
+    preview.encoderinfo = {"tiffinfo": {254: 1}}
+    data = saved(Image.new("RGB", (40, 40)), "TIFF", save_all=True, append_images=[preview])
+    assert opened(shrink_whole(data)).size == (40, 40)
 
 
 def test_gaps_stay_gaps_and_drawings_stay_exact() -> None:

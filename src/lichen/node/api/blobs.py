@@ -178,6 +178,7 @@ async def attach(call: OwnCall) -> JsonValue:
         "type": made.type,
         "size": made.size,
         "markdown": markdown,
+        "hasLocation": made.has_location,
     }
 
 

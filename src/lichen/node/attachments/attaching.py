@@ -12,7 +12,7 @@ import asyncio
 import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
+from pathlib import Path, PurePath
 
 import msgspec
 
@@ -28,8 +28,9 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link, parse_unbox_li
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId
 from lichen.feed.refs import KEY_PATTERN, is_blob_id
-from lichen.node.attachments.kinds import FIRST_BYTES, OTHER, is_picture, media_type
-from lichen.node.attachments.pictures import prepare_picture, refuse_unshown
+from lichen.node.attachments.kinds import FIRST_BYTES, OTHER, PDF, is_picture, is_tall, media_type
+from lichen.node.attachments.pictures import prepare_pages, refuse_unshown
+from lichen.node.attachments.recordings import has_location, is_container
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import BYTES_MAX, PeerBlobs, read_file
 from lichen.node.page import Upload, Visit
@@ -44,14 +45,17 @@ FIELD = "files"
 DESCRIBES = "describe "
 """How the field begins that says what a picture shows; its link follows."""
 NAME_CHARACTERS_MAX = 100
+NAME_END_CHARACTERS = 20
+"""The end of a name that stays when it is shortened, so that programs still know the file."""
 FILE_BYTES_MAX = 128 << 20
 """Photographs of 200 megapixels; more is not read of a file."""
 DESCRIPTION_CHARACTERS_MAX = 500
 _PLAYED = ("audio", "video")
-_SPECIAL = re.compile(r"([\\\[\]`*])")
-"""What would end a label or be a sign in it; other clients know no backslash before ``&``."""
+_SPECIAL = re.compile(r"([\\\[\]`*<]|~(?=~)|(?<=~)~|(?<![^\W_])_|_(?![^\W_]))")
+"""What would end a label or be a sign in it. An underscore within a word is neither."""
+_ENTITY = re.compile(r"&(?=#?\w+;)")
+"""Is written as ``&amp;``, because other clients know no backslash before ``&``."""
 _UNDESCRIBED = re.compile(rf"!\[\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]+)?)\)")
-_ESCAPED = re.compile(r"\\(?=[!-/:-@\[-`{-~])")
 
 
 class Facts(msgspec.Struct, frozen=True):
@@ -59,6 +63,8 @@ class Facts(msgspec.Struct, frozen=True):
 
     type: str
     size: int
+    is_tall: bool = False
+    has_location: bool = False
 
 
 class Attached(msgspec.Struct, frozen=True):
@@ -68,13 +74,19 @@ class Attached(msgspec.Struct, frozen=True):
     name: str
     type: str
     size: int
+    has_location: bool = False
+    """It is a recording that says where it was made, which the sender has to be told."""
 
     def markdown(self, description: str = "") -> str:
-        """Return what stands for the file in a text; of a picture the description is shown."""
+        """Return what stands for the file in a text; of a picture the description is shown.
+
+        Other files are saved by their label, so that ends with their name.
+        """
         kind = self.type.partition("/")[0]
         if kind == "image":
             return f"![{label_of(description, DESCRIPTION_CHARACTERS_MAX)}]({self.link})"
-        label = label_of(description or self.name, DESCRIPTION_CHARACTERS_MAX)
+        said = clean_line(description, DESCRIPTION_CHARACTERS_MAX).removesuffix(self.name).rstrip()
+        label = _escaped(f"{said} - {self.name}" if said else self.name)
         return f"![{kind}:{label}]({self.link})" if kind in _PLAYED else f"[{label}]({self.link})"
 
 
@@ -84,26 +96,30 @@ class Written(msgspec.Struct, frozen=True):
     text: str
     has_new: bool
     """Files came: the person has not seen yet how they look, nor described them."""
+    located: tuple[str, ...] = ()
+    """The links of those that say where they were recorded."""
 
 
 async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
     """Keep a file for a message that is being written. Raises ApiError.
 
-    A picture is made small, and nothing is left of where and with what it was taken.
+    A picture is made small, and nothing is left of where and with what it was taken. A scan
+    of several pages becomes a PDF. Other files stay as they are.
     """
-    data = upload.data
+    data, name = upload.data, shown_name(upload.name)
     if not data:
-        raise ApiError("usage", N_("The file {name} is empty.", name=_shown_name(upload.name)))
+        raise ApiError("usage", N_("The file {name} is empty.", name=name))
     refuse_unshown(data)
     if is_picture(data):
-        data = await prepare_picture(data)
+        data = await prepare_pages(data)
+        name = f"{PurePath(name).stem}.pdf" if media_type(data) == PDF else name
     bytes_max = PLAIN_BYTES_MAX if is_private else BYTES_MAX
     if len(data) > bytes_max:
         raise ApiError(
             "limit",
             N_(
                 "The file {name} has {size} bytes; a message can take at most {most}.",
-                name=_shown_name(upload.name),
+                name=name,
                 size=len(data),
                 most=bytes_max,
             ),
@@ -115,7 +131,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attached:
         link = encode_unbox_link(UnboxLink(blob, key))
     else:
         link = await peer.blobs.add(data, is_shared=False)
-    return Attached(link, _shown_name(upload.name), media_type(data), len(data))
+    return Attached(link, name, media_type(data), len(data), has_location(data))
 
 
 async def attach_path(peer: Peer, path: Path, *, is_private: bool) -> Attached:
@@ -132,7 +148,10 @@ async def attach_files(visit: Visit, *, is_private: bool) -> Written:
     text = await text_in(visit)
     files = [upload for name, upload in visit.uploads.items() if name.partition(" ")[0] == FIELD]
     attached = [await attach(visit.peer, upload, is_private=is_private) for upload in files]
-    return Written(with_links(text, [each.markdown() for each in attached]), bool(attached))
+    located = tuple(each.link for each in attached if each.has_location)
+    return Written(
+        with_links(text, [each.markdown() for each in attached]), bool(attached), located
+    )
 
 
 async def text_in(visit: Visit) -> str:
@@ -166,7 +185,11 @@ def undescribed(text: str) -> list[str]:
 
 def label_of(text: str, characters_max: int = NAME_CHARACTERS_MAX) -> str:
     """Return a name or description as one line that Markdown shows as it is."""
-    return _SPECIAL.sub(r"\\\1", clean_line(text, characters_max))
+    return _escaped(clean_line(text, characters_max))
+
+
+def _escaped(line: str) -> str:
+    return _SPECIAL.sub(r"\\\1", _ENTITY.sub("&amp;", line))
 
 
 def file_links(text: str) -> Iterator[Link]:
@@ -184,7 +207,7 @@ def file_mentions(blobs: PeerBlobs, text: str) -> list[JsonValue]:
         mention: dict[str, JsonValue] = {"link": blob}
         if unbox:
             mention["query"] = {"unbox": f"{unbox}.boxs"}
-        name = _ESCAPED.sub("", link.label)
+        name = link.label
         for kind in _PLAYED:
             name = name.removeprefix(f"{kind}:")
         mention["name"] = name or (facts.type.partition("/")[0] if facts else "file")
@@ -208,13 +231,16 @@ def facts_of(blobs: PeerBlobs, blob: BlobId, unbox: str = "") -> Facts | None:
     size = blobs.size(blob)
     if size is None:
         return None
-    if not unbox:
-        return Facts(media_type(blobs.beginning(blob, FIRST_BYTES) or b""), size)
-    link = parse_unbox_link(f"{blob}?unbox={unbox}")
-    if link is None:
+    link = parse_unbox_link(f"{blob}?unbox={unbox}") if unbox else None
+    if unbox and link is None:
         return Facts(OTHER, size)
-    beginning = unbox_beginning(blobs.beginning(blob, FIRST_BOX_BYTES) or b"", link.key)
-    return Facts(OTHER if beginning is None else media_type(beginning), plain_size(size))
+    data = blobs.beginning(blob, FIRST_BOX_BYTES if link else FIRST_BYTES) or b""
+    data = (unbox_beginning(data, link.key) or b"") if link else data
+    if is_container(data):
+        whole = blobs.beginning(blob, size) or b""
+        data = (unbox_blob(whole, link.key) or b"") if link else whole
+    size = plain_size(size) if link else size
+    return Facts(media_type(data), size, is_tall(data), has_location(data))
 
 
 def open_file(data: bytes, blob: BlobId, unbox: str) -> bytes | None:
@@ -229,7 +255,13 @@ def _blob_in(link: str) -> BlobId | None:
     return ref if is_blob_id(ref) else None
 
 
-def _shown_name(name: str) -> str:
-    """Return the name of a file as one line, without the folders that some browsers send."""
+def shown_name(name: str) -> str:
+    """Return the name of a file as one line, without the folders that some browsers send.
+
+    A long one is shortened in the middle.
+    """
     last = re.split(r"[/\\]", name)[-1]
-    return clean_line(last, NAME_CHARACTERS_MAX) or "file"
+    line = clean_line(last, len(last))
+    if len(line) <= NAME_CHARACTERS_MAX:
+        return line or "file"
+    return f"{line[: NAME_CHARACTERS_MAX - NAME_END_CHARACTERS - 1]}…{line[-NAME_END_CHARACTERS:]}"

@@ -1,12 +1,24 @@
-"""What a file is, by its first bytes. Its name and what others say of it count for nothing.
+"""What a file is, by its bytes. Its name and what others say of it count for nothing.
 
 Only pictures, sound and films have a kind of their own: browsers show and play them. All else is
 to be saved. SVG is no picture here, for it can hold script.
 """
 
+import struct
+from contextlib import suppress
+
+from lichen.node.attachments.recordings import MATROSKA, is_sound_only
+
 OTHER = "application/octet-stream"
+PDF = "application/pdf"
 FIRST_BYTES = 4096
-"""So many bytes tell what a file is."""
+"""So many bytes tell what a file is, except whether a container holds sound or a film."""
+TALL_RATIO_MIN = 2.5
+"""Height by width from which a picture is read by scrolling, as a screenshot of a whole page is."""
+TALL_PIXELS_MIN = 640
+"""A page shows a lower picture at its own size."""
+RARELY_PLAYED = frozenset({"audio/amr", "audio/3gpp", "audio/aiff", "audio/x-caf"})
+"""Sound that only some browsers play."""
 
 _MARKS = (
     (b"\x89PNG\r\n\x1a\n", 0, "image/png"),
@@ -16,19 +28,25 @@ _MARKS = (
     (b"ID3", 0, "audio/mpeg"),
     (b"fLaC", 0, "audio/flac"),
     (b"WAVE", 8, "audio/wav"),
-    (b"%PDF-", 0, "application/pdf"),
+    (b"#!AMR", 0, "audio/amr"),
+    (b"caff\0\x01", 0, "audio/x-caf"),
+    (b"AIFFCOMM", 8, "audio/aiff"),
+    (b"AIFCFVER", 8, "audio/aiff"),
+    (b"%PDF-", 0, PDF),
     (b"PK\x03\x04", 0, "application/zip"),
 )
-_MP3_FRAMES = frozenset({0xFB, 0xFA, 0xF3, 0xF2, 0xE3, 0xE2})
-"""The second byte of MP3 without a tag before it: MPEG 1, 2 and 2.5, layer III."""
+_FRAMES = {
+    **dict.fromkeys(b"\xfb\xfa\xf3\xf2\xe3\xe2", "audio/mpeg"),
+    **dict.fromkeys(b"\xf0\xf1\xf8\xf9", "audio/aac"),
+}
+"""The second byte of sound without a tag before it: MP3 of MPEG 1, 2 and 2.5, and AAC in ADTS."""
 _BRANDS = {
     b"avif": "image/avif",
     b"avis": "image/avif",
     b"M4A ": "audio/mp4",
     b"M4B ": "audio/mp4",
-    b"qt  ": "video/quicktime",
 }
-"""Kinds of files that begin with ``ftyp``; others are films."""
+"""Kinds of files that begin with ``ftyp``; others are told by their tracks."""
 HEIF_BRANDS = frozenset({b"heic", b"heix", b"heim", b"heis", b"hevc", b"hevx", b"mif1", b"msf1"})
 """The brands of HEIC, which telephones make and browsers do not show."""
 _UNSHOWN = (
@@ -37,7 +55,8 @@ _UNSHOWN = (
     (b"\0\0\0\x0cjP  ", "JPEG 2000"),
     (b"8BPS", "PSD"),
 )
-_TIFF = (b"II*\0", b"MM\0*")
+_TIFF = (b"II*\0", b"MM\0*", b"II+\0", b"MM\0+")
+_JPEG_FRAMES = frozenset(b"\xc0\xc1\xc2")
 
 
 def media_type(data: bytes) -> str:
@@ -46,17 +65,42 @@ def media_type(data: bytes) -> str:
         if data[place : place + len(mark)] == mark:
             return kind
     if data[4:8] == b"ftyp":
-        brand = data[8:12]
-        return OTHER if brand in HEIF_BRANDS else _BRANDS.get(brand, "video/mp4")
-    if data[:1] == b"\xff" and len(data) > 1 and data[1] in _MP3_FRAMES:
-        return "audio/mpeg"
+        return _type_of_boxes(data)
+    if data[:1] == b"\xff" and len(data) > 1 and data[1] in _FRAMES:
+        return _FRAMES[data[1]]
     if data[:4] == b"OggS":
         return "video/ogg" if b"theora" in data[:FIRST_BYTES] else "audio/ogg"
-    if data[:4] == b"\x1aE\xdf\xa3":
-        # Matroska says what is in it by the names of codecs; what a microphone gave has no picture.
-        has_picture = b"V_" in data[:FIRST_BYTES] or b"A_" not in data[:FIRST_BYTES]
-        return "video/webm" if has_picture else "audio/webm"
+    if data.startswith(MATROSKA):
+        return "audio/webm" if is_sound_only(data) else "video/webm"
     return OTHER
+
+
+def _type_of_boxes(data: bytes) -> str:
+    brand = data[8:12]
+    if brand in HEIF_BRANDS or brand in _BRANDS:
+        return _BRANDS.get(brand, OTHER)
+    if is_sound_only(data):
+        return "audio/3gpp" if brand.startswith(b"3g") else "audio/mp4"
+    return "video/quicktime" if brand == b"qt  " else "video/mp4"
+
+
+def is_tall(data: bytes) -> bool:
+    """Tell whether a PNG or JPEG that begins so is too tall to be shown at once."""
+    width = height = 0
+    with suppress(struct.error):
+        if data.startswith(b"\x89PNG"):
+            width, height = struct.unpack_from(">II", data, 16)
+        elif data.startswith(b"\xff\xd8"):
+            height, width = struct.unpack_from(">HH", data, _jpeg_frame(data[:FIRST_BYTES]) + 5)
+    return height > max(TALL_RATIO_MIN * width, TALL_PIXELS_MIN)
+
+
+def _jpeg_frame(data: bytes) -> int:
+    """Return where the header of the frame is. Raises ``struct.error`` if it is not there."""
+    start = 2
+    while (segment := struct.unpack_from(">xBH", data, start))[0] not in _JPEG_FRAMES:
+        start += 2 + segment[1]
+    return start
 
 
 def is_picture(data: bytes) -> bool:

@@ -6,13 +6,13 @@ behind, for what is published cannot be taken back. The work is done by a proces
 
 import sys
 
-from lichen.node.attachments.kinds import unshown_format
+from lichen.node.attachments.kinds import PDF, media_type, unshown_format
 from lichen.node.attachments.shrinking import SIDE_PIXELS_MAX, TOO_LARGE
 from lichen.node.errors import ApiError
 from lichen.node.processes import run_limited
 from lichen.words import N_
 
-__all__ = ["SIDE_PIXELS_MAX", "prepare_face", "prepare_picture"]
+__all__ = ["SIDE_PIXELS_MAX", "prepare_face", "prepare_pages", "prepare_picture"]
 
 COMMAND = (sys.executable, "-m", "lichen.node.attachments.shrinking")
 
@@ -24,6 +24,18 @@ async def prepare_face(data: bytes) -> bytes:
 
 async def prepare_picture(data: bytes) -> bytes:
     """Return a picture small enough for a message. Raises ApiError when it cannot be read."""
+    made = await prepare_pages(data)
+    if media_type(made) == PDF:
+        raise ApiError(
+            "usage",
+            N_("This file has several pages, and only one picture fits here."),
+            N_("Export it as JPEG or PNG, and choose that."),
+        )
+    return made
+
+
+async def prepare_pages(data: bytes) -> bytes:
+    """Do the same, but return a scan of several pages as a PDF."""
     return await _prepare(data, "picture")
 
 

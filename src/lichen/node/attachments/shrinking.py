@@ -2,14 +2,16 @@
 
 ``python -m lichen.node.attachments.shrinking KIND`` reads a picture from standard input and writes
 the small one to standard output: with ``face`` a square one, with ``picture`` all of it, moving if
-it moves. It is a process of its own with little memory and time: a file made to harm whoever looks
-at it ends this process, not the peer.
+it moves, and as a PDF if it has several pages. It is a process of its own with little memory and
+time: a file made to harm whoever looks at it ends this process, not the peer.
 """
 
 import sys
 from contextlib import suppress
 from io import BytesIO
 from typing import TYPE_CHECKING, Final
+
+from lichen.node.attachments.kinds import TALL_RATIO_MIN
 
 if TYPE_CHECKING:
     from PIL import Image
@@ -18,6 +20,16 @@ SIDE_PIXELS_MAX: Final = 512
 """Both sides of a face; four times what is shown."""
 PICTURE_PIXELS_MAX: Final = 1600
 """The longer side of a picture; twice the width of a page."""
+WIDE_RATIO_MIN: Final = 4
+"""Width by height beyond which a picture is long. Of a long one the shorter side is limited."""
+LONG_AREA_MAX: Final = 25_000_000
+"""Pixels of a long picture, which a browser has to hold at once."""
+LONG_PIXELS_MAX: Final = 32_000
+"""Its longer side; browsers refuse much more."""
+WEBP_PIXELS_MAX: Final = 16_383
+"""The longest side that the format allows."""
+PAGE_INCHES: Final = 8.27
+"""The width of A4, for the pages of a PDF."""
 MOVING_PIXELS_MAX: Final = 1000
 """The longer side of one that moves."""
 MOVING_UNPACKED_MAX: Final = 100_000_000
@@ -38,6 +50,8 @@ FRAME_MS: Final = 100
 """How long a frame is shown that says nothing of it, as browsers do."""
 TOO_LARGE: Final = 3
 """The exit code for a picture beyond these limits; any other but 0 is for one that is none."""
+_ORIENTATION, _SUBFILE = 0x0112, 0x00FE
+_NO_PAGE = 0b101
 
 
 class PictureTooLargeError(Exception):
@@ -64,18 +78,49 @@ def shrink_whole(data: bytes) -> bytes:
 
     Raises as ``shrink`` does.
     """
-    from PIL import Image, ImageOps  # noqa: PLC0415 (slow, and rarely needed)
+    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
 
     Image.MAX_IMAGE_PIXELS = None  # the limits are ours
     with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
         if opened.format in MOVING_KINDS and getattr(opened, "n_frames", 1) > 1:
             return _shrink_moving(opened)
-        image = _unpack(opened, PICTURE_PIXELS_MAX)
-        is_large = max(image.size) > PICTURE_PIXELS_MAX
-        small = ImageOps.contain(image, (PICTURE_PIXELS_MAX,) * 2) if is_large else image.copy()
-        small = _made_plain(small, opened)
+        if opened.format == "TIFF" and len(pages := _pages_of(opened)) > 1:
+            return _as_pdf(opened, pages)
+        small = _made_small(opened)
         is_drawn = opened.format not in {"JPEG", "MPO"}
+    while len(made := _pack(small, is_drawn=is_drawn)) > BYTES_MAX:
+        small = _scaled(small, 0.9 * (BYTES_MAX / len(made)) ** 0.5)
+    return made
+
+
+def _made_small(opened: "Image.Image") -> "Image.Image":
+    """Return the current frame scaled and plain. A long picture stays wide enough to be read."""
+    image = _unpack(opened, PICTURE_PIXELS_MAX)
+    short, long = sorted(image.size)
+    is_tall = (image.height == long) != _is_turned(opened)
+    if long > short * (TALL_RATIO_MIN if is_tall else WIDE_RATIO_MIN):
+        by_area = (LONG_AREA_MAX / (short * long)) ** 0.5
+        scale = min(PICTURE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, by_area)
+    else:
+        scale = PICTURE_PIXELS_MAX / long
+    return _made_plain(_scaled(image, min(scale, 1)), opened)
+
+
+def _is_turned(opened: "Image.Image") -> bool:
+    """Tell whether a picture is stored lying on its side."""
+    with suppress(Exception):  # a picture can be shown without what is beside it
+        return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
+    return False
+
+
+def _scaled(image: "Image.Image", scale: float) -> "Image.Image":
+    return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
+
+
+def _pack(small: "Image.Image", *, is_drawn: bool) -> bytes:
     has_gaps = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
+    if has_gaps and max(small.size) > WEBP_PIXELS_MAX:
+        return _save(small, "PNG")
     if is_drawn:
         exact = _save(small if has_gaps else small.convert("RGB"), "PNG")
         if len(exact) <= DRAWN_BYTES_MAX:
@@ -83,6 +128,43 @@ def shrink_whole(data: bytes) -> bytes:
     if has_gaps:
         return _save(small, "WEBP", quality=QUALITY)
     return _save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
+
+
+def _pages_of(opened: "Image.Image") -> list[int]:
+    """Return which frames of a TIFF are pages, and neither previews nor masks; go to the first."""
+    from PIL import ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
+
+    frames = ImageSequence.Iterator(opened)
+    pages = [each.tell() for each in frames if not each.getexif().get(_SUBFILE, 0) & _NO_PAGE]
+    opened.seek(pages[0] if pages else 0)
+    return pages
+
+
+def _as_pdf(opened: "Image.Image", pages: list[int]) -> bytes:
+    """Return the pages of a scan as one file; only one of them is in memory at a time."""
+    out = BytesIO()
+    for number in pages:
+        opened.seek(number)
+        page = _as_page(opened)
+        across, down = opened.info.get("dpi", (1, 1))  # the pixels of a fax are not square
+        dpi = page.width / PAGE_INCHES
+        page.save(
+            out, "PDF", append=number != pages[0], creationDate=None, modDate=None,
+            dpi=(dpi, dpi * down / across if across > 0 and down > 0 else dpi),
+        )  # fmt: skip
+        if out.tell() > BYTES_MAX:
+            raise PictureTooLargeError
+    return out.getvalue()
+
+
+def _as_page(opened: "Image.Image") -> "Image.Image":
+    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
+
+    if opened.mode == "1" and opened.width * opened.height <= UNPACKED_PIXELS_MAX:
+        # Black and white is smaller in full size than scaled down to grey.
+        return Image.frombytes("1", opened.size, opened.tobytes())
+    small = _made_small(opened).convert("RGBA")
+    return Image.alpha_composite(Image.new("RGBA", small.size, "white"), small).convert("RGB")
 
 
 def _shrink_moving(opened: "Image.Image") -> bytes:

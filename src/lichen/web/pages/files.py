@@ -68,13 +68,16 @@ async def show_blob(visit: OwnVisit) -> Answer:
 async def add_files(visit: OwnVisit) -> Answer:
     """Keep the files that somebody adds while writing; answer the Markdown that stands for them.
 
-    For the script of a composer: ``{markdown}``, or ``{fault}`` in words.
+    For the script of a composer: ``{markdown}``, or ``{fault}`` in words. ``located`` lists the
+    recordings that say where they were made.
     """
     is_private = bool(visit.form.get("private"))
     told: dict[str, JsonValue]
     try:
         made = await attach_files(visit, is_private=is_private)
         told = {"markdown": made.text}
+        if made.located:
+            told["located"] = list(made.located)
     except ApiError as error:
         told = {"fault": " ".join(filter(None, error.told(visit.words)))}
     return Sent(msgspec.json.encode(told), "application/json")

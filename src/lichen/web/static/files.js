@@ -6,8 +6,9 @@
 
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
-const escaped = (words) => words.replace(/[\\[\]`*]/g, "\\$&");
-const plain = (label) => label.replace(/\\([!-/:-@[-`{-~])/g, "$1").replace(PLAYED, "");
+const SPECIAL = /[\\[\]`*<]|~(?=~)|(?<=~)~|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/gu;
+const escaped = (words) => words.replace(/&(?=#?\w+;)/g, "&amp;").replace(SPECIAL, "\\$&");
+const plain = (label) => label.replace(/\\([!-/:-@[-`{-~])/g, "$1").replaceAll("&amp;", "&").replace(PLAYED, "");
 
 const boxOf = (element) => element.closest?.("form")?.querySelector("[data-files]");
 const textOf = (box) => box.closest("form").elements.text;
@@ -51,6 +52,9 @@ function list(box) {
   });
   const isSame = items.length === shown.children.length && items.every((item, place) => item === shown.children[place]);
   if (!isSame) shown.replaceChildren(...items);
+  const warning = box.querySelector("[data-located]");
+  const located = warning.dataset.located.split(" ");
+  warning.hidden = !items.some(({ dataset }) => located.includes(dataset.link));
 }
 
 function itemOf(box, file) {
@@ -119,12 +123,13 @@ async function addInTurn(box, files) {
   let isBad = false;
   for (const file of files) {
     state.textContent = box.dataset.adding.replace("{name}", () => file.name);
-    const { markdown, fault } = await send(box, file);
+    const { markdown, located = [], fault } = await send(box, file);
     if (fault) {
       told.add(fault);
       isBad = true;
       continue;
     }
+    box.querySelector("[data-located]").dataset.located += ` ${located.join(" ")}`;
     insert(textOf(box), markdown);
     told.add(box.dataset.added);
     if (markdown.startsWith("![](")) told.add(box.dataset.asks);

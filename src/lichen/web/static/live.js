@@ -82,7 +82,7 @@ function hear({ watch, answer }) {
 
 function settle(element, told) {
   if (told === undefined) return;
-  if (told?.type) return element.replaceWith(fileFrom(element.dataset, told.type));
+  if (told?.type) return element.replaceWith(fileFrom(element.dataset, told));
   if (told === null && !element.dataset.settled) return element.remove();
   element.textContent = told?.text ?? element.dataset.settled;
   element.title = told?.title ?? "";
@@ -90,10 +90,16 @@ function settle(element, told) {
 }
 
 // A file that has come: a picture, a player, or what saves it.
-function fileFrom({ src, label, embedded }, type) {
+function fileFrom({ src, label, embedded }, { type, isTall }) {
   const tag = embedded !== undefined && { image: "img", audio: "audio", video: "video" }[type.split("/")[0]];
   const made = document.createElement(tag || "a");
-  if (tag === "img") return Object.assign(made, { src, alt: label });
+  if (tag === "img") {
+    Object.assign(made, { src, alt: label });
+    if (!isTall) return made;
+    const frame = Object.assign(document.createElement("span"), { className: "tall", tabIndex: 0 });
+    frame.append(made);
+    return frame;
+  }
   if (tag) {
     made.setAttribute("aria-label", label);
     return Object.assign(made, { src, controls: true, preload: "metadata" });

@@ -12,9 +12,10 @@ from typing import Protocol
 from urllib.parse import parse_qs
 
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.attaching import Facts
-from lichen.node.attachments.kinds import is_shown
+from lichen.node.attachments.attaching import Facts, file_links
+from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.paths import blob_of, segment_of
+from lichen.text.pieces import readable_pieces
 from lichen.text.references import parse_target
 from lichen.web.text.links import PATHS
 from lichen.words import Words
@@ -59,6 +60,16 @@ def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> st
     return _FILE.sub(show, markup)
 
 
+def located_in(text: str, files: Files) -> list[str]:
+    """Return the links of a text to recordings that say where they were made."""
+    return [
+        link.href
+        for piece in readable_pieces(text)
+        for link in file_links(piece)
+        if (facts := files.find(BlobId(link.target.to), link.target.unbox)) and facts.has_location
+    ]
+
+
 def file_path(link: str) -> str:
     """Return the path of a file that a text links."""
     target = parse_target(link)
@@ -91,19 +102,21 @@ def _shown(path: str, label: str, facts: Facts, words: Words) -> str:
     kind = facts.type.partition("/")[0]
     label = _without_kind(label)
     if kind == "image":
-        return f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
+        picture = f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
+        return f'<span class="tall" tabindex="0">{picture}</span>' if facts.is_tall else picture
     if kind in _KINDS:
-        return (
+        player = (
             f'<{kind} src="{path}" controls preload="metadata" aria-label="{html.escape(label)}">'
             f"</{kind}>"
         )
+        return player + (_saved(path, label, facts, words) if facts.type in RARELY_PLAYED else "")
     return _saved(path, label, facts, words)
 
 
 def _saved(path: str, label: str, facts: Facts, words: Words) -> str:
     """Return a link to what is no picture, with the name it is saved by."""
     said = html.escape(label, quote=False)
-    if is_shown(facts.type):
+    if is_shown(facts.type) and facts.type not in RARELY_PLAYED:
         return f'<a href="{path}">{said}</a>'
     size = html.escape(words.size(facts.size))
     return (

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.again import giving_back
+from lichen.cli.attaching import with_files
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
@@ -19,7 +20,6 @@ from lichen.cli.publishing import (
     encoding_option,
     read_stdin,
     report_published,
-    with_files,
 )
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.words import _
@@ -156,7 +156,15 @@ async def post_command(
             )
             return
         async with session.client() as client:
-            text = await with_files(client, body, files, descriptions, is_private=bool(people))
+            text = await with_files(
+                session.out,
+                client,
+                body,
+                files,
+                descriptions,
+                is_private=bool(people),
+                is_dry_run=is_dry_run,
+            )
             request: dict[str, JsonValue] = {"text": text, "dryRun": is_dry_run}
             if root is not None:
                 request["root"] = await resolve(client, root, MESSAGE)
