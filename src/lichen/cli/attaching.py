@@ -44,7 +44,7 @@ async def with_files(
     ):
         raise ApiError(
             Exit.REFUSED.slug,
-            _("Nothing was published."),
+            _("You chose not to publish the location."),
             _("Export the file without its location, and attach that."),
         )
     return with_links(text, [text_member(each, "markdown") for each in attached])
