@@ -67,7 +67,7 @@ class Node:
         self._pauses = Pauses(self._parts, self._calls.history)
         self._armed_at: float | None = None
         lifecycle = self._lifecycle
-        verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls.history)
+        verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
             events.Started: self._on_started,
             events.Connected: lifecycle.on_connected,
@@ -278,6 +278,7 @@ class Node:
         for feed in event.forked:
             parts.ebt.freeze(feed)
         parts.blobs.pushes = {blob: dict.fromkeys(peers) for blob, peers in event.pushes}
+        parts.blobs.limit = event.blob_limit
         parts.distrusted = dict.fromkeys(event.distrusted)
         parts.own_feed.start(event.is_guarded, event.asked_peers, now)
         parts.tell_guard()

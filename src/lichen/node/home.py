@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 MAIN_NETWORK_KEY_BASE64 = "1KHLiKZvAvjbY1ziZEHMXawbCEIM6qwjCDm3VYRan/s="
 PORT_DEFAULT = 8008
 HOPS_DEFAULT = 2
+BLOB_LIMIT_DEFAULT = 5
+BLOB_LIMIT_MAX = 128
+"""In MiB. A blob is held in memory whole while it is added, opened or shown."""
 # The address of a Unix socket has room for 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _SCRATCH = ".new"
@@ -77,6 +80,8 @@ class Settings(msgspec.Struct, frozen=True):
     """Dial those addresses; remembered."""
     ssb_folder: str | None = None
     """The folder in which programs find this peer as their ssb-server."""
+    blob_limit: int = BLOB_LIMIT_DEFAULT
+    """Blobs of so many MiB or more are neither added nor fetched."""
 
 
 class Home(msgspec.Struct, frozen=True):
@@ -228,6 +233,10 @@ def _refuse_lost_secret(home: Home, store: "Store") -> None:
 
 def write_secret(home: Home, identity: Identity) -> None:
     """Write the secret file with mode 0400, whole or not at all; never over an existing one."""
+    from lichen.store.keeping.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
+
+    with store_faults():
+        refuse_unfinished_restore(home.directory)
     if home.secret.exists():
         raise _secret_exists(home)
     scratch = home.secret.with_name(f"secret.{os.getpid()}{_SCRATCH}")

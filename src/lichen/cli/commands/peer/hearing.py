@@ -21,7 +21,16 @@ if TYPE_CHECKING:
 
 WAITING_MAX = 1000
 SUM_S = 1.0
-WARNINGS = {"lan-failed", "fork", "taken-back", "store-failed", "store-works", "aside", "damaged"}
+WARNINGS = {
+    "lan-failed",
+    "fork",
+    "taken-back",
+    "store-failed",
+    "store-works",
+    "aside",
+    "damaged",
+    "limited",
+}
 """The topics that are told with ``--quiet``."""
 
 
@@ -153,7 +162,7 @@ def notice_words(notice: JsonValue, names: Names) -> str:
         name=feed or peer,
         peer=peer,
         sequence=int(number_member(notice, "sequence")),
-        reason=clean_line(_reason(notice, topic), 200),
+        reason=clean_line(_reason(notice, topic), 400),
         address=clean_line(detail, 120),
         blob=short_id(detail),
     )
@@ -194,11 +203,13 @@ def _line_of(topic: str) -> str | None:
         "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
         "nearby-gone": _("{name} is no longer nearby"),
         "lan-failed": "{reason}",
+        "paused": "{reason}",
         "refused": _("rejected message {sequence} of {name}: {reason}"),
         "fork": _(
             "the feed of {name} is forked at message {sequence}; new messages are not accepted"
         ),
         "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
         "store-failed": _("messages could not be written: {reason}"),
         "store-works": _("messages can be written again"),
         "blob": _("fetched {blob}"),
