@@ -2,9 +2,7 @@
 
 import sys
 from collections.abc import Sequence
-from itertools import zip_longest
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -17,9 +15,6 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
-
-if TYPE_CHECKING:
-    from lichen.node.client import Client
 
 dry_run_option = click.option(
     "--dry-run",
@@ -59,24 +54,6 @@ def check_files(files: Sequence[Path], descriptions: Sequence[str]) -> None:
     for file in files:
         if not file.is_file():
             raise ApiError(Exit.NOT_FOUND.slug, _("There is no file {path}.").format(path=file))
-
-
-async def with_files(
-    client: "Client",
-    text: str,
-    files: Sequence[Path],
-    descriptions: Sequence[str],
-    *,
-    is_private: bool,
-) -> str:
-    """Return a text that links files below it, each with its description. Raises ApiError."""
-    from lichen.node.attachments.attaching import with_links  # noqa: PLC0415 (slow, rarely needed)
-
-    links = []
-    for file, description in zip_longest(files, descriptions):
-        asked = {"path": str(file.absolute()), "private": is_private, "description": description}
-        links.append(text_member(await client.call("blobs.attach", asked), "markdown"))
-    return with_links(text, links)
 
 
 def read_stdin(encoding: str | None, *, is_secret: bool = False) -> str:

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import click
 
+from lichen.cli.attaching import with_files
 from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
@@ -17,7 +18,6 @@ from lichen.cli.publishing import (
     encoding_option,
     read_stdin,
     report_published,
-    with_files,
 )
 from lichen.cli.rendering import local_time
 from lichen.cli.session import Session, member, number_member, text_member
@@ -99,7 +99,15 @@ async def publish_command(
         request: dict[str, JsonValue] = {
             "title": title,
             "summary": summary,
-            "text": await with_files(client, text, files, descriptions, is_private=False),
+            "text": await with_files(
+                session.out,
+                client,
+                text,
+                files,
+                descriptions,
+                is_private=False,
+                is_dry_run=is_dry_run,
+            ),
             "people": await parse_mentions(client, mentions),
             "dryRun": is_dry_run,
         }

@@ -17,7 +17,7 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.attaching import NAME_CHARACTERS_MAX, facts_of
+from lichen.node.attachments.attaching import facts_of, shown_name
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT
 from lichen.node.page import Upload
@@ -82,7 +82,7 @@ def _release(peer: Peer, said: Said) -> Release:
         if isinstance(each, dict) and is_blob_id(blob := each.get("link")):
             unbox = _text(each.get("query"), "unbox")
             facts = facts_of(peer.blobs, blob, unbox)
-            name = clean_line(_text(each, "name"), NAME_CHARACTERS_MAX) or "file"
+            name = shown_name(_text(each, "name"))
             link = f"{blob}?unbox={unbox}" if unbox else blob
             files.append(Asset(name, link, facts.size if facts else None))
     tag, commit, title, text = (_text(said.content, n) for n in ("tag", "commit", "title", "text"))
@@ -111,7 +111,7 @@ def _check(files: Sequence[Upload], bytes_max: int) -> None:
     if len(files) > FILES_MAX:
         raise ApiError("limit", N_("A release has at most {most} files.", most=FILES_MAX))
     for file in files:
-        name = clean_line(file.name, NAME_CHARACTERS_MAX)
+        name = shown_name(file.name)
         if not file.data:
             raise ApiError("usage", N_("The file {name} is empty.", name=name))
         if len(file.data) > bytes_max:
@@ -128,7 +128,7 @@ async def _add(peer: Peer, file: Upload, *, is_private: bool) -> tuple[BlobId, C
     key = os.urandom(32)
     data = box_blob(file.data, key, peer.blobs.bytes_max) if is_private else file.data
     blob = await peer.blobs.add(data, is_shared=False)
-    name = clean_line(file.name, NAME_CHARACTERS_MAX)
+    name = shown_name(file.name)
     mention: Content = {"link": blob, "name": name, "size": len(file.data)}
     if is_private:
         mention["query"] = {"unbox": encode_unbox_link(UnboxLink(blob, key)).split("?unbox=")[1]}
