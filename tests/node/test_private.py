@@ -187,7 +187,7 @@ async def test_views_are_there_again_after_a_restart(open_letters: OpenLetters) 
         ({}, "“recps” must be a list with at least one feed id"),
         (
             ["@" + "A" * 43 + "=.ed25519"],
-            "nobody can write in private to one of the recipients: that id is not a usable key",
+            "nobody can write in private to one of the recipients: that id allows no encryption",
         ),
     ],
 )

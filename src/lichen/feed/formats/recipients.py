@@ -23,7 +23,7 @@ def N_(text: str, /) -> str:  # noqa: N802 (gettext's name for it)
 _NO_LIST = N_("“recps” must be a list with at least one feed id")
 _GROUP = N_("a private group must be the first in “recps”, and the only one")
 _NO_FEED = N_("recipient {number} in “recps” is not a feed id")
-NO_KEY = N_("nobody can write in private to one of the recipients: that id is not a usable key")
+NO_KEY = N_("nobody can write in private to one of the recipients: that id allows no encryption")
 _TOO_MANY = N_("a private message can be for {most} people at most, including you")
 _TOO_MANY_BESIDE = N_("a message to a private group can name {most} people at most")
 

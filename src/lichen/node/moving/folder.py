@@ -79,7 +79,7 @@ def in_use(folder: Path) -> ApiError:
     return ApiError(
         "locked",
         N_("Another server is running on {path}.", path=folder),
-        N_("Stop it first: two programs that publish with one key split its feed for good."),
+        N_("Stop it first: two programs that share a secret key split its feed for good."),
     )
 
 

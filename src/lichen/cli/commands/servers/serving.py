@@ -80,7 +80,7 @@ def start_command(
 ) -> None:
     """Run the server and its website until Ctrl-C.
 
-    The first start needs --url, and creates the server's own folder and key.
+    The first start needs --url, and creates the server's own folder and secret key.
     """
     from lichen.rooms.running import Options, run_server  # noqa: PLC0415 (slow, and not for --help)
 
