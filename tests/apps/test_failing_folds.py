@@ -8,7 +8,6 @@ import pytest
 from structlog.testing import capture_logs
 
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
-from lichen.node.apps import failed_folds
 from lichen.store.views import FoldRow
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]
@@ -21,6 +20,11 @@ def broken_fold(_view: object, _db: object, rows: Sequence[FoldRow]) -> None:
     except ValueError as error:
         error.add_note(str(rows[0].content))
         raise KeyError(rows[0].content) from error
+
+
+async def findings(house: Any) -> list[Any]:
+    await house.receive()  # waits for all views
+    return [each for each in await house.call("lichen.doctor") if each["check"] == "views"]
 
 
 @pytest.mark.parametrize("view", [SearchView, PrivateSearchView])
@@ -41,12 +45,13 @@ def test_a_failing_fold_is_logged_and_reported_until_it_is_rebuilt(
         assert entry.index("\nValueError\n") < entry.index("\nKeyError")
         assert "spare" not in str(told)
 
-        ((words, remedy),) = failed_folds(house.service)
-        assert f"{view.name} of social failed on 2 messages (KeyError)" in words
-        assert f"lichen rebuild {view.name}" in remedy
+        (finding,) = await findings(house)
+        assert finding["verdict"] == "warn"
+        assert f"{view.name} of social failed on 2 messages (KeyError)" in finding["words"]
+        assert f"lichen rebuild {view.name}" in finding["remedy"]
 
         await asyncio.wrap_future(store.rebuild([view.name]))
         await peer.folded(view.name)
-        assert not list(failed_folds(house.service))
+        assert [each["verdict"] for each in await findings(house)] == ["ok"]
 
     visit(scene)

@@ -150,7 +150,8 @@ def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
     status = service.shell.brain.snapshot()
     count = sum(each.peer not in service.rooms.joined for each in status.peers)
     if count == 0:
-        return {"text": words.gettext("Not connected"), "mood": "off"}
+        text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
+        return {"text": text, "mood": "off"}
     near = words.ngettext("{n} peer connected", "{n} peers connected", count).format(n=count)
     if status.feeds_behind:
         return {"text": words.gettext("{near}, catching up").format(near=near), "mood": "wait"}
