@@ -16,12 +16,13 @@ from typing import TYPE_CHECKING
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
-from lichen.feed.formats.sealing import Letter
+from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.app import App, Method, finish, private_views_of, views_of
 from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.feed_limit import FeedLimit
 from lichen.node.groups import Groups
 from lichen.node.home import (
     HOPS_DEFAULT,
@@ -57,6 +58,7 @@ from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
+from lichen.store.saving import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.sources import ViewsFile
@@ -87,6 +89,7 @@ class Service:
         self.keyring: Keyring
         self.shell: Shell
         self.candidates: Candidates
+        self.feed_limit: FeedLimit
         self.hops_max = HOPS_DEFAULT
         self.format: FeedFormat
         self._lan: Lan | None = None
@@ -159,6 +162,7 @@ class Service:
             await self._lan.close()
         if self.doors is not None:
             await self.doors.close()
+        await self.feed_limit.close()
         await self.groups.memberships.close()
         await self.shell.stop()
         self.store.local.end_run()
@@ -186,14 +190,14 @@ class Service:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""
         return self._alone.setdefault(kind, asyncio.Lock())
 
-    async def publish(self, contents: Sequence[JsonValue]) -> list[Message]:
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
         Raises ApiError: a content is refused, or publishing waits for the own feed.
         """
         return await self.publish_sealed(await self.groups.seal(contents))
 
-    async def publish_sealed(self, texts: Sequence[bytes | Letter]) -> list[Message]:
+    async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""
         if pause := self.store.pause:
             raise store_fault(pause)
@@ -212,7 +216,7 @@ class Service:
         await predecessor.catch_up(self)
         return await finish(self._publish(texts))
 
-    async def _publish(self, texts: Sequence[bytes | Letter]) -> list[Message]:
+    async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
         try:
             now_ms = float(int(time.time() * 1000))
             future = self.store.publish(texts, self.keyring.identity, now_ms)
@@ -224,6 +228,7 @@ class Service:
                 fault.hint = N_("Free up disk space, then publish it again.")
             raise fault from error
         if messages:
+            note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
             self.shell.ingested(self._own_progress(messages), None, is_public=is_public)
             await predecessor.note_published(self)
@@ -324,8 +329,11 @@ class Service:
             await self.set_lan(self.settings.lan)
         await load_proxy(self)
         await self._start_brain(is_online)
+        self.feed_limit = FeedLimit(self)
         self.rooms, self.friend_links = Rooms(self), FriendLinks(self)
         self.shell.guests = Guests(self.friend_links)
+        if is_online:
+            await self.feed_limit.start()
 
     async def _start_brain(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)

@@ -8,6 +8,7 @@ Messages that are refused are not errors but values (``lichen.feed.message.Rejec
 # ruff: noqa: N818 (each name says what is the case)
 
 import errno
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -123,6 +124,23 @@ class StoreWriteFailed(StoreError):
         self.reason = reason
 
 
+class NotSaved(StoreWriteFailed):
+    """A local fact counts, but is in memory alone until the disk takes it."""
+
+    def __init__(self, cause: StoreWriteFailed) -> None:
+        words = N_(
+            "The change is in effect, but not saved: {reason}. It is lost if the peer stops now.",
+            reason=cause.reason,
+        )
+        StoreError.__init__(self, words, cause.hint)
+        self.reason = cause.reason
+
+    def given_up(self) -> StoreWriteFailed:
+        """Return the fault once the change was taken back."""
+        again = N_("Free up disk space, then try again.")
+        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
+
+
 class StoreReadFailed(StoreError):
     """Something could not be read back from disk."""
 
@@ -175,7 +193,7 @@ class DataDirCopied(PublishPaused):
 
     reason = "copy"
 
-    def __init__(self) -> None:
+    def __init__(self, directory: Path) -> None:
         super().__init__(
             N_(
                 "Publishing is paused: this data folder is a copy. Publishing from two copies "
@@ -184,7 +202,7 @@ class DataDirCopied(PublishPaused):
             N_(
                 "If the other folder is never used again and you published nothing there after "
                 "copying, run: {command}",
-                command=f'lichen allow-publishing "{ONLY_COPY}"',
+                command=_allowing(ONLY_COPY, directory),
             ),
         )
 
@@ -194,7 +212,7 @@ class OwnFeedForked(PublishPaused):
 
     reason = "fork"
 
-    def __init__(self, feed: FeedId, sequence: int) -> None:
+    def __init__(self, directory: Path, sequence: int) -> None:
         super().__init__(
             N_(
                 "Publishing is paused: your feed is forked. Your identity was also used in "
@@ -205,10 +223,14 @@ class OwnFeedForked(PublishPaused):
             N_(
                 "Stop using the other copy. Then start again with a new identity, or, if most "
                 "peers have this version, run: {command}",
-                command=f'lichen allow-publishing "{THIS_BRANCH}"',
+                command=_allowing(THIS_BRANCH, directory),
             ),
         )
-        self.feed = feed
+
+
+def _allowing(sentence: str, directory: Path) -> str:
+    """Return the command that ends a pause; it names the directory, since there are two."""
+    return f'lichen allow-publishing "{sentence}" --home {shlex.quote(str(directory))}'
 
 
 class RestoreUnfinished(StoreError):
