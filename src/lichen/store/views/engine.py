@@ -255,9 +255,7 @@ class FoldEngine:
                         create_tables(self._db, cursor.view)
             for cursor in gone:
                 if not isinstance(cursor.view, UnfoldingView):
-                    name = cursor.view.name
                     cursor.restart()
-                    self._on_notice(f"View {name} is made anew without messages that were cut.")
 
     def close(self) -> None:
         """Close the file."""
