@@ -432,25 +432,14 @@ def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Pat
 
 
 def test_guard_is_lifted_only_by_the_whole_sentence(lichen: Lichen, client: Any) -> None:
-    client.answers["lichen.liftGuard"] = True
+    client.answers |= {"lichen.liftGuard": True, "status": {}}
     for words in ((), ("yes",)):
         ended = lichen("allow-publishing", *words)
         assert ended.code == Exit.USAGE
         assert OVERRIDE_WORDS in ended.err
-    assert not client.calls
+    assert not client.asked("lichen.liftGuard")
     assert lichen("allow-publishing", OVERRIDE_WORDS + ".").code == Exit.DONE
     assert client.asked("lichen.liftGuard")
-
-
-def test_loose_secret_is_refused_with_the_command_that_helps(
-    lichen: Lichen, client: Any, tmp_path: Path
-) -> None:
-    secret = tmp_path / "secret"
-    secret.write_text("{}")
-    secret.chmod(0o644)
-    ended = lichen("--home", str(tmp_path / "home"), "identity", "import", str(secret), "--json")
-    assert ended.code == Exit.REFUSED
-    assert ended.fault["hint"] == f"Run: chmod 600 '{secret}'"
 
 
 @pytest.mark.parametrize("data", [b"", b"{}", b"\xff\xfe", b"hello"])

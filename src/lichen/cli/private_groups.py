@@ -1,14 +1,15 @@
 """Private groups in the terminal: what people type for one, how it is called, writing to it."""
 
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from lichen.cli.attaching import with_files
 from lichen.cli.exits import Exit
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.naming import IN_A_GROUP, parse_mentions, say
 from lichen.cli.output import AmbiguousId
-from lichen.cli.publishing import with_files
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
 from lichen.cli.words import WORDS, _
@@ -29,10 +30,13 @@ async def find_group(client: "Client", text: str) -> JsonValue:
 
 
 async def find_invitation(client: "Client", text: str) -> JsonValue:
-    """Return the one open invitation that a text means: it begins with the group's name."""
-    found = list_member(await client.call("groups.invitations"))
+    """Return the one invitation that a text means: it begins with the group's name."""
+    found = list_member(await client.call("groups.invitations", {"declined": True}))
     named = [(each, text_member(each, "text").partition("\n")[0]) for each in found]
-    return _find(named, text, _("Open invitations: lichen group list"))
+    hint = _("Open invitations: lichen group list")
+    with suppress(ApiError):  # an open one goes before a declined one of the same name
+        return _find([pair for pair in named if not member(pair[0], "declined")], text, hint)
+    return _find(named, text, hint)
 
 
 def _find(named: Iterable[tuple[JsonValue, str]], text: str, hint: str) -> JsonValue:
@@ -83,7 +87,9 @@ async def write_to_group(
     """Publish a text for the members of a group, and say who can read it. Raises ApiError."""
     async with session.client() as client:
         found = await find_group(client, group)
-        body = await with_files(client, text, files, descriptions, is_private=True)
+        body = await with_files(
+            session.out, client, text, files, descriptions, is_private=True, is_dry_run=is_dry_run
+        )
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "text": body}
         request["dryRun"] = is_dry_run
         if warning:

@@ -43,6 +43,12 @@ NOTE_BYTES_MAX = 4 * 1024 * 1024
 EBT_ANSWER_S_MAX = 15.0
 """Without the other's first notes after so long, feeds are asked for one by one instead."""
 
+EBT_NOTES_S_MAX = 600.0
+"""The same while first notes are under way: at 1,200 bit/s those of 200 feeds take 80 s."""
+
+EBT_NOTE_S = 1.0
+"""The time that one of our first notes may take to reach the peer, which cannot answer before."""
+
 EBT_SESSIONS_MAX = 20
 """Times a peer may begin ebt.replicate anew on one connection: each one costs a whole clock."""
 
@@ -288,7 +294,7 @@ OTHER_CALLS_MAX = 64
 # Blobs.
 
 BLOB_BYTES_MAX = 5 * 1024 * 1024
-"""A blob is smaller than this, as JavaScript peers want it; a longer one would not spread."""
+"""A blob is smaller than this, as JavaScript peers want it, unless the owner raises the limit."""
 
 BLOB_FRAME_BYTES = 64 * 1024
 """Bytes of a blob in one frame, as JavaScript peers send them."""
@@ -347,7 +353,7 @@ DOWNLOAD_STALL_S = 20.0
 """A blob of which nothing came for so long is asked of another peer."""
 
 DOWNLOAD_S_MAX = 600.0
-"""A blob that is not here after so long is given up: some 9 kB/s for the longest."""
+"""The time for each ``BLOB_BYTES_MAX`` of a blob, after which it is given up: some 9 kB/s."""
 
 BLOB_LIES_MAX = 3
 """Blobs with wrong bytes on one connection, after which no blob is taken from it."""

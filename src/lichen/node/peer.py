@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node import limits
@@ -21,6 +22,7 @@ from lichen.node.facts import Facts
 from lichen.node.groups import Groups
 from lichen.node.net.further import Further
 from lichen.node.private import PrivateMessages
+from lichen.node.storage import Storage
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
 from lichen.store.desk import Desk
@@ -61,6 +63,8 @@ class Standing(msgspec.Struct, frozen=True):
     """Clocks were exchanged with some peer, in this run or an earlier one."""
     is_paused: bool = False
     """Publishing waits for the owner: the data folder is a copy, or the own feed is forked."""
+    rooms: tuple[tuple[FeedId, str], ...] = ()
+    """The joined rooms, each with its name."""
 
 
 class Peer:
@@ -141,10 +145,11 @@ class Peer:
 
     # Publishing
 
-    async def publish(self, contents: Sequence[JsonValue]) -> list[Stored]:
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
         """Sign contents as the next own messages; return them once they are durable.
 
-        All of them are published, or none. Raises ApiError.
+        All of them are published, or none. A public content that needs the id of an earlier one is
+        given as a function of the messages before it. Raises ApiError.
         """
         with store_faults():
             messages = await self._service.publish(contents)
@@ -244,6 +249,11 @@ class Peer:
         """Return the app's way to keep feeds and blobs beyond the follow graph."""
         return Further(self._service, self._app)
 
+    @property
+    def storage(self) -> Storage:
+        """Return what feeds take on disk, their limit, and the way to remove one."""
+        return Storage(self._service)
+
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
         """Return an object that the app's work, methods and pages share; made once in a run.
 
@@ -292,6 +302,7 @@ class Peer:
             nearby=tuple((each.peer, each.address) for each in brain.staged),
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),
+            rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),
         )
 
     async def ids_beginning(self, beginning: str, kind: str = "any") -> list[str]:

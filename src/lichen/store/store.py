@@ -16,7 +16,7 @@ from typing import Literal
 from lichen.feed.canonical import parse_json
 from lichen.feed.content import Contact, parse_contact
 from lichen.feed.formats import FeedFormat
-from lichen.feed.formats.sealing import Letter
+from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import Candidate, FeedId, Message, MsgId
 from lichen.store import origin
@@ -34,6 +34,7 @@ from lichen.store.binding import (
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
 from lichen.store.checking.chainer import Chainer
 from lichen.store.checking.signatures import SignatureThreads
+from lichen.store.compacting import compact
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
     DAMAGED,
@@ -202,7 +203,7 @@ class Store:
         return self._auditor.when_audited()
 
     def publish(
-        self, contents: Sequence[bytes | Letter], identity: Identity, now_ms: float
+        self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
         """Sign JSON texts and letters as the next own messages: all of them, durably, or none.
 
@@ -218,8 +219,8 @@ class Store:
         own = self._own
         fork = self.log.fork(own) if own is not None and self.log.is_forked(own) else None
         if fork is not None:
-            return OwnFeedForked(fork.feed, fork.sequence)
-        return DataDirCopied() if self._is_copy else None
+            return OwnFeedForked(self.directory, fork.sequence)
+        return DataDirCopied(self.directory) if self._is_copy else None
 
     def confirm_only_copy(self) -> None:
         """Take this directory for the original. Waits for the disk; raises ``StoreError``."""
@@ -283,6 +284,15 @@ class Store:
         now_ms, log = self._clock_ms(), self._log_writer
         if log.is_ahead(now_ms):
             self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
+
+    def compact(self) -> Future[None]:
+        """Give the free pages of log and views back to the disk. Other writes wait meanwhile."""
+
+        def work() -> None:
+            self._folding.rebuild(())  # ends the open transactions of the views
+            compact(self.directory)
+
+        return self._submit(work)
 
     # Views
 
@@ -350,11 +360,11 @@ class Store:
         ready: list[Task[Publication, list[Message]]] = []
         for task in tasks:
             try:
-                if pause := self.pause:
-                    raise pause
                 if self.local.guard().is_guarded:
                     raise PublishGuarded
                 self._bind(task.asked.identity.id)
+                if pause := self.pause:
+                    raise pause
             except StoreError as error:
                 task.future.set_exception(error)
             else:

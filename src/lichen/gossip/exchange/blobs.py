@@ -64,6 +64,7 @@ class BlobExchange:
         "downloads",
         "fault_count",
         "is_held",
+        "limit",
         "must_choose",
         "peers",
         "pushes",
@@ -75,6 +76,8 @@ class BlobExchange:
     def __init__(self, store: Blobs | None, dirty: dict[ConnectionId, None]) -> None:
         self.store = store
         """None: this node keeps no blobs, and offers no calls about them."""
+        self.limit = BLOB_BYTES_MAX
+        """Only blobs of fewer bytes are fetched."""
         self.peers: dict[ConnectionId, BlobPeer] = {}
         self.wants: dict[BlobId, Want] = {}
         self.pushes: dict[BlobId, dict[FeedId, None]] = {}
@@ -183,7 +186,7 @@ class BlobExchange:
     def seek(self, event: BlobsSought) -> None:
         """Look for blobs for a holder. Of those that it named before, only downloads go on."""
         before = self._sought[event.holder].blobs if event.holder in self._sought else {}
-        sought = self._sought[event.holder] = Sought(event)
+        sought = self._sought[event.holder] = Sought(event, self.limit)
         sought.blobs |= {blob: before[blob] for blob in self.downloads if blob in before}
         self.must_choose = True
         for blob in before:
@@ -290,7 +293,7 @@ class BlobExchange:
         if is_friend and blob in self.pushes:
             self._spread(peer.peer, blob)
         want = self.wants.get(blob)
-        is_big = size is not None and size >= BLOB_BYTES_MAX
+        is_big = size is not None and size >= self.limit
         if want is None or is_big or peer.lies >= BLOB_LIES_MAX:
             return
         if not self._may_seek_at(peer, blob):

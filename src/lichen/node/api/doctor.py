@@ -18,7 +18,7 @@ import msgspec
 from lichen import __version__
 from lichen.feed.message import FeedId
 from lichen.node.api.people import explain_failure
-from lichen.node.apps import left_out_of
+from lichen.node.apps import failed_folds, left_out_of
 from lichen.node.home import keeps_permissions
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxying import find_problem
@@ -98,7 +98,7 @@ def _secret(service: "Service") -> Iterator[Finding]:
             "secret", "fail", N_("Other users can read your secret file."), f"chmod 600 {quoted}"
         )
     else:
-        words = N_("You are {id}; only you can read the key.", id=service.keyring.id)
+        words = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
         yield Finding("secret", "ok", words)
 
 
@@ -160,6 +160,17 @@ def free_bytes(service: "Service") -> int:
         return 0
 
 
+def _feed_limit(service: "Service") -> Iterator[Finding]:
+    if feeds := service.feed_limit.feeds():
+        words = N_many(
+            "{n} feed has reached the limit per feed; no more of it is fetched.",
+            "{n} feeds have reached the limit per feed; no more of them are fetched.",
+            len(feeds),
+        )
+        remedy = N_("Follow the author, raise the limit, or remove the feed. See: lichen storage")
+        yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
+
+
 def _disk(service: "Service") -> Iterator[Finding]:
     free, trouble = free_bytes(service), service.store.trouble
     words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
@@ -199,7 +210,7 @@ def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
                 count=words,
                 feeds=", ".join(sorted(forked)),
             ),
-            N_("Contact the person in another way; usually, one key was used on two devices."),
+            N_("Contact the person in another way; usually, two devices share a secret key."),
         )
     else:
         yield Finding("log", "ok", words)
@@ -247,6 +258,8 @@ def distrusted_peers(service: "Service") -> tuple[FeedId, ...]:
 
 
 def _views(service: "Service") -> Iterator[Finding]:
+    failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
+    yield from failed
     for progress in service.store.views.progress():
         behind = progress.total - progress.folded
         if behind:
@@ -261,7 +274,8 @@ def _views(service: "Service") -> Iterator[Finding]:
                 N_("Wait: a running peer does this automatically."),
             )
             return
-    yield Finding("views", "ok", N_("All views are up to date."))
+    if not failed:
+        yield Finding("views", "ok", N_("All views are up to date."))
 
 
 def _blobs(service: "Service") -> Iterator[Finding]:
@@ -329,9 +343,10 @@ _LAN_WORDS = {
 TITLES = {
     "version": N_("Version"),
     "apps": N_("Apps"),
-    "secret": N_("Key"),
+    "secret": N_("Secret key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),
+    "feed-limit": N_("Limit per feed"),
     "log": N_("Log"),
     "signatures": N_("Signatures"),
     "trust": N_("Trust"),
@@ -350,6 +365,7 @@ CHECKS: tuple[Callable[["Service"], Iterator[Finding]], ...] = (
     _secret,
     _clock,
     _disk,
+    _feed_limit,
     _log,
     _signatures,
     _trust,

@@ -1,0 +1,79 @@
+"""Giving the free pages of the databases back to the disk.
+
+SQLite's VACUUM rewrites a file in one transaction, through its write-ahead log. A kill or a full
+disk therefore leaves the old file or the new one, and readers go on meanwhile. Rows keep their
+``INTEGER PRIMARY KEY``, so ``received_no`` stays what views, read marks and programs know.
+"""
+
+import shutil
+from contextlib import closing, suppress
+from pathlib import Path
+
+import apsw
+
+from lichen.store.binding import LOG_FILE
+from lichen.store.disk import flush_wholly
+from lichen.store.errors import DISK_FULL, StoreWriteFailed
+from lichen.store.keeping.files import VIEWS_FILE
+from lichen.store.schema import connect
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.words import N_
+
+FILES = (LOG_FILE, VIEWS_FILE, PRIVATE_FILE)
+SPARE_BYTES = 1 << 20
+"""Left free while a file is compacted, for the other files."""
+
+
+def disk_bytes(directory: Path) -> int:
+    """Return what log and views take, with their write-ahead logs."""
+    total = 0
+    for name in FILES:
+        for suffix in ("", "-wal"):
+            with suppress(FileNotFoundError):
+                total += (directory / f"{name}{suffix}").stat().st_size
+    return total
+
+
+def compact(directory: Path) -> None:
+    """Compact log and views; nothing else may write meanwhile. Raises ``StoreWriteFailed``."""
+    needed: dict[Path, int] = {}
+    for path in filter(Path.exists, (directory / name for name in FILES)):
+        with closing(_connect(path)) as db:
+            _empty_write_ahead_log(db)  # this takes next to no room, and can free much
+            used = (db.pragma("page_count") - db.pragma("freelist_count")) * db.pragma("page_size")
+        needed[path] = 2 * used + SPARE_BYTES  # a temporary copy, and the write-ahead log
+    for path in sorted(needed, key=needed.__getitem__):  # one may make room for the next
+        if shutil.disk_usage(directory).free < needed[path] or not _vacuum(path):
+            hint = N_(
+                "Compacting needs {size} MiB of free space, half of it in the folder for temporary "
+                "files. Until then, new messages fill the unused space.",
+                size=max(needed.values()) >> 20,
+            )
+            raise StoreWriteFailed(DISK_FULL, hint)
+
+
+def _connect(path: Path) -> apsw.Connection:
+    db = connect(path, apsw.SQLITE_OPEN_READWRITE)
+    db.pragma("page_count")  # a connection knows of the write-ahead log once it has read
+    flush_wholly(db)
+    if path.name == PRIVATE_FILE:
+        db.pragma("temp_store", "memory")  # decrypted text goes to no temporary file
+    return db
+
+
+def _vacuum(path: Path) -> bool:
+    """Rewrite a file; tell whether there was room."""
+    with closing(_connect(path)) as db:
+        try:
+            db.execute("VACUUM")
+        except apsw.FullError:
+            return False
+        finally:
+            _empty_write_ahead_log(db)
+    return True
+
+
+def _empty_write_ahead_log(db: apsw.Connection) -> None:
+    """Move it into the file. A long read, such as a backup, or a full disk puts that off."""
+    with suppress(apsw.BusyError, apsw.FullError):
+        db.wal_checkpoint(mode=apsw.SQLITE_CHECKPOINT_TRUNCATE)
