@@ -48,6 +48,7 @@ def test_blobs_are_fetched_one_by_one_from_each_peer(peer: Any) -> None:
 
 def test_few_blobs_are_fetched_at_once(peer: Any) -> None:
     found = []
+    peer.probe.tell(events.DisclosureChanged(tells_all=True))
     for number in range(12):
         peer.want(MANY[number])
         found += peer.say(peer.connect(number + 1), {MANY[number]: 5})

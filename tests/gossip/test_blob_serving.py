@@ -41,6 +41,11 @@ def get(peer: Any, connection: ConnectionId, call: int, *args: Any, name: str = 
     )
 
 
+def offer(peer: Any) -> None:
+    """Have the blob here, for anybody."""
+    peer.probe.tell(events.BlobsOffered("test", (peer.probe.blobs.add(DATA),)))
+
+
 def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
     """Report that the run in these effects was read and sent."""
     (run,) = peer.probe.of(effects.ReadBlob, found)
@@ -50,7 +55,7 @@ def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
 
 @pytest.mark.parametrize("form", ["text", "id", "hash", "key"])
 def test_a_blob_is_served_in_runs_when_there_is_room(peer: Any, form: str) -> None:
-    peer.probe.blobs.add(DATA)
+    offer(peer)
     one = peer.connect(STRANGER)
     found = get(peer, one, -1, BLOB if form == "text" else {form: BLOB, "max": len(DATA)})
     runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, found)]
@@ -142,7 +147,7 @@ def test_a_caller_that_hangs_up_is_served_no_further(peer: Any) -> None:
 
 
 def test_a_stranger_may_ask_for_few_at_once(peer: Any) -> None:
-    peer.probe.blobs.add(DATA)
+    offer(peer)
     one = peer.connect(STRANGER)
     for call in range(1, 34):
         get(peer, one, -call, BLOB)
@@ -162,7 +167,7 @@ def test_a_stranger_may_ask_for_few_at_once(peer: Any) -> None:
     ],
 )
 def test_has_and_size(peer: Any, name: str, argument: Any, answer: Any) -> None:
-    peer.probe.blobs.add(DATA)
+    offer(peer)
     one = peer.connect(STRANGER)
     args = orjson.dumps([argument])
     peer.probe.call(one, "blobs", name, args=args, kind=CallKind.ASYNC, number=-1)

@@ -52,6 +52,7 @@ def test_the_first_object_is_all_that_is_wanted_even_if_nothing(peer: Any) -> No
 
 def test_what_is_here_is_told_to_who_wants_it_and_not_wanted(peer: Any) -> None:
     blob = peer.probe.blobs.add(DATA)
+    peer.probe.tell(events.BlobsNamed((blob,), {}))
     stranger = peer.connect(STRANGER)
     peer.say(stranger, {blob: -1, blob_of(b""): -1})
     assert peer.told() == [(stranger, {blob: len(DATA)})]
@@ -98,8 +99,8 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
     probe.tell(events.Ingested(None, 0, (), contacts=(unfollow,)))
     probe.wait(1)
     assert probe.node.snapshot().blobs_wanted == 0
-    probe.tell(events.BlobStored(BLOB, 5))
-    assert peer.told() == [(stranger, {BLOB: 5})], "it is told all the same"
+    probe.tell(events.BlobStored(probe.blobs.add(DATA), len(DATA)))
+    assert peer.told() == []
 
 
 def test_the_nearest_want_counts_and_an_echo_does_not(peer: Any) -> None:
@@ -131,6 +132,7 @@ def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
 
 def test_a_blob_that_came_is_told_to_those_who_wanted_it(peer: Any) -> None:
     one, two, three = peer.connect(1), peer.connect(2), peer.connect(STRANGER)
+    peer.probe.tell(events.BlobsOffered("test", (BLOB,)))
     peer.say(one, {BLOB: -1})
     peer.say(three, {BLOB: -1})
     peer.say(two, {BLOB: len(DATA)})
@@ -201,6 +203,7 @@ def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
     probe = peer.probe
     peer.connect(1)
     probe.blobs.add(DATA)
+    probe.tell(events.BlobsNamed((BLOB,), {}))
     found = probe.tell(events.BlobPushed(BLOB))
     assert [told for _, told in peer.told(found)] == [{BLOB: -1}]
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, ())]

@@ -93,7 +93,7 @@ def test_a_picture_crosses_two_hops_over_a_peer_in_the_middle(
     asyncio.run(run())
 
 
-def test_a_stranger_gets_what_is_here_and_makes_nobody_fetch(
+def test_a_stranger_gets_what_a_program_added_and_makes_nobody_fetch(
     open_peer: OpenPeer, link_up: LinkUp
 ) -> None:
     async def run() -> None:
@@ -105,7 +105,7 @@ def test_a_stranger_gets_what_is_here_and_makes_nobody_fetch(
             await befriend(anna, mia)
             await link_up(anna, mia)
             await link_up(stranger, mia)
-            held, lacking = keep(mia, PICTURE), keep(anna, PICTURE[1:])
+            held, lacking = await mia.blobs.add(PICTURE), keep(anna, PICTURE[1:])
             stranger.blobs.want(lacking)
             await stranger.blobs.wait(held)
             assert mia.blobs.size(lacking) is None
@@ -272,7 +272,7 @@ def test_a_program_that_waits_hears_when_a_picture_comes(
             open_peer("bert") as bert,
             open_calls("anna") as calls,
         ):
-            blob = keep(bert, PICTURE)
+            blob = await bert.blobs.add(PICTURE)
             asking = asyncio.create_task(calls.call("blobs.want", blob))
             given_up = asyncio.create_task(calls.call("blobs.want", blob))
             await asyncio.sleep(0.05)

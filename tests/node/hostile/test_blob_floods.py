@@ -37,6 +37,13 @@ async def call_of_victim(attacker: Any, name: tuple[str, ...]) -> int:
     return int(await attacker.until(find))
 
 
+async def followed(under: Any) -> Any:
+    """Connect an attacker whom the victim follows: strangers are not asked for blobs."""
+    attacker = await under.attack()
+    await under.follow(attacker.identity.id)
+    return await attacker.shake_hands()
+
+
 async def add(under: Any, tmp_path: Path, data: bytes) -> str:
     file = tmp_path / "picture"
     file.write_bytes(data)
@@ -85,7 +92,7 @@ def test_wants_without_end_come_to_nothing(siege: BeginSiege) -> None:
 def test_more_bytes_than_were_said_are_cut_off(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
-            attacker = await under.befriend()
+            attacker = await followed(under)
             faults = (await under.status())["network"]["blob_faults"]
             for count, blob in enumerate(made_up_ids(3), start=1):
                 await under.calls.call("blobs.want", blob, {"nowait": True})
@@ -110,7 +117,7 @@ def test_more_bytes_than_were_said_are_cut_off(siege: BeginSiege) -> None:
 def test_a_liar_leaves_nothing_on_disk_and_is_asked_no_more(siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
-            attacker = await under.befriend()
+            attacker = await followed(under)
             faults = (await under.status())["network"]["blob_faults"]
             call = await call_of_victim(attacker, WANTS)
             for blob in made_up_ids(6):

@@ -5,10 +5,16 @@ program. It holds for one publication, and is a setting because each command may
 """
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import NoReturn
 
 from lichen.feed.boxes.links import reveals_key
 from lichen.feed.canonical import JsonValue
+from lichen.feed.formats import ContentError
+from lichen.feed.formats.sealing import Sequel
+from lichen.feed.message import Message, Reason
 from lichen.node.errors import ApiError
 from lichen.store.local import Local
 from lichen.words import N_
@@ -16,6 +22,8 @@ from lichen.words import N_
 ALLOWED_S = 600
 """Time to repeat what was refused; longer than a post can be held."""
 _SETTING = "private-link-allowed-at"
+
+Content = JsonValue | Sequel[JsonValue]
 
 
 class KeyRefused(ApiError):  # noqa: N818 (it says what is the matter)
@@ -57,11 +65,35 @@ class KeyGuard:
         if not any(map(reveals_key, contents)):
             return False
         if not self.is_allowed:
-            self.refusal_count += 1
-            raise KeyRefused
+            self._refuse()
         return True
 
-    def admit(self, contents: Iterable[JsonValue]) -> None:
-        """Check contents that are signed next; a key among them uses the permission up."""
-        if self.check(contents):
+    @contextmanager
+    def publishing(self, contents: Sequence[Content]) -> Iterator[list[Content]]:
+        """Yield contents to sign; a key among them uses the permission up. Raises ``KeyRefused``.
+
+        A sequel is made in the writer's thread, where only ``ContentError`` refuses a batch.
+        """
+        has_key = self.check(each for each in contents if not callable(each))
+        is_allowed = self.is_allowed
+
+        def checked(sequel: Sequel[JsonValue], made: Sequence[Message]) -> JsonValue:
+            nonlocal has_key
+            content = sequel(made)
+            has_key |= reveals_key(content)
+            if has_key and not is_allowed:
+                raise ContentError(Reason.CONTENT)
+            return content
+
+        try:
+            yield [partial(checked, each) if callable(each) else each for each in contents]
+        except ApiError:
+            if has_key and not is_allowed:
+                self._refuse()
+            raise
+        if has_key:
             self.allow(False)
+
+    def _refuse(self) -> NoReturn:
+        self.refusal_count += 1
+        raise KeyRefused from None

@@ -1,0 +1,169 @@
+"""What strangers are not told: wanted and held blobs, and the members of private groups."""
+
+import hashlib
+from typing import Any
+
+import orjson
+import pytest
+
+from lichen.feed.content import Contact
+from lichen.feed.refs import blob_id_from_bytes
+from lichen.gossip import effects, events
+from lichen.gossip.further.events import BlobsSought, FeedsKept
+from lichen.wire.events import Answer, CallKind
+
+DATA = b"a picture"
+HELD = blob_id_from_bytes(hashlib.sha256(DATA).digest())
+WANTED = blob_id_from_bytes(b"\1" * 32)
+FRIEND, FAR, MEMBER, OTHER = 1, 7, 8, 9
+"""``FAR`` is a friend of the friend; nobody follows ``MEMBER``."""
+
+
+@pytest.fixture
+def peer(make_probe: Any, make_blob_probe: Any) -> Any:
+    probe = make_probe(follows=1, hops_max=2, keeps_blobs=True)
+    follow(probe, FRIEND, FAR)
+    probe.hold(MEMBER, 3)
+    probe.tell(events.MembersChanged((probe.ids[MEMBER],)))
+    probe.blobs.add(DATA)
+    probe.tell(events.BlobWanted(WANTED))
+    return make_blob_probe(probe)
+
+
+def follow(probe: Any, source: int, target: int, value: int = 1) -> list[Any]:
+    contact = Contact(probe.ids[source], probe.ids[target], value, len(probe.everything) + 10)
+    return [*probe.tell(events.Ingested(None, 0, (), contacts=(contact,))), *probe.wait(1)]
+
+
+def address(probe: Any, source: str = events.FROM_ADDRESS) -> events.Address:
+    return events.Address(f"lab:{OTHER}", probe.ids[OTHER], source=source)
+
+
+def ask(probe: Any, connection: int, *name: str, argument: Any, kind: CallKind) -> list[Any]:
+    number, args = -100 - len(probe.everything), orjson.dumps([argument])
+    return list(probe.call(connection, *name, args=args, kind=kind, number=number))
+
+
+def answer(probe: Any, connection: int, *name: str, argument: Any = None) -> Any:
+    found = ask(probe, connection, *name, argument=argument, kind=CallKind.ASYNC)
+    return orjson.loads(probe.commands(Answer, found)[0].body)
+
+
+def learnt(peer: Any, number: int) -> set[str]:
+    """Connect a peer that tries every call, and return those that told it something."""
+    probe, member = peer.probe, peer.probe.ids[MEMBER]
+    connection = peer.connect(number)
+    told = {"wants": WANTED in peer.told()[0][1]}
+    told["asked"] = bool(peer.gets(peer.say(connection, {WANTED: 5})))
+    told["offer"] = (connection, {HELD: len(DATA)}) in peer.told(peer.say(connection, {HELD: -1}))
+    told["has"] = answer(probe, connection, "blobs", "has", argument=HELD)
+    told["size"] = answer(probe, connection, "blobs", "size", argument=HELD)
+    got = ask(probe, connection, "blobs", "get", argument=HELD, kind=CallKind.SOURCE)
+    told["get"] = bool(probe.of(effects.ReadBlob, got))
+    told["clock"] = member in answer(probe, connection, "ebt", "clock")
+    options = {"id": member}
+    found = ask(probe, connection, "createHistoryStream", argument=options, kind=CallKind.SOURCE)
+    told["history"] = bool(probe.runs(found))
+    told["history calls"] = any(member.encode() in each.args for each in probe.opened(found))
+    probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]', number=-2)
+    told["notes"] = MEMBER in probe.notes(call=-2)
+    return {name for name, is_told in told.items() if is_told}
+
+
+HAVE = {"offer", "has", "size", "get"}
+WANT = {"wants", "asked"}
+ALL = HAVE | WANT | {"clock", "history", "history calls", "notes"}
+
+
+@pytest.mark.parametrize(
+    ("number", "expected"), [(FRIEND, ALL), (MEMBER, ALL), (FAR, set()), (OTHER, set())]
+)
+def test_only_followed_people_and_members_learn(peer: Any, number: int, expected: Any) -> None:
+    assert learnt(peer, number) == expected
+
+
+@pytest.mark.parametrize("source", [events.FROM_ADDRESS, events.FROM_INVITE])
+def test_a_peer_whose_address_a_person_gave_learns(peer: Any, source: str) -> None:
+    peer.probe.tell(events.AddressAdded(address(peer.probe, source)))
+    assert learnt(peer, OTHER) == ALL
+
+
+def test_an_announced_pub_learns_nothing(peer: Any) -> None:
+    offered = events.Address("lab:9", peer.probe.ids[OTHER], False, events.FROM_PUB)
+    peer.probe.tell(events.AddressesOffered((offered,)))
+    assert learnt(peer, OTHER) == set()
+
+
+def test_a_pub_from_an_imported_address_book_learns_nothing(peer: Any) -> None:
+    book = (address(peer.probe, events.FROM_IMPORT),)
+    peer.probe.tell(events.Started((), book, 2, False, members=(peer.probe.ids[MEMBER],)))
+    assert learnt(peer, OTHER) == set()
+
+
+def test_a_room_learns_nothing(peer: Any) -> None:
+    peer.probe.tell(events.RoomsChanged((peer.probe.ids[OTHER],)))
+    peer.probe.tell(events.AddressAdded(address(peer.probe, events.FROM_INVITE)))
+    assert learnt(peer, OTHER) == set()
+
+
+@pytest.mark.parametrize(
+    ("event", "expected"),
+    [
+        (events.DisclosureChanged(tells_all=True), ALL),
+        (events.DisclosureChanged(offers_all=True), HAVE),
+        (events.BlobsNamed((HELD, WANTED), {}), HAVE | WANT),
+        (events.BlobsOffered("app", (HELD, WANTED)), HAVE),
+    ],
+)
+def test_what_is_for_anybody(peer: Any, event: Any, expected: set[str]) -> None:
+    peer.probe.tell(event)
+    assert learnt(peer, OTHER) == expected
+
+
+def test_only_the_recipient_gets_the_file_of_a_private_message(peer: Any) -> None:
+    peer.probe.tell(events.BlobsNamed((), {HELD: (peer.probe.ids[OTHER],)}))
+    assert learnt(peer, FAR) == set()
+    assert learnt(peer, OTHER) == HAVE
+
+
+def test_what_a_mirror_keeps_is_no_secret(peer: Any) -> None:
+    member = peer.probe.ids[MEMBER]
+    peer.probe.tell(BlobsSought("mirror", {WANTED: member}, {member: 1e9}, 1e9))
+    peer.probe.tell(FeedsKept("mirror", {member: 1e9}, 1e9))
+    assert learnt(peer, OTHER) == ALL - HAVE
+
+
+def test_a_waiting_stranger_is_told_once_a_blob_is_offered(peer: Any) -> None:
+    connection = peer.connect(OTHER)
+    assert peer.told(peer.say(connection, {HELD: -1})) == []
+    assert peer.told(peer.probe.tell(events.BlobPushed(HELD))) == []
+    peer.probe.tell(events.BlobsOffered("app", (HELD,)))
+    assert peer.told() == [(connection, {HELD: len(DATA)})]
+    peer.probe.tell(events.BlobsOffered("app", (), (HELD,)))
+    assert answer(peer.probe, connection, "blobs", "has", argument=HELD) is False
+
+
+@pytest.mark.parametrize("way", ["follow", "address"])
+def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
+    probe = peer.probe
+    connection = peer.connect(OTHER)
+    probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]', number=-2)
+    probe.say(connection, {probe.ids[MEMBER]: 0, probe.ids[500]: 0}, call=-2)
+    assert (probe.notes(call=-2), probe.runs()) == ({MEMBER: -1, 500: -1}, [])
+    is_follow, given = way == "follow", address(probe)
+    found = follow(probe, 0, OTHER) if is_follow else probe.tell(events.AddressAdded(given))
+    assert peer.told(found) == [(connection, {WANTED: -1})]
+    assert probe.runs(found) == [(MEMBER, 1, 3)]
+    forgotten = events.AddressForgotten(given.address)
+    found = follow(probe, 0, OTHER, -2) if is_follow else probe.tell(forgotten)
+    assert probe.notes(found, call=-2)[MEMBER] == -1
+    assert answer(probe, connection, "blobs", "has", argument=HELD) is False
+
+
+def test_a_member_is_hidden_for_as_long_as_nobody_follows_it(make_probe: Any) -> None:
+    probe = make_probe(follows=1, hops_max=2)
+    probe.connect_ebt(OTHER)
+    assert probe.notes(probe.tell(events.MembersChanged((probe.ids[MEMBER],)))) == {}
+    assert probe.notes(probe.grow(MEMBER)) == {}
+    assert probe.notes(follow(probe, FRIEND, MEMBER))[MEMBER] >= 0
+    assert probe.notes(follow(probe, FRIEND, MEMBER, -2)) == {MEMBER: -1}

@@ -1,0 +1,111 @@
+"""The key of a private file is refused on every way of publishing, unless the person insists."""
+
+import re
+from collections.abc import Callable
+from html import unescape
+from typing import Any
+from urllib.parse import quote
+
+import pytest
+
+from lichen.feed.boxes.links import reveals_key
+from lichen.node.net import key_guard
+from lichen.node.net.key_guard import KeyRefused
+
+Visit = Callable[[Any], None]
+BLOB, KEY = f"&{'A' * 43}=.sha256", f"ab+/{'c' * 38}A="
+LINK = f"{BLOB}?unbox={KEY}.boxs"
+TEXT = f"> [a.txt]({LINK})"
+POST = {"type": "post", "text": TEXT}
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        TEXT,
+        quote(LINK, safe=""),
+        LINK.replace("=", "\\="),
+        LINK.replace("=", "&#61;"),
+        LINK.replace("+", " "),
+        LINK.replace("&", "%"),
+        f"http://127.0.0.1:8990/blob/{'A' * 43}?unbox={quote(KEY, safe='')}",
+        {LINK: 1},
+        [{"link": BLOB, "query": {"unbox": f"{KEY}.boxs"}}],
+        [{"link": BLOB, "key": KEY}],
+    ],
+)
+def test_a_key_is_found_however_it_is_written(value: Any) -> None:
+    assert reveals_key({"type": "any", "member": value})
+    assert not reveals_key({"type": "any", "member": value, "recps": ["somebody"]})
+
+
+@pytest.mark.parametrize(
+    "value",
+    [BLOB, "a link ends in ?unbox=KEY and that is all there is to say about it", {"key": KEY}],
+)
+def test_other_contents_pass(value: Any) -> None:
+    assert not reveals_key({"type": "any", "member": value})
+
+
+def test_every_method_refuses_until_the_person_insists_once(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        first = await house.call("publish", {"type": "post", "text": "harmless"})
+        for method, argument in [
+            ("publish", POST),
+            ("lichen.publishMany", [{"type": "post", "text": "harmless"}, POST]),
+            ("social.post", {"text": TEXT}),
+            ("social.edit", {"id": first["key"], "text": TEXT}),
+            ("articles.publish", {"title": "A", "summary": "B", "text": f"`{LINK}`"}),
+            ("gatherings.create", {"title": "A", "start": "2040-01-01 10:00", "description": TEXT}),
+        ]:
+            before = house.own_messages()
+            with pytest.raises(KeyRefused) as caught:
+                await house.call(method, argument)
+            assert KEY not in caught.value.words
+            assert house.own_messages() == before
+            assert await house.call("lichen.allowPrivateLink", True) is True
+            await house.call(method, argument)
+            assert house.own_messages() != before
+            assert await house.call("lichen.allowPrivateLink") is False
+        with pytest.raises(KeyRefused):
+            await house.call("social.post", {"text": TEXT, "dryRun": True})
+        await house.call("publish", {**POST, "recps": [house.own]})
+
+    visit(scene)
+
+
+def test_the_permission_runs_out(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def scene(house: Any) -> None:
+        await house.call("lichen.allowPrivateLink", True)
+        monkeypatch.setattr(key_guard, "ALLOWED_S", -1)
+        with pytest.raises(KeyRefused):
+            await house.call("publish", POST)
+
+    visit(scene)
+
+
+def test_a_form_asks_and_loses_nothing(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        form = {"text": TEXT, "act": "publish", "once": "a"}
+        asked = await house.post("/write", form)
+        assert (asked.status_code, "Publish with the link" in asked.text) == (403, True)
+        held = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', asked.text)
+        assert {name: unescape(value) for name, value in held} == form
+        again = await house.post("/write", {**form, "private-link": "change"})
+        assert f"{TEXT}</textarea>" in unescape(again.text)
+        assert house.own_messages() == []
+        await house.post("/write", {**form, "private-link": "publish"})
+        assert [each["text"] for each in house.own_messages()] == [TEXT]
+
+    visit(scene)
+
+
+def test_settings_choose_what_strangers_are_told(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        for value, expected in (("on", True), ("off", False)):
+            await house.post("/settings", {"strangers": value})
+            assert await house.call("lichen.tellStrangers") is expected
+            page = await house.get("/settings")
+            assert re.search(f'name="strangers" value="{value}"[^>]* checked', page.text)
+
+    visit(scene)
