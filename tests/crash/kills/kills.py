@@ -55,7 +55,7 @@ LOWERED_SHARE = 0.03
 VIEWS_SHARE = 0.3
 """After how many kills views are compared with a rebuild, which takes longest."""
 KNOWN_FILES = {
-    "blobs", "local.db", "local.db-shm", "local.db-wal", "lock", "log.db", "log.db-shm",
+    "blobs", "local.db", "local.db-shm", "local.db-wal", "lock", "log.db", "log.db-shm", "origin",
     "log.db-wal", "private.db", "private.db-shm", "private.db-wal", "run", "secret", "views.db",
     "views.db-shm", "views.db-wal",
 }  # fmt: skip
@@ -123,7 +123,7 @@ def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> 
         return
     copy = story.folder / "copy"
     shutil.rmtree(copy, ignore_errors=True)
-    shutil.copytree(story.home, copy, ignore=shutil.ignore_patterns("*.socket", "origin"))
+    shutil.copytree(story.home, copy, ignore=shutil.ignore_patterns("*.socket"))
     notices: list[str] = []
     with by_turns():
         store = Store.open(

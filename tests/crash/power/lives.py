@@ -17,7 +17,7 @@ from turns import AuditByTurns, Turns
 from lichen.apps import all_apps
 from lichen.feed.message import FeedId
 from lichen.node.app import views_of
-from lichen.store import schema
+from lichen.store import origin, schema
 from lichen.store import store as stores
 from lichen.store.local import SavedAddress
 from lichen.store.log import Stored
@@ -44,6 +44,8 @@ def by_turns(checkpoint_bytes: int = CHECKPOINTS[-1]) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(stores, "Writer", Turns)
         patch.setattr(stores, "Auditor", AuditByTurns)
+        # What a cut leaves is written to new files, which would be taken for a copy.
+        patch.setattr(origin, "_file_system", lambda _directory: "")
         patch.setattr(schema, "CHECKPOINT_BYTES", checkpoint_bytes)
         yield
 

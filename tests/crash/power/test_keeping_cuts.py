@@ -19,6 +19,7 @@ from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import BackupRefused, StoreError
 from lichen.store.keeping import backup, heal, restore
 from lichen.store.keeping.check import Check
+from lichen.store.keeping.files import RESTORING_FILE
 from lichen.store.keeping.report import Damage, Depth
 from lichen.store.store import Store
 from lichen.store.views import base_views
@@ -115,8 +116,14 @@ def look_at_backup(scene: Scene, is_done: bool) -> None:
 
 
 def look_at_restored(scene: Scene, is_done: bool) -> None:
-    """What is told to be restored is there, and what is half there does not publish."""
-    look_at_peer(scene, scene.place / "restored", is_whole=is_done, may_publish=False)
+    """What is told to be restored is there, and what is half there can be restored again."""
+    home = scene.place / "restored"
+    if (home / RESTORING_FILE).exists():
+        assert not is_done
+        scene.restore()
+        is_done = True
+    is_done = is_done or (home / "blobs").exists()
+    look_at_peer(scene, home, is_whole=is_done, may_publish=False)
 
 
 def look_at_healed(scene: Scene, is_done: bool) -> None:
