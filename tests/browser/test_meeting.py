@@ -89,6 +89,6 @@ def test_a_room_joined_on_welcome_is_confirmed_and_shown(
         expect(page.locator("#nearby").get_by_role("link", name="See who is there")).to_be_visible()
         window.go("/network")
         expect(page.get_by_role("heading", name="Connected to one room")).to_be_visible()
-        expect(page.get_by_text("You are in a room.")).to_be_visible()
+        expect(page.get_by_text("Connect to somebody in your room")).to_be_visible()
         expect(page.get_by_role("link", name="In a room")).to_be_visible()
         expect(page.get_by_text("You are on your own")).to_have_count(0)

@@ -85,7 +85,7 @@ class Framing:
         notices = {
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.tell(warning),
-            "pause": pause and visit.words.tell(pause.message),
+            "pause": visit.words.tell(pause.message) if pause else None,
         }
         return Frame(
             words=visit.words,

@@ -118,7 +118,10 @@ def _advice_alone(choices: Choices, *, has_nearby: bool) -> str:
     if has_nearby:
         return N_("Somebody is nearby. Connect to them, or use an invite.")
     if choices.links:
-        return N_("You are in a room. Connect to somebody there, or invite a friend.")
+        return N_(
+            "What you write is sent with your next connection. Connect to somebody in your room, "
+            "or invite a friend."
+        )
     if any(each.why == "failed" for each in choices.candidates):
         return N_("No known peer answers. Check your network connection, or use a new invite.")
     return N_(
