@@ -49,3 +49,8 @@ def test_from_a_channel_to_a_mute(make_web_peer: MakeWebPeer, open_window: OpenW
     page.get_by_role("link", name="Show hidden messages").click()
     expect(page.get_by_text("The oven is dry")).to_be_visible()
     look()
+    plain.go("/storage")
+    look()
+    page.get_by_role("link", name="Remove…").click()
+    look()
+    press("Block privately and remove", "none of their messages")

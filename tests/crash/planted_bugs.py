@@ -82,14 +82,12 @@ def the_log_is_not_flushed_at_a_clean_end(patch: Patch) -> None:
 
 
 def the_guard_is_not_flushed(patch: Patch) -> None:
-    write = Local._write_guard
+    put = Local._put
 
-    def write_lazily(self: Local, guard: Any) -> None:
-        with pytest.MonkeyPatch.context() as lazily:
-            lazily.setattr(local, "durable", immediate)
-            write(self, guard)
+    def put_lazily(self: Local, sql: str, *bindings: Any, is_durable: bool) -> None:
+        put(self, sql, *bindings, is_durable=is_durable and sql != local._SET_GUARD)
 
-    patch.setattr(Local, "_write_guard", write_lazily)
+    patch.setattr(Local, "_put", put_lazily)
 
 
 def the_log_is_moved_to_its_file_unflushed(patch: Patch) -> None:
