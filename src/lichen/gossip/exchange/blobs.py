@@ -407,7 +407,7 @@ class BlobExchange:
         for peer in self.peers.values():
             peer.asked.pop(blob, None)
             peer.failed.pop(blob, None)
-            if blob in peer.wants and peer.their_call and self.size_for(peer, blob) is not None:
+            if blob in peer.wants and peer.their_call and self.disclosure.may_give(blob, peer.peer):
                 del peer.wants[blob]
                 self.tell(peer, blob, size)
         download = self.downloads.pop(blob, None)

@@ -22,7 +22,7 @@ CHECKS: Final = (
     "skipping: a feed that was left out of first notes is not forgotten",
     "joined: whoever may have a link has one",
     "guard: a restored peer may write again",
-    "blob: a wanted blob that a linked peer has is here",
+    "blob: a wanted blob that a linked confidant has is here",
     "audited: nothing waits for its audit any more",
     "truth: what is held is what its author wrote",
     "healed: a feed that had failed an audit is whole again",
@@ -113,6 +113,12 @@ class Liveness:
             self._hold("guard", is_well, f"{peer.name} may still not write")
 
     def look_at_blob(self, peer: LabPeer, blob: BlobId) -> None:
-        """See whether a blob has come that a linked peer holds."""
-        if any(blob in end.other.owner.blobs.held for end in self._honest_ends(peer)):
+        """See whether a blob has come that a linked peer holds, may be asked for and may give."""
+        others = (end.other.owner for end in self._honest_ends(peer))
+        if any(
+            blob in other.blobs.held
+            and peer.node._parts.blobs.disclosure.may_mention(blob, other.id)
+            and other.node._parts.blobs.disclosure.may_give(blob, peer.id)
+            for other in others
+        ):
             self._hold("blob", blob in peer.blobs.held, f"{peer.name} lacks {blob[:6]}")
