@@ -195,7 +195,8 @@ class Service:
 
         Raises ApiError: a content is refused, or publishing waits for the own feed.
         """
-        return await self.publish_sealed(await self.groups.seal(contents))
+        with self.blobs.key_guard.publishing(contents) as checked:
+            return await self.publish_sealed(await self.groups.seal(checked))
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""

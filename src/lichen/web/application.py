@@ -42,6 +42,7 @@ from lichen.web.data.twins import (
 from lichen.web.forms import Sending, read_form
 from lichen.web.framing import Framing
 from lichen.web.guard import Guard
+from lichen.web.insisting import answer_form
 from lichen.web.live import Live
 from lichen.web.rendering import Renderer
 from lichen.words import N_
@@ -184,7 +185,12 @@ class Application:
             try:
                 answer = await (
                     self._sending.answer(
-                        request.url.path, fields, uploads, lambda: _take_form(page, seen)
+                        request.url.path,
+                        fields,
+                        uploads,
+                        lambda: answer_form(
+                            visit, _path_of(request), lambda: _take_form(page, seen)
+                        ),
                     )
                     if is_form
                     else page.function(seen)

@@ -38,6 +38,7 @@ COMMANDS = Commands(
         },
         _("Write"): {
             "publish": ("writing", _("Publish JSON contents from standard input.")),
+            "allow-private-link": ("writing", _("Allow one public link to a private file.")),
         },
         _("Identity and data"): {
             "whoami": ("peer.status", _("Print your feed id.")),

@@ -178,8 +178,8 @@ async def pin_command(session: Session, blob: str, is_end: bool) -> None:
 async def room_command(session: Session, quota: float | None) -> None:
     """Show how much room blobs take, and change how much they may take.
 
-    When it is full, blobs of the people farthest from you are deleted first. Your own, pinned and
-    private ones are never deleted.
+    When it is full, blobs of the people farthest from you are deleted first. Your own and pinned
+    ones are never deleted, nor are private ones that you opened or got from people you follow.
     """
     asked: dict[str, JsonValue] = {} if quota is None else {"quota": int(quota * 10**9)}
     told = await session.call("blobs.room", asked)

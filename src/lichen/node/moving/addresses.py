@@ -14,6 +14,7 @@ import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address, parse_net_address
 from lichen.feed.texts import MARK, find_encoding
+from lichen.gossip.events import FROM_ADDRESS, FROM_IMPORT
 from lichen.node.app import to_json
 from lichen.node.home import Settings
 from lichen.node.meeting import rooms
@@ -81,7 +82,8 @@ def take_addresses(service: "Service", folder: Path, warn: Callable[[str], None]
     for place, entry in new:
         address, failures = encode_address(place), min(max(entry.failure or 0, 0), FAILURES_MAX)
         is_dialled = entry.autoconnect is not False
-        local.save_address(SavedAddress(address, place.key, is_dialled, failures))
+        source = FROM_IMPORT if entry.source in ("pub", "stored") else FROM_ADDRESS
+        local.save_address(SavedAddress(address, place.key, is_dialled, failures, source))
         if entry.type == "room" and is_dialled:
             name = clean_line(str(entry.name or ""), rooms.NAME_CHARACTERS_MAX)
             joined.setdefault(place.key, rooms.JoinedRoom(place.key, address, name))

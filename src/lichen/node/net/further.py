@@ -5,6 +5,7 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from lichen.feed.message import BlobId, FeedId
+from lichen.gossip.events import BlobsOffered
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.gossip.further.events import BlobsSought, FeedsKept
 
@@ -39,11 +40,15 @@ class Further:
         self._service.shell.deliver(BlobsSought(self._holder, blobs, rooms, room_bytes))
 
     def hold_blobs(self, blobs: set[BlobId]) -> None:
-        """Keep these blobs when others are deleted to make room, also in later runs."""
+        """Keep these blobs when others make room, and give them to anybody; also in later runs."""
         local, first = self._service.store.local, f"{HELD}{self._holder} "
         before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
         for blob in before ^ blobs:
             local.set_setting(first + blob, True if blob in blobs else None)
+        if before != blobs:
+            added = tuple(blob for blob in blobs if blob not in before)
+            withdrawn = tuple(map(BlobId, before - blobs))
+            self._service.shell.deliver(BlobsOffered(self._holder, added, withdrawn))
 
     def blob_bytes(self) -> int:
         """Return the size of all blobs of the peer. It changes when one comes or goes."""
