@@ -264,11 +264,12 @@ class Acts:
             self.blobs.append(peer.add_blob(self._chance.octets(8) * (fault.count // 8 + 1)))
 
     def keep_blob(self, fault: Fault) -> None:
-        """Have two peers hold the same blob, which nobody pushes."""
+        """Have two peers hold the same blob for anybody who asks; nobody pushes it."""
         data = self._chance.octets(8) * (fault.count // 8 + 1)
         for peer in self._pair(fault):
             if peer.is_up:
                 blob = peer.blobs.add(data)
+                self._world.tell(peer, events.BlobsOffered("lab", (blob,)))
                 self._world.tell(peer, events.BlobStored(blob, len(data)))
                 self.blobs.append(blob)
 
