@@ -5,6 +5,7 @@
 // {"blobs": false} leaves ssb-blobs out, as rooms and bots do. {"viewer": port} adds the web pages of
 // ssb-viewer. {"invites": true} adds ssb-invite, which makes it a pub. {"ws": port} adds ssb-ws.
 
+const ref = require("ssb-ref")
 const createServer = require("ssb-server")
 const { Clock, call, commonMethods, configure, readValues, serve, settings } = require("./control")
 
@@ -32,6 +33,14 @@ if (settings.ws) {
   createServer.use(require("ssb-ws"))
 }
 const ssb = createServer(config)
+
+// ssb-invite adds a pub by its multiserver address, from which ssb-gossip makes an entry without a
+// host. Once that pub is connected, the scheduler throws on it, whichever program the pub is.
+ssb.gossip.add.hook(function (add, args) {
+  const entry = add.apply(this, args)
+  if (entry && !entry.host) Object.assign(entry, ref.toLegacyAddress(entry.address))
+  return entry
+})
 
 const clock = new Clock()
 
