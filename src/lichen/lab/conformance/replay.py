@@ -27,9 +27,11 @@ from lichen.lab.world.world import World
 from lichen.wire.events import (
     Answer,
     AnswerReceived,
+    CallEnded,
     CallReceived,
     Command,
     EndCall,
+    FrameArriving,
     ItemsReceived,
     MuxrpcEvent,
     OpenCall,
@@ -246,7 +248,7 @@ class _LabReplay:
 
     def _hear(self, end: End | None, said: MuxrpcEvent) -> None:
         """Let the lab's calls hear what the peer did, and compare what they make of it."""
-        if end is None:
+        if end is None or isinstance(said, FrameArriving):  # the lab's links carry whole frames
             return
         heard, answer = end.calls.receive(_command(said))
         if heard != said:
@@ -293,7 +295,7 @@ def _timeless(event: Event) -> Event:
     return event
 
 
-def _command(said: MuxrpcEvent) -> Command:
+def _command(said: CallReceived | ItemsReceived | AnswerReceived | CallEnded) -> Command:
     """Return what the other side did, in its own numbers, for us to hear this."""
     match said:
         case CallReceived():
