@@ -115,6 +115,8 @@ def launchd(name: str, command: Program, variables: Mapping[str, str]) -> Unit:
         "RunAtLoad": True,
         "KeepAlive": {"SuccessfulExit": False},
         "StandardErrorPath": log,
+        "SoftResourceLimits": {"Core": 0},
+        "HardResourceLimits": {"Core": 0},
     }
     return Unit(
         name,

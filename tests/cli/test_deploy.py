@@ -1,0 +1,27 @@
+"""The service files and proxy samples keep keys and invite codes out of dumps and logs."""
+
+import plistlib
+from pathlib import Path
+
+from lichen.cli.commands.operating import managers
+
+DEPLOY = Path(__file__).parent.parent.parent / "deploy"
+
+
+def lines_of(text: str) -> set[str]:
+    return {line.strip() for line in text.splitlines()}
+
+
+def test_no_service_dumps_core() -> None:
+    shipped = [path.read_text() for path in DEPLOY.glob("*.service")]
+    assert shipped
+    for unit in (*shipped, managers.systemd("lichen", ("python",), {}).text):
+        assert "LimitCORE=0" in lines_of(unit)
+    agent = plistlib.loads(managers.launchd("lichen", ("python",), {}).text.encode())
+    assert agent["HardResourceLimits"]["Core"] == 0
+
+
+def test_the_proxies_log_no_url() -> None:
+    nginx, caddy = (lines_of((DEPLOY / name).read_text()) for name in ("nginx.conf", "Caddyfile"))
+    assert {"access_log off;", "error_log /dev/null;"} <= nginx
+    assert {"request>uri delete", "request>headers delete"} <= caddy
