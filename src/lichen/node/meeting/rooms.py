@@ -6,7 +6,8 @@ The list is a setting in ``local.db``. Staying connected is left to the brain.
 import asyncio
 import os
 from base64 import b64encode
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 from urllib.parse import urlencode, urlsplit
 
@@ -25,6 +26,7 @@ from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.meeting import websites
 from lichen.node.meeting.faults import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, asking_room
+from lichen.node.net.relays import RefusalError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -162,7 +164,7 @@ class Rooms:
             raise ApiError("usage", N_("This name cannot be an alias."), hint)
         await self._require(room, "alias")
         signature = self._service.keyring.sign_alias(room.id, alias)
-        with asking_room(N_("Try another name. Only members can have an alias.")):
+        with asking_room(N_("Try another name. Only members can have an alias.")), _hyphens(alias):
             answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
         link = websites.link_in(answer) or f"https://{alias}.{room.host}"
         self._change(room.id, aliases={**self.find(room.id).aliases, alias: link})
@@ -254,3 +256,18 @@ def _website(room: JoinedRoom) -> str:
 
 def _challenge() -> str:
     return b64encode(os.urandom(32)).decode("ascii")
+
+
+@contextmanager
+def _hyphens(alias: str) -> Iterator[None]:
+    """Explain the refusal of go-ssb-room, which takes no hyphens and does not say so."""
+    try:
+        yield
+    except RefusalError as error:
+        if "-" not in alias or "invalid alias" not in str(error):
+            raise
+        raise ApiError(
+            "refused",
+            N_("This room allows only letters from a to z and digits in an alias."),
+            N_("Try it without hyphens: {name}", name=alias.replace("-", "")),
+        ) from error
