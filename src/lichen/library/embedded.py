@@ -12,7 +12,7 @@ from lichen.library.client import Client
 from lichen.library.connecting import Location, open_socket, parse_key
 from lichen.library.errors import DisconnectedError, StartError
 from lichen.node.errors import ApiError
-from lichen.node.home import Settings, find_home
+from lichen.node.home import BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX, Settings, find_home
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -36,6 +36,7 @@ class Peer(Client):
         network_key: str | bytes | None = None,
         hmac_key: str | bytes | None = None,
         proxy: str | None = None,
+        blob_limit: int = BLOB_LIMIT_DEFAULT,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
         from lichen.node.api.people import HOPS_MAX  # noqa: PLC0415 (a client needs no store)
@@ -44,6 +45,8 @@ class Peer(Client):
             raise ValueError("folder must not be empty.")
         if port not in range(65536) or hops not in (None, *range(HOPS_MAX + 1)):
             raise ValueError(f"port must be from 0 to 65535, and hops from 0 to {HOPS_MAX}.")
+        if blob_limit not in range(BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX + 1):
+            raise ValueError(f"blob_limit must be from {BLOB_LIMIT_DEFAULT} to {BLOB_LIMIT_MAX}.")
         super().__init__(None, timeout_s)
         self._home = find_home(os.fspath(folder))
         self._settings = Settings(
@@ -55,6 +58,7 @@ class Peer(Client):
             network_key=parse_key(network_key, "network_key"),
             hmac_key=parse_key(hmac_key, "hmac_key"),
             proxy=proxy,
+            blob_limit=blob_limit,
         )
         self._service: Service | None = None
         self._task: asyncio.Task[None] | None = None

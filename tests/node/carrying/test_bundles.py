@@ -180,3 +180,23 @@ def test_a_bundle_that_is_given_up_leaves_no_file(travel: Any) -> None:
         assert {each.name for each in trip.bundle.parent.iterdir()} == {"maker", "reader"}
 
     travel(scene)
+
+
+def test_a_large_file_is_taken_by_a_reader_with_a_raised_limit(
+    open_peer: Any, tmp_path: Path
+) -> None:
+    async def scene() -> None:
+        async with open_peer("maker", listens=False, blob_limit=6) as maker:
+            async with open_peer("reader", listens=False) as reader:
+                await reader.publish([contact(maker.keyring.id)])
+                trip = Trip(maker, reader, tmp_path)
+                large = await trip.post(bytes(5 << 20))
+                await trip.post(PICTURE)
+                assert (await trip.make())["blobs"] == 2
+                read = await trip.read()
+                assert (read["blobs"], read["blobsTooLarge"]) == (1, 1)
+            async with open_peer("reader", listens=False, blob_limit=6) as trip.reader:
+                await trip.read()
+                assert trip.reader.blobs.size(large) == 5 << 20
+
+    asyncio.run(scene())

@@ -20,7 +20,7 @@ from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.gossip.limits import HOPS_LIMIT
 from lichen.node.errors import ApiError, cannot_read, cannot_write, no_file
-from lichen.node.net.blobs import BYTES_MAX
+from lichen.node.home import BLOB_LIMIT_MAX
 from lichen.store.disk import flush, flush_folder
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import N_
@@ -188,7 +188,7 @@ def read_pieces(path: Path) -> Generator[bytes | Blob, None, None]:
 
 def _read_blob(line: bytes, packed: gzip.GzipFile) -> Blob:
     blob, size = line.decode().split()
-    if not is_blob_id(blob) or not 0 <= int(size) <= BYTES_MAX:
+    if not is_blob_id(blob) or not 0 <= int(size) < BLOB_LIMIT_MAX << 20:
         raise BrokenBundleError
     return Blob(blob, packed.read(int(size)))
 

@@ -20,7 +20,7 @@ from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
 from lichen.node import limits
 from lichen.node.carrying.files import Blob, Clock, Head, new_file, write_bundle
 from lichen.node.carrying.holdings import blobs_in, own_clock
-from lichen.node.net.blobs import BEGUN, BYTES_MAX
+from lichen.node.net.blobs import BEGUN
 from lichen.node.private import unseal
 from lichen.store.errors import DAMAGED, BlobMissing, StoreReadFailed
 from lichen.store.log import Stored
@@ -114,7 +114,7 @@ class Packing:
     def _read_blobs(self) -> Iterator[Blob]:
         blobs = self._service.blobs
         for blob in self._blobs | dict.fromkeys(self._friend.blobs):
-            if not 0 < (blobs.size(blob) or 0) <= BYTES_MAX or blobs.mark(blob) == BEGUN:
+            if not 0 < (blobs.size(blob) or 0) <= blobs.bytes_max or blobs.mark(blob) == BEGUN:
                 continue
             try:
                 data = self._service.store.blobs.read(blob)

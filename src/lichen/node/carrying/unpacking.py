@@ -24,7 +24,6 @@ from lichen.node.carrying.files import Blob, BrokenBundleError, Head, read_piece
 from lichen.node.carrying.holdings import kept_feeds, missing_blobs
 from lichen.node.carrying.steps import in_threads
 from lichen.node.net.blob_room import make_room
-from lichen.node.net.blobs import BYTES_MAX
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -56,6 +55,7 @@ class Unpacked(msgspec.Struct, rename="camel"):
     rejected: list[Fault] = []
     blobs: int = 0
     blobs_refused: int = 0
+    blobs_too_large: int = 0
     is_broken: bool = False
     done: bool = False
     paused: JsonValue = None
@@ -141,7 +141,7 @@ class Unpacking:
 
     def _store_blobs(self, kept: frozenset[FeedId]) -> Generator[events.BlobStored, None, None]:
         """Store the blobs that are linked; the log is searched only as far back as that takes."""
-        blobs = self._service.store.blobs
+        blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
         missing = missing_blobs(self._service, kept)
         linked: set[BlobId] = set()
         with closing(self._pieces()) as pieces:
@@ -152,7 +152,9 @@ class Unpacking:
                     linked.add(blob)
                 if blob_id_from_bytes(hashlib.sha256(piece.data).digest()) != piece.id:
                     self.tally.blobs_refused += 1
+                elif piece.id in linked and len(piece.data) > bytes_max:
+                    self.tally.blobs_too_large += 1
                 elif piece.id in linked:
-                    blobs.add(piece.data, BYTES_MAX)
+                    blobs.add(piece.data, bytes_max)
                     self.tally.blobs += 1
                     yield events.BlobStored(piece.id, len(piece.data))

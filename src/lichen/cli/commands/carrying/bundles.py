@@ -26,6 +26,10 @@ _LEFT_OUT = {
     "refused": _("Messages that were rejected: {count}."),
     "forks": _("Feeds that turned out to be forked: {count}."),
     "blobsRefused": _("Files whose content does not match their id: {count}."),
+    "blobsTooLarge": _(
+        "Files above your size limit: {count}. To get them, raise the setting blob_limit and read "
+        "the bundle again."
+    ),
 }
 _FAULTS = ("gaps", "refused", "forks", "blobsRefused")
 
