@@ -11,7 +11,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId, RawMessage
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.groups import GroupInfo
+from lichen.node.groups import GroupInfo, Groups
 from lichen.node.memberships import Memberships
 from lichen.node.peer import Peer
 from lichen.node.service import Service
@@ -277,6 +277,23 @@ async def test_a_crash_between_joining_and_reading_old_messages_loses_nothing(
         async with open_peer("bob", identity=BOB) as bob:
             await until(lambda: said.key in listed(bob))
             await until(lambda: peer_of(bob).groups.all()[0].members == (ADA.id, BOB.id))
+
+
+@in_loop
+async def test_a_crash_right_after_beginning_a_group_leaves_all_of_it(
+    open_peer: OpenPeer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with open_peer("ada", identity=ADA) as ada:
+        ada.shell.lift_guard()
+        ada.store.hold_folding()
+        monkeypatch.setattr(Groups, "_take_up", _crash)
+        with pytest.raises(StoreClosed):
+            await peer_of(ada).groups.create(lambda _root: post("Kin"), [BOB.id])
+    monkeypatch.undo()
+    async with open_peer("ada", identity=ADA) as ada:
+        await peer_of(ada).groups.folded()
+        assert peer_of(ada).groups.all()[0].members == (ADA.id, BOB.id)
+        assert texts(ada, *ada.store.log.at_numbers([3])) == ["Kin"]
 
 
 async def _crash(*_args: object) -> None:

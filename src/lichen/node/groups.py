@@ -133,6 +133,7 @@ class Groups:
     async def folded(self) -> None:
         """Wait until groups and invitations show what the log got last, but not for long."""
         await self.memberships.private.folded("groups")
+        await self.memberships.keys_used()
 
     async def create(
         self,

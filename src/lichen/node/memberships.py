@@ -79,6 +79,7 @@ class Memberships:
         self._offered: dict[int, AddMember | None] = {}
         self.fetched: tuple[FeedId, ...] = ()
         """Whose feeds are fetched for being in a group with the owner."""
+        self._waited_for: set[GroupId] = set()
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -213,9 +214,21 @@ class Memberships:
             # A damaged file is made anew, and then the keys are found again.
             log.warning("groups", reason=str(error))
 
+    def _unread(self) -> set[GroupId]:
+        """Return the groups with whose keys the log is not yet being looked through."""
+        return self.joined().keys() - tables.groups_read(self.private.views)
+
     def written(self) -> None:
         """See to what is new in private.db, in the loop."""
         self._begin("catch up", self._catch_up)
+
+    async def keys_used(self) -> None:
+        """Wait for the messages of groups found after a crash or restore; once, and not long."""
+        groups = await asyncio.to_thread(self._unread)
+        if not groups <= self._waited_for:
+            self.written()
+            await self.caught_up()
+            self._waited_for |= groups
 
     async def caught_up(self) -> None:
         """Wait until old messages are read with all keys, but not for long."""
@@ -260,10 +273,8 @@ class Memberships:
 
     async def _read_old(self) -> None:
         """Have the whole log looked through with the keys of groups, once for each."""
-        store, views = self._service.store, self.private.views
-        joined = await asyncio.to_thread(self.joined)
-        groups = joined.keys() - await asyncio.to_thread(tables.groups_read, views)
-        for membership in joined.values():
+        store, groups = self._service.store, await asyncio.to_thread(self._unread)
+        for membership in (await asyncio.to_thread(self.joined)).values():
             self._service.keyring.add_group(membership.group)
         if groups:
             await asyncio.wrap_future(store.wait_folded("index"))
