@@ -1,5 +1,6 @@
 """``lichen gathering`` on a real data folder."""
 
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -35,6 +36,16 @@ def test_a_gathering_from_announcement_to_calendar(
     assert "SUMMARY:Seed swap\r\nLOCATION:Hall\r\n" in run("calendar", key).out
     assert run("decline", key).code == Exit.DONE
     assert run("list", "attending").out == ""
+
+
+def test_a_calendar_turns_no_writing_on_a_terminal(
+    lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    gathering = ("--home", str(tmp_path / "home"), "gathering")
+    lichen(*gathering, "new", "Swap", "--start", "tomorrow 9am", "--description", "a\u202eb")
+    assert "DESCRIPTION:a\u202eb\r\n" in lichen(*gathering, "calendar").out
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert "DESCRIPTION:a\\u202eb" in lichen(*gathering, "calendar").out
 
 
 @pytest.mark.parametrize(

@@ -104,10 +104,9 @@ async def test_a_javascript_peer_joins_a_group_of_ours(make_peer: MakePeer, tmp_
     other = await asyncio.to_thread(make_peer, "tribes")
     async with open_lichen(tmp_path / "ours") as service:
         peer = await meet(service, other)
-        group = await peer.groups.create()
-        await peer.groups.publish(post("before you came"), group.id)
-        await peer.groups.invite(group.id, [other.feed], "welcome")
+        group = await peer.groups.create(lambda _root: post("before you came"), [other.feed], "hi")
         await until(lambda: other.call("groups") == [group.id])
+        await peer.groups.invite(group.id, [other.feed], "once more")
         await talk(peer, other, group.id)
         await asyncio.to_thread(other.call, "leave", group.id)
         await until(lambda: peer.groups.all()[0].members == (peer.id,))

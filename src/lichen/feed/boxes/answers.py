@@ -57,7 +57,8 @@ def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
 def encode_answer(answer: Join | Decline) -> dict[str, JsonValue]:
     """Return the content of an answer; it is to be sealed for its author alone."""
     if isinstance(answer, Decline):
-        return {"type": DECLINE, "group": answer.group, "invitations": [*answer.invitations]}
+        content: dict[str, JsonValue] = {"type": DECLINE, "group": answer.group}
+        return {**content, "invitations": [*answer.invitations]} if answer.invitations else content
     return {
         "type": JOIN,
         "group": answer.group.id,

@@ -13,6 +13,8 @@ from lichen.words import N_
 
 DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
 """The first and the last day on which something can take place."""
+RANGE_HOUR_MIN = 7
+"""Before this hour, 01:30-05:00 rather tells which time is meant when the clocks go back."""
 
 _CLOCK = (
     r"(?:(?P<day>.*?)(?:,? (?:at |um |a las? |as |a |- )?|(?<=\d)[t_,]))??"
@@ -42,6 +44,12 @@ def parse_time(
     With ``after``, a time of day is enough: it means the next one. Of a time that occurs twice,
     because the clocks are set back, the first is meant that is not before ``after``.
     """
+    if _is_range(text):
+        raise ApiError(
+            "usage",
+            N_("“{text}” looks like a start and an end.", text=shown(text)),
+            N_("Give them separately. Write a time zone like this: UTC-11"),
+        )
     typed = _read(text, now.astimezone(zone.rules).date(), 1)
     zone = (typed and typed.zone) or zone
     day = (typed and typed.day) or (after and after.astimezone(zone.rules).date())
@@ -81,6 +89,13 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
         if day := find_day(text, now.date(), -1):
             return dt.datetime.combine(day, dt.time(), now.tzinfo)
     return None
+
+
+def _is_range(text: str) -> bool:
+    """Tell whether a text ends like 9:00-11:00, which ISO 8601 would read as a time in UTC-11."""
+    found = re.search(r"(?:^| )(\d\d?)[:.](\d\d) ?- ?(\d\d?)[:.](\d\d)$", plain(text))
+    numbers = [*map(int, found.groups())] if found else []
+    return [RANGE_HOUR_MIN] < numbers[:2] < numbers[2:]
 
 
 def _read(text: str, today: dt.date, direction: int) -> _Typed | None:
