@@ -15,7 +15,7 @@ from typing import Self
 import apsw
 
 from lichen.feed.formats import FeedFormat
-from lichen.feed.formats.sealing import Letter
+from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import BlobId, Candidate, FeedId, Message
 from lichen.store import origin
@@ -88,7 +88,7 @@ class StoreBeside(Store):
         return refused
 
     def publish(
-        self, contents: Sequence[bytes | Letter], identity: Identity, now_ms: float
+        self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
         """Refuse to publish: only who holds the directory knows where the own feed stands."""
         refused: Future[list[Message]] = Future()
