@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 BATCH_BYTES_MAX = 1_000_000
 """One call over the local socket carries this much; the whole batch is one call."""
 TYPED, PIPED = "lichen.typed", "lichen.piped"
-"""Keys of Click's ``Context.meta``: the arguments of the command, and the input that it has read."""
+"""Keys of Click's ``Context.meta``: the command's arguments, and the input that it has read."""
 WORD = "TEXT"
 """What ends the text in a shell; longer where it stands in the text itself."""
 _OWN_FAULTS = frozenset({Exit.USAGE.slug, Exit.NOT_FOUND.slug, Exit.INVALID.slug})

@@ -12,6 +12,7 @@ from lichen.apps.git.browsing import diffs, formatting, readme
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.table import PAGES
 from lichen.feed.refs import blob_id_from_bytes
+from lichen.node.errors import ApiError
 from lichen.node.operating.tokens import create_token
 from lichen.node.paths import segment_of
 from lichen.web.data.tokens import feed_url, revoke_feeds
@@ -87,6 +88,53 @@ def test_a_readme_links_into_its_repository_and_loads_nothing_else() -> None:
         "/r?at=v1&path=leave",
     ]
     assert "alert" not in made
+
+
+def test_a_readme_may_be_a_link_within_the_repository(
+    visit: Any, project: Any, monkeypatch: Any
+) -> None:
+    monkeypatch.setattr(formatting, "FORMAT_S_MAX", 60)  # also on a busy machine
+    inside = {"near": "../docs/intro", "chain": "../near/README.md", "through": ".././shelf//intro"}
+    outside = {"root": "/docs/intro", "above": "../../docs/intro", "loop": "README.md"}
+    outside |= {"folder": "../docs/", "gone": "none", "below": "../docs/intro/x"}
+
+    async def scene(house: Any) -> None:
+        made = await project(house)
+        (made.work.path / "shelf").symlink_to("docs")
+        for folder, target in (inside | outside).items():
+            (made.work.path / folder).mkdir()
+            (made.work.path / folder / "README.md").symlink_to(target)
+        made.work.commit("Links", {"docs/intro": "[Sow](seeds.md)", "gone/README": "Water"})
+        await made.push()
+        for folder in inside | outside:
+            page = await shown(house, f"{repo_path(made.repo)}?path={folder}")
+            assert ("path=docs%2Fseeds.md" in page) == (folder in inside), folder
+            assert ("Water" in page) == (folder == "gone")
+
+    visit(scene)
+
+
+def test_maintainers_choose_the_default_branch(visit: Any, project: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        made, other = await project(house, {"a": "1"}), writer(1)
+        page = f"{repo_path(made.repo)}/branches"
+        await made.push({"refs/heads/trunk": made.work.commit("More")})
+        assert "Clones start on" in await shown(house, page)
+        count = len(house.own_messages())
+        for branch, status in (("trunk", 303), ("refs/heads/trunk", 303), ("none", 404)):
+            assert (await house.post(page, {"branch": branch})).status_code == status
+        (update,) = house.own_messages()[count:]
+        assert (update["head"], update["refs"]) == ("refs/heads/trunk", {})
+        await made.push_as(other, {}, packs=[], head=MAIN)
+        assert (await made.mirror()).head == "refs/heads/trunk"
+        assert "New default branch of" in await shown(house, "/")
+
+        theirs = other.write(type="git-repo", name="theirs")
+        await house.receive(other)
+        with pytest.raises(ApiError, match="Only maintainers"):
+            await house.call("git.defaultBranch", {"repo": theirs, "branch": "main"})
+
+    visit(scene)
 
 
 def test_a_proposal_becomes_a_conflict(visit: Any, project: Any, writer: Any) -> None:

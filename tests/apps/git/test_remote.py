@@ -2,6 +2,7 @@
 
 import json
 import random
+import shutil
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -71,6 +72,62 @@ def test_private_repository_without_a_running_peer(tmp_path: Path) -> None:
     saved = [file.read_bytes() for file in (tmp_path / "backup").rglob("*") if file.is_file()]
     assert saved
     assert not any(b"hush-hush" in data or data.startswith(b"PACK") for data in saved)
+
+
+@pytest.fixture
+def work(start_peer: Any, tmp_path: Path) -> Work:
+    """Return a working copy on the branch trunk, whose remote has nothing yet."""
+    made = Work(tmp_path / "notes", lichen_environment(start_peer().home)).init("trunk")
+    lichen(made, "create")
+    made.commit("First", {"a": "1"})
+    return made
+
+
+def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> None:
+    """The remote helper finds this git, which like 2.25 does not know the hook proc-receive."""
+    git = tmp_path / "old" / "git"
+    git.parent.mkdir()
+    git.write_text(
+        '#!/bin/sh\n[ "$1" = --version ] && exec echo "git version $VERSION"\n'
+        'for word; do shift; case $word in receive.procR*) word=a.b=c;; esac; set -- "$@" "$word"\n'
+        f'done\nexec {shutil.which("git")} "$@"\n'
+    )
+    git.chmod(0o700)
+    for version, words in (("2.25.1", b"Git 2.25.1 is too old"), ("2.40.0", b"remote rejected")):
+        old = Work(work.path, work.environment | {"VERSION": version})
+        done = old.run("git", f"--exec-path={git.parent}", "push", "ssb", "trunk")
+        assert done.returncode != 0
+        assert words in done.stderr
+    assert work.git("for-each-ref", "refs/remotes") == work.git("ls-remote", "ssb") == ""
+
+
+def test_clones_start_on_the_branch_of_the_pusher(work: Work) -> None:
+    def head() -> str:
+        return work.git("ls-remote", "--symref", "ssb", "HEAD").split()[1]
+
+    for name in ("bugfix", "main"):
+        work.git("branch", name)
+    assert b"Clones start on trunk" in work.run("git", "push", "--all", "ssb").stderr
+    work.git("switch", "-qc", "feature")
+    work.git("push", "ssb", "feature")
+    assert head() == "refs/heads/trunk"
+    lichen(work, "default-branch", "ssb", "bugfix")
+    assert head() == "refs/heads/bugfix"
+    assert json.loads(lichen(work, "default-branch", "--json"))["branch"] == "bugfix"
+
+
+def test_lfs_and_submodules_are_explained(work: Work) -> None:
+    url = work.git("remote", "get-url", "ssb")
+    modules = f'[submodule "lib"]\npath = lib\nurl = {url}\n'
+    work.commit("More", {"art/.gitattributes": "*.psd filter=lfs -text\n", ".gitmodules": modules})
+    assert b"uses Git LFS" in work.run("git", "-C", "art", "push", "ssb", "trunk").stderr
+    said = work.run("git", "clone", url, "../copy").stderr
+    assert b"uses Git LFS" in said
+    assert b"git config --global protocol.ssb.allow always" in said
+    assert b"lichen:" not in work.run("git", "-C", "../copy", "fetch").stderr
+    settings = ("-c", "protocol.ssb.allow=always", "-c", "lfs.url=file:///large")
+    done = work.run("git", *settings, "clone", "-q", url, "../other")
+    assert (done.returncode, done.stderr) == (0, b"")
 
 
 @pytest.mark.campaign

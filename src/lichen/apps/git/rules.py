@@ -30,6 +30,10 @@ class Trust(msgspec.Struct, frozen=True):
     """All of them who are not blocked."""
     threshold: int
 
+    def sets_head(self, feed: FeedId) -> bool:
+        """Tell whether this person chooses the default branch: with a threshold, only the owner."""
+        return feed in self.counted if self.threshold == 1 else feed == self.owner
+
 
 class Claim(msgspec.Struct, frozen=True):
     """The value that one update gives one ref; None deletes it."""

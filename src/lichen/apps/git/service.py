@@ -9,8 +9,8 @@ from typing import Annotated
 import msgspec
 
 from lichen.apps.git import limits
-from lichen.apps.git.content import Content, is_sha, listed, parse_update
-from lichen.apps.git.remote.pushing import publish_push, pushable_refs
+from lichen.apps.git.content import HEADS, Content, is_sha, listed, parse_update
+from lichen.apps.git.remote.pushing import publish_push, pushable_refs, set_default_branch
 from lichen.apps.git.repos import bare, keeping, reading, writing
 from lichen.apps.git.repos.finding import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
@@ -58,6 +58,7 @@ class _Asked(msgspec.Struct, frozen=True):
     path: str = ""
     commands: list[tuple[str, str, str]] = []
     options: list[str] = []
+    branch: str = ""
 
 
 def _asked(call: Call) -> _Asked:
@@ -167,6 +168,17 @@ async def name(call: Call) -> JsonValue:
     return to_json(reading.get_repo(peer, repo.id))
 
 
+async def default_branch(call: Call) -> JsonValue:
+    """Return, or change, the branch on which clones start: ``{repo, branch}``."""
+    peer, asked, repo = await _open(call)
+    done = await set_default_branch(peer, repo, asked.branch) if asked.branch else None
+    mirror = await open_mirror(peer, repo)
+    return {
+        "branch": mirror.head.removeprefix(HEADS) if mirror.head in mirror.refs else None,
+        "updates": [*done.published] if done else [],
+    }
+
+
 async def star(call: Call) -> JsonValue:
     """Give or take back a star: ``{repo, starred}``."""
     peer, asked, repo = await _open(call)
@@ -271,7 +283,7 @@ async def open_for_git(call: Call) -> AsyncIterator[JsonValue]:
 
 
 async def push(call: Call) -> JsonValue:
-    """Publish what git has received: ``{repo, path, commands: [[old, new, ref]], options}``."""
+    """Publish what git received: ``{repo, path, commands: [[old, new, ref]], options, branch}``."""
     peer, asked, repo = await _open(call)
     done = await publish_push(
         peer,
@@ -280,6 +292,7 @@ async def push(call: Call) -> JsonValue:
         {ref: new if new.strip("0") else None for _old, new, ref in asked.commands},
         expected={ref: old if old.strip("0") else None for old, _new, ref in asked.commands},
         options=dict(option.partition("=")[::2] for option in asked.options),
+        current=asked.branch,
     )
     if done.published and not peer.neighbours():
         done.notes.append(N_("No peer is connected. The push is sent when one connects."))
@@ -298,6 +311,7 @@ METHODS = {
     "git.forks": source(forks),
     "git.log": source(log),
     "git.name": answer(name),
+    "git.defaultBranch": answer(default_branch),
     "git.star": answer(star),
     "git.who": answer(who),
     "git.sync": source(sync),

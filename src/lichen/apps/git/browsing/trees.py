@@ -21,6 +21,8 @@ PATH_BYTES_MAX = 4_096
 """No system checks out a longer path."""
 FOLDER_BYTES_MAX = 16 << 20
 """The listing of one folder: about 200,000 files."""
+LINK_STEPS_MAX = 32
+"""Names that are looked up to follow a symbolic link: each is a process, and links can loop."""
 NO_FILE = N_("There is no such file or folder in this revision.")
 _KINDS = {b"040000": "folder", b"120000": "link", b"160000": "submodule"}
 
@@ -83,6 +85,35 @@ async def find_item(path: Path, commit: str, file: str) -> Item:
     if not rows:
         raise ApiError("not-found", NO_FILE)
     return _item(rows[0])
+
+
+async def follow_links(path: Path, commit: str, file: str) -> Item | None:
+    """Return the file that a checked path leads to; None if it leads outside or to no file."""
+    *above, name = file.split("/")
+    names = [name]
+    for _step in range(LINK_STEPS_MAX):
+        name = names.pop(0)
+        if name == "..":
+            if not above:
+                return None
+            above.pop()
+        elif name not in {"", "."}:
+            try:
+                item = await find_item(path, commit, checked_path("/".join([*above, name])))
+            except ApiError:
+                return None
+            if item.kind == "link" and item.size <= PATH_BYTES_MAX:
+                target = path_text(await read_file(path, item))
+                if target.startswith("/"):
+                    return None
+                names[:0] = target.split("/")
+            elif item.kind == "folder":
+                above.append(name)
+            else:
+                return item if item.kind == "file" and not names else None
+        if not names:
+            break
+    return None
 
 
 async def read_folder(path: Path, tree: str, skip: int, limit: int) -> list[Item]:

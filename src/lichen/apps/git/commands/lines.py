@@ -16,6 +16,8 @@ def git_repo_line(content: Content, _author: str, _names: Naming) -> str:
 def git_update_line(content: Content, _author: str, _names: Naming) -> str:
     """Tell to which refs somebody pushes, and below it the commits."""
     refs = content.get("refs")
+    if not refs and (head := clean_line(text_member(content, "head").removeprefix(HEADS), 60)):
+        return _("makes {name} the default branch").format(name=head)
     if not refs or not isinstance(refs, dict):
         return _("publishes a part of a push")
     names = clean_line(", ".join(name.removeprefix(HEADS) for name in refs), 60)

@@ -1,4 +1,4 @@
-"""``git create``, ``fork``, ``clone`` and ``name``."""
+"""``git create``, ``fork``, ``clone``, ``name`` and ``default-branch``."""
 
 import asyncio
 import re
@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from lichen.apps.git.commands.shared import EXITS, helper_environment, local_git, repo_meant, tell
+from lichen.apps.git.remote.checks import check_version
 from lichen.apps.git.running import find_git
 from lichen.cli.command import command, usage_error
 from lichen.cli.ids import FEED, resolve
@@ -48,6 +49,8 @@ async def create_command(
     of a private repository cannot be changed.
     """
     adds_remote = not no_remote and _may_add(remote)
+    if adds_remote:
+        check_version()
     if adds_remote and local_git("rev-parse", "--show-object-format") == "sha256":
         raise usage_error(_("Only repositories with SHA-1 object ids can be published."))
     if name is None:
@@ -157,4 +160,21 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
     session.out.value(named, clean_line(text_member(named, "name")))
 
 
-COMMANDS = (create_command, fork_command, clone_command, name_command)
+@command(
+    "default-branch",
+    examples=("lichen git default-branch trunk", "lichen git default-branch %Kwa6Ey trunk"),
+    exits=EXITS,
+)
+@click.argument("words", metavar="[[REPO] BRANCH]", nargs=-1)
+async def default_branch_command(session: Session, words: tuple[str, ...]) -> None:
+    """Change the branch on which clones start. Without arguments, print it."""
+    *repo, branch = words or ("",)
+    if len(repo) > 1:
+        raise usage_error(_("Put a name with spaces in quotes."))
+    asked: JsonValue = {"repo": repo_meant("".join(repo)), "branch": branch}
+    done = await session.call("git.defaultBranch", asked)
+    name = clean_line(text_member(done, "branch"))
+    session.out.value(done, name or _("This repository has no branch yet"))
+
+
+COMMANDS = (create_command, fork_command, clone_command, name_command, default_branch_command)

@@ -2,7 +2,10 @@
 
 import asyncio
 import re
+from collections.abc import Sequence
 from urllib.parse import quote
+
+from msgspec.structs import replace
 
 from lichen.apps.git.browsing import trees
 from lichen.apps.git.browsing.formatting import highlight, render_markdown
@@ -24,6 +27,8 @@ SHOWN_LINES_MAX = 20_000
 """So are files with more lines."""
 CHOICES_MAX = 300
 """Branches and tags in the menu; the page of branches has all."""
+READMES_MAX = 3
+"""Readmes of one folder that are tried; a symbolic link may lead nowhere."""
 _MARKDOWN = (".md", ".markdown")
 _README = re.compile(r"readme(\.(md|markdown|txt|rst|org|adoc))?", re.IGNORECASE)
 
@@ -48,28 +53,48 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
         is_outside = await trees.is_outside(mirror, at, commit)
         data |= {"commit": commit, "item": item, "is_outside": is_outside}
         if item.kind == "folder":
-            data |= await _folder(visit, mirror, item, path)
+            data |= await _folder(visit, mirror, commit.sha, item, path)
         elif item.kind != "submodule":
-            data["file"] = await _file(visit, mirror, item, path.rpartition("/")[0])
+            data["file"] = await _file(visit, mirror, item)
     return await show_in_repo(visit, mirror, "git/code.html", data)
 
 
-async def _folder(visit: Visit, mirror: Mirror, item: Item, path: str) -> dict[str, object]:
+async def _folder(
+    visit: Visit, mirror: Mirror, commit: str, item: Item, path: str
+) -> dict[str, object]:
     skip = number_in(visit.query, "skip")
     items = await trees.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
-    readmes = (each for each in items if each.kind == "file" and _README.fullmatch(each.name))
-    readme = max(readmes, key=lambda each: each.name.lower().endswith(_MARKDOWN), default=None)
     return {
         "entries": items[:ITEMS_MAX],
         "next": skip + ITEMS_MAX if items[ITEMS_MAX:] else 0,
-        "file": await _file(visit, mirror, readme, path) if readme else None,
+        "file": await _readme(visit, mirror, commit, path, items),
     }
 
 
-async def _file(visit: Visit, mirror: Mirror, item: Item, folder: str) -> dict[str, object]:
-    name = item.name.rpartition("/")[2]
+async def _readme(
+    visit: Visit, mirror: Mirror, commit: str, folder: str, items: Sequence[Item]
+) -> dict[str, object] | None:
+    """Return a folder's readme, Markdown first; for a symbolic link, the file that it leads to."""
+    readmes = [each for each in items if each.kind != "folder" and _README.fullmatch(each.name)]
+    for each in sorted(readmes, key=lambda each: not _is_markdown(each.name))[:READMES_MAX]:
+        path = f"{folder}/{each.name}".lstrip("/")
+        if each.kind == "file":
+            return await _file(visit, mirror, replace(each, name=path))
+        if target := await trees.follow_links(mirror.path, commit, path):
+            return await _file(visit, mirror, target, is_markdown=_is_markdown(each.name))
+    return None
+
+
+def _is_markdown(name: str) -> bool:
+    return name.lower().endswith(_MARKDOWN)
+
+
+async def _file(
+    visit: Visit, mirror: Mirror, item: Item, *, is_markdown: bool = False
+) -> dict[str, object]:
+    folder, _, name = item.name.rpartition("/")
     shown: dict[str, object] = {"name": name, "size": item.size, "html": "", "lines": None}
-    shown |= {"path": f"{folder}/{name}".lstrip("/"), "is_picture": False}
+    shown |= {"path": item.name, "is_picture": False}
     if item.size > SHOWN_BYTES_MAX:
         return shown
     data = await trees.read_file(mirror.path, item)
@@ -77,7 +102,7 @@ async def _file(visit: Visit, mirror: Mirror, item: Item, folder: str) -> dict[s
     text = await asyncio.to_thread(file_text, data)
     if text is None or text.count("\n") > SHOWN_LINES_MAX:
         return shown
-    if item.kind == "file" and name.lower().endswith(_MARKDOWN) and "source" not in visit.query:
+    if item.kind == "file" and (is_markdown or _is_markdown(name)) and "source" not in visit.query:
         root, at = repo_path(mirror.repo), visit.query.get("at", "")
         if html := await render_markdown(text, root, at, folder):
             return shown | {"html": html}

@@ -6,11 +6,12 @@ from lichen.apps.git.browsing.commits import read_commits
 from lichen.apps.git.browsing.diffs import read_diff
 from lichen.apps.git.browsing.trees import checked_path, find_commit, is_outside, newest_first
 from lichen.apps.git.content import HEADS
-from lichen.apps.git.pages.frame import number_in, show_in_repo
+from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.remote.pushing import set_default_branch
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.reading import pushes_of
 from lichen.apps.git.running import run_git
-from lichen.node.page import Answer, Visit
+from lichen.node.page import Answer, Moved, Visit
 from lichen.store.views.queries import EVERYTHING
 
 PAGE_ITEMS = 50
@@ -83,11 +84,18 @@ async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
         **shown,
         "conflicts": conflicts,
         "head": mirror.head,
+        "sets_head": mirror.trust.sets_head(visit.peer.id),
         "threshold": mirror.trust.threshold,
         "next": end if any(found[end:] for found in lists.values()) else 0,
     }
     people = (claim.author for claim in claims)
     return await show_in_repo(visit, mirror, "git/history/branches.html", data, people)
+
+
+async def choose_default_branch(visit: Visit, mirror: Mirror) -> Answer:
+    """Change the branch on which clones start."""
+    await set_default_branch(visit.peer, mirror.repo, visit.form.get("branch", ""))
+    return Moved(f"{repo_path(mirror.repo)}/branches")
 
 
 async def show_activity(visit: Visit, mirror: Mirror) -> Answer:

@@ -17,6 +17,7 @@ PAGES = (
     Page("/git/{repo}/commit/{sha}", in_repo(history.show_commit)),
     Page("/git/{repo}/compare", in_repo(history.show_comparison)),
     Page("/git/{repo}/branches", in_repo(history.show_branches)),
+    Page("/git/{repo}/branches", in_repo(history.choose_default_branch), "POST"),
     Page("/git/{repo}/activity", in_repo(history.show_activity)),
     Page("/git/{repo}/releases", in_repo(releases.show_releases)),
     Page("/git/{repo}/releases", in_repo(releases.publish), "POST"),

@@ -43,10 +43,11 @@ def encode_chain(
     issues = listed(members.pop("issues", None))
     head = members.get("head", push.mirror.head)
     # Without a branch master, git-ssb takes the last ref for the default branch.
-    *others, last = sorted(push.refs, key=lambda name: (name == head, name))
-    for name in others:
+    names = sorted(push.refs, key=lambda name: (name == head, name))
+    for name in names[:-1]:
         add({"refs": {name: push.refs[name]}})
-    add({"refs": {last: push.refs[last]}, **members, "commits": [], "commits_more": count})
+    last: Content = {name: push.refs[name] for name in names[-1:]}
+    add({"refs": last, **members, "commits": [], "commits_more": count})
     told = len(chain) - 1
     for issue in issues:
         add({"issues": [issue]})

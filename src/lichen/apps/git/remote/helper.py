@@ -8,13 +8,13 @@ import asyncio
 import gc
 import os
 import shutil
-import subprocess
 import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from lichen.apps.git.remote import checks
 from lichen.apps.git.remote.receiving import receiving
 from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
@@ -56,10 +56,14 @@ def _serve(url: str) -> None:
                     is_quiet = level == "0"
                     os.write(1, b"ok\n")
                 case ["connect", "git-receive-pack"]:
+                    checks.check_version()
+                    _say(*checks.lfs_warnings())
                     asyncio.run(_push(url, is_quiet))
                     return
                 case ["connect", "git-upload-pack" | "git-upload-archive" as service]:
                     path = asyncio.run(_fetch(url, is_quiet))
+                    if checks.is_cloning():
+                        _say(*checks.clone_warnings(path, _environment()))
                     os.write(1, b"\n")
                     command = ["git", service.removeprefix("git-"), str(path)]
                     os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
@@ -69,7 +73,7 @@ def _serve(url: str) -> None:
 
 @asynccontextmanager
 async def _connect() -> AsyncIterator["Client"]:
-    home = find_home(os.environ.get("LICHEN_HOME") or _configured_home())
+    home = find_home(os.environ.get("LICHEN_HOME") or checks.ask_git("config", "lichen.home"))
     log.to_stderr("warning")
     async with running_peer(home) as running:
         if running is not None:
@@ -86,11 +90,6 @@ async def _connect() -> AsyncIterator["Client"]:
 
     async with open_client(home, Settings(), all_apps()) as client:
         yield client
-
-
-def _configured_home() -> str:
-    command = ("git", "config", "lichen.home")
-    return os.fsdecode(subprocess.run(command, capture_output=True, check=False).stdout).strip()  # noqa: S603 (fixed)
 
 
 async def _open(client: "Client", url: str, is_quiet: bool, *, is_push: bool) -> Path:
@@ -121,6 +120,7 @@ async def _push(url: str, is_quiet: bool) -> None:
                         "path": str(path),
                         "commands": commands,
                         "options": options,
+                        "branch": checks.current_branch(commands),
                     }
                     hook.write(await _publish(client, asked, is_quiet))
         finally:

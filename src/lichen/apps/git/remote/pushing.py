@@ -5,6 +5,7 @@ from pathlib import Path
 
 from lichen.apps.git import rules
 from lichen.apps.git.content import HEADS, REQUESTS, Content, Refs, is_ref_name, is_sha
+from lichen.apps.git.issues.pulls import no_branch
 from lichen.apps.git.issues.pushing import before_push
 from lichen.apps.git.remote.push import Push
 from lichen.apps.git.remote.sending import send
@@ -42,11 +43,12 @@ async def publish_push(
     expected: Mapping[str, str | None] | None = None,
     options: Mapping[str, str] | None = None,
     members: Content | None = None,
+    current: str = "",
 ) -> Push:
     """Publish new values of refs, whose objects are in the repository at ``path``.
 
-    ``expected``: values that refs must still have. It goes on if the caller is cancelled. Raises
-    ApiError.
+    ``expected``: values that refs must still have. ``current``: the pusher's branch, which becomes
+    the default branch if there is none. It goes on if the caller is cancelled. Raises ApiError.
     """
 
     async def run() -> Push:
@@ -58,13 +60,24 @@ async def publish_push(
             for name, sha in refs.items():
                 (push.requests if name.startswith(REQUESTS) else push.refs)[name] = sha
             with bare.disk_faults():
-                await _push(peer, push, expected or {})
+                await _push(peer, push, expected or {}, current)
             return push
 
     return await finish(run())
 
 
-async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None]) -> None:
+async def set_default_branch(peer: Peer, repo: Repo, branch: str) -> Push:
+    """Publish the branch on which clones start, unless it is that one. Raises ApiError."""
+    mirror = await open_mirror(peer, repo)
+    if not mirror.trust.sets_head(peer.id):
+        words = N_("Only maintainers can change the default branch; with a threshold, the owner.")
+        raise ApiError("refused", words)
+    if HEADS + branch.removeprefix(HEADS) not in mirror.refs:
+        raise ApiError("not-found", no_branch(branch).message, N_("Push it first."))
+    return await publish_push(peer, repo, mirror.path, {}, options={"head": branch})
+
+
+async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None], current: str) -> None:
     mirror = push.mirror
     before = pushable_refs(mirror, peer.id)
     for name, sha in expected.items():
@@ -78,10 +91,11 @@ async def _push(peer: Peer, push: Push, expected: Mapping[str, str | None]) -> N
     push.refs = {
         name: sha for name, sha in push.refs.items() if before.get(name) != sha or name in behind
     }
-    if push.refs:
-        _set_head(peer, push, {**before, **push.refs})
+    if push.refs or "head" in push.options:
+        _set_head(peer, push, {**before, **push.refs}, current)
+    if push.refs or push.members.get("head", mirror.head) != mirror.head:
         push.is_proposal = not decides(mirror, peer.id)
-        if not push.is_proposal:
+        if push.refs and not push.is_proposal:
             await _restate(push, peer.id)
         await send(peer, push)
         push.notes.append(N_("Published as {id}", id=push.published[-1]))
@@ -105,24 +119,29 @@ def _check_names(before: Mapping[str, str], refs: Refs) -> None:
             )
 
 
-def _set_head(peer: Peer, push: Push, refs: Refs) -> None:
+def _set_head(peer: Peer, push: Push, refs: Refs, current: str) -> None:
     """Say the default branch: with the first branch, or with the option ``head``."""
     names = {name for name, sha in refs.items() if sha}
     if "head" in push.options:
         head = HEADS + push.options["head"].removeprefix(HEADS)
         if head not in names:
-            raise ApiError(
-                "not-found", N_("There is no branch {name}.", name=clean_line(head, 100))
-            )
+            raise no_branch(head)
         push.members["head"] = head
     elif push.mirror.head not in names or push.mirror.head not in push.mirror.refs:
-        head = rules.choose_head(f"{HEADS}main", names)
+        is_pushed = current.startswith(HEADS) and current in names
+        head = rules.choose_head(current if is_pushed else f"{HEADS}main", names)
         if (
             head in names
-            and peer.id in push.mirror.trust.counted
+            and push.mirror.trust.sets_head(peer.id)
             and not push.mirror.decided.behind
         ):
             push.members["head"] = head
+            push.notes.append(
+                N_(
+                    "Clones start on {name}. To change that, see lichen git default-branch --help.",
+                    name=head.removeprefix(HEADS),
+                )
+            )
 
 
 async def _restate(push: Push, own: FeedId) -> None:

@@ -1,7 +1,8 @@
 """Git's own ``receive-pack`` on a scratch repository, with this process as its ``proc-receive``.
 
 The hook is a shell script that passes its input and output through two pipes, so a push starts
-Python once. The protocol is in githooks(5).
+Python once. The protocol is in githooks(5). A ref that does not pass through it would change only
+in the scratch repository, so the hook ``update`` refuses it.
 """
 
 import os
@@ -56,10 +57,8 @@ class Hook:
 def receiving(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
     """Run ``receive-pack`` on standard input and output, and wait for its end after the block."""
     (heard, to_us), (from_us, said) = os.pipe(), os.pipe()
-    script = path / "hooks" / "proc-receive"
-    script.parent.mkdir()
-    script.write_text(f"#!/bin/sh\ncat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}\n")
-    script.chmod(0o700)
+    _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
+    _write_hook(path, "update", "exit 1")
     command = [
         "git",
         *(word for each in _SETTINGS for word in ("-c", each)),
@@ -74,3 +73,10 @@ def receiving(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
         os.close(to_us)
         os.close(from_us)
         yield Hook(reader, writer)
+
+
+def _write_hook(path: Path, name: str, commands: str) -> None:
+    script = path / "hooks" / name
+    script.parent.mkdir(exist_ok=True)
+    script.write_text(f"#!/bin/sh\n{commands}\n")
+    script.chmod(0o700)

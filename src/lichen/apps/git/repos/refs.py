@@ -135,11 +135,8 @@ class Referee:
             decided.conflicts += [
                 Conflict(rules.conflict_ref(other), found[0], other) for other in found[1:]
             ]
-        trust = history.trust
         for update in history.updates:
-            if update.head and update.author in (
-                trust.counted if trust.threshold == 1 else [trust.owner]
-            ):
+            if update.head and history.trust.sets_head(update.author):
                 decided.head = update.head
 
     async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:

@@ -1,0 +1,86 @@
+"""What the remote helper asks the user's git: its version, its branch, and features that fail."""
+
+import os
+import re
+import subprocess
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+
+from lichen.node.errors import ApiError
+from lichen.words import N_
+
+PUSHING_VERSION_MIN = (2, 29)
+"""Earlier versions have no hook ``proc-receive``."""
+ALLOW_SUBMODULES = "git config --global protocol.ssb.allow always"
+
+
+def ask_git(*arguments: str, environment: Mapping[str, str] | None = None) -> str:
+    """Return what git prints, by default in the user's repository; nothing if it fails."""
+    command = ("git", *arguments)
+    done = subprocess.run(  # noqa: S603 (the user's git)
+        command, stdin=subprocess.DEVNULL, capture_output=True, env=environment, check=False
+    )
+    return "" if done.returncode else os.fsdecode(done.stdout).strip()
+
+
+def check_version() -> None:
+    """Refuse a git that cannot push. Raises ApiError."""
+    found = re.search(r"([0-9]+)\.([0-9]+)[0-9.]*", ask_git("--version"))
+    if found and (int(found[1]), int(found[2])) < PUSHING_VERSION_MIN:
+        raise ApiError(
+            "not-installed",
+            N_("Git {version} is too old to push to ssb:// URLs.", version=found[0].rstrip(".")),
+            N_("Install git {version} or newer. Nothing was published.", version="2.32"),
+        )
+
+
+def current_branch(commands: Sequence[Sequence[str]]) -> str:
+    """Return the ref to which the checked-out branch is pushed; else that branch, or nothing."""
+    sha, _, name = ask_git("rev-parse", "HEAD", "--symbolic-full-name", "HEAD").partition("\n")
+    at_head = [ref for _old, new, ref in commands if new == sha and ref.startswith("refs/heads/")]
+    return name if name in at_head or not at_head else at_head[0]
+
+
+def is_cloning() -> bool:
+    """Tell a clone from a later fetch. Git does not say so to a helper that connects."""
+    folder = os.environ.get("GIT_DIR")
+    return bool(folder) and not any(Path(str(folder), n).exists() for n in ("index", "FETCH_HEAD"))
+
+
+def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> Iterator[str]:
+    """Yield a warning if ``HEAD`` uses Git LFS, unless that has a server of its own."""
+
+    def has(pattern: str, file: str) -> bool:
+        return bool(
+            ask_git(*place, "grep", "-lE", pattern, "HEAD", "--", file, environment=environment)
+        )
+
+    if has("^[^#]*filter=lfs", ":(top,glob)**/.gitattributes") and not (
+        ask_git("config", "lfs.url") or has("url *=", ":(top).lfsconfig")
+    ):
+        yield N_(
+            "This repository uses Git LFS, which does not work over ssb://. Only pointers to the "
+            "large files are transferred. See lichen git --help."
+        )
+
+
+def clone_warnings(path: Path, environment: Mapping[str, str]) -> Iterator[str]:
+    """Yield what will fail after a clone of the bare repository at ``path``, and the remedy."""
+    place = f"--git-dir={path}"
+    yield from lfs_warnings(place, environment=environment)
+    modules = (
+        "config",
+        "--blob=HEAD:.gitmodules",
+        "--no-includes",
+        "--get-regexp",
+        "url$",
+        "^ssb:",
+    )
+    if (
+        ask_git(place, *modules, environment=environment)
+        and ask_git("config", "protocol.ssb.allow") != "always"
+    ):
+        yield N_(
+            "This repository has submodules with ssb:// URLs. To let git fetch them: {command}",
+            command=ALLOW_SUBMODULES,
+        )
