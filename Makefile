@@ -4,6 +4,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 BUILD := build
+RUNNABLE := $(VENV)/ready
 READY := $(BUILD)/ready
 # Files of tests run side by side, each whole, so that its tests share what is slow to make.
 # One process more than cores, because tests wait for peers a third of the time.
@@ -18,20 +19,24 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## list the commands
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-20s %s\n", $$1, $$2}'
 
-setup: $(READY) ## make the environment in .venv, nothing else
+setup: $(READY) ## install Lichen, the libraries of the lab and the development tools into .venv
 
-$(READY): requirements-dev.lock pyproject.toml
+$(RUNNABLE): requirements.lock requirements-build.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-dev.lock
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements.lock -r requirements-build.lock
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
+	touch $@
+
+$(READY): requirements-dev.lock $(RUNNABLE)
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
 	mkdir -p $(BUILD) && touch $@
 
-run: setup ## start a peer and open its web app (its data: LICHEN_HOME, else your data folder)
+run: $(RUNNABLE) ## start a peer and open its web app (its data: LICHEN_HOME, else your data folder)
 	$(BIN)/lichen start --open
 
 .PHONY: demo
-demo: setup ## try Lichen: eight peers on this computer, in a temporary folder
+demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary folder
 	$(BIN)/lichen demo --open
 
 # The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
@@ -208,8 +213,9 @@ campaign-wired: setup ## 50 peers with real crypto on every link leave the trace
 lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -o requirements.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/rivals.in -o bench/rivals.lock
 
