@@ -34,7 +34,7 @@ from lichen.web import server as web
 
 sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]
 
-from sizes import IS_FULL, sized  # noqa: E402 (found by the line above)
+from sizes import IS_FULL, SLICE, sized  # noqa: E402 (found by the line above)
 
 # Look for garbage rarely: a full collection visits the objects of thousands of tests.
 gc.set_threshold(20_000)
@@ -74,6 +74,12 @@ def pytest_configure() -> None:
     status = os.statvfs(MEMORY)
     if status.f_bavail * status.f_frsize >= MEMORY_BYTES_MIN and not status.f_flag & os.ST_NOEXEC:
         os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", str(MEMORY))
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Say how to run the same cases on another commit."""
+    if not IS_FULL:
+        terminalreporter.line(f"To repeat this slice of the large tests, set LICHEN_SLICE={SLICE}")
 
 
 @pytest.fixture(autouse=True, scope="session")

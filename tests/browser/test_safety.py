@@ -14,7 +14,7 @@ from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import Browser, Page
-from sizes import sized
+from sizes import sliced
 from village import Person, bring
 from windows import MakeWebPeer, Window
 
@@ -26,11 +26,11 @@ ALL_PAYLOADS = [
     .read_text("utf-8")
     .splitlines()
 ]
-PAYLOADS = ALL_PAYLOADS[:: sized(3, 1)]
+PAYLOADS = sliced(ALL_PAYLOADS, 3)
 """``tests/web`` renders every payload at both sizes."""
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
-OWN_PAGE_EVERY = sized(8, 1)
+OWN_PAGE_EVERY = 8
 """Lists show every payload. Of the pages that show a single one, every so many is read."""
 OPENED_EVERY = 20
 PACKED = 6
@@ -191,7 +191,7 @@ def test_names_of_people(scene: Scene) -> None:
     scene.open(f"/people/{segment_of(scene.author.id)}")
     scene.open(f"/people/{segment_of(scene.window.peer.feed)}")
     people = [segment_of(Person(number + 100).id) for number in range(len(PAYLOADS))]
-    scene.read([f"/people/{feed}" for feed in people[::OWN_PAGE_EVERY]])
+    scene.read([f"/people/{feed}" for feed in sliced(people, OWN_PAGE_EVERY)])
     scene.read([f"/people/{feed}/edit" for feed in people[::10]])
 
 
@@ -209,7 +209,7 @@ def test_search_and_channels(scene: Scene) -> None:
     scene.read([f"/search?q={quote(question)}" for question in asked])
     scene.read([f"/write?channel={text}" for text in packed])
     channels = [quote(text, safe="") for text in TEXTS if text.strip("./")]
-    scene.read([f"/channel/{channel}" for channel in channels[::OWN_PAGE_EVERY]])
+    scene.read([f"/channel/{channel}" for channel in sliced(channels, OWN_PAGE_EVERY)])
 
 
 def test_what_one_types_oneself(scene: Scene) -> None:

@@ -11,6 +11,8 @@ from scenes import SYNC_S_MAX, MakePeer, befriend, wait_for_connection
 from working import Work, lichen_environment
 
 PROJECT = Path(__file__).resolve().parents[2]
+EARLY_COMMIT = "6e59186e8c047cd29e9c6996de31a112860864a5"
+"""Of this project: 63 commits with 8 merges, 1.2 MB. git-ssb is too slow for the whole history."""
 
 
 class Pair:
@@ -78,6 +80,21 @@ def test_both_work_on_one_repository(pair: Pair) -> None:
     assert pair.fetch_old(url, copy).refs() == pair.new.refs()
 
 
+def test_git_ssb_reads_past_a_change_of_the_default_branch(pair: Pair) -> None:
+    url = pair.create()
+    pair.new.commit("Ours", {"a": "1"})
+    pair.new.git("branch", "trunk")
+    pair.new.git("push", "--all", url)
+    pair.lichen.call("git.who", {"repo": url, "add": [pair.server.feed]})
+    assert pair.lichen.call("git.defaultBranch", {"repo": url, "branch": "trunk"})["updates"]
+    assert pair.fetch_old(url).refs() == pair.new.refs()
+    pair.old.commit("Theirs", {"b": "1"})
+    gitssb.push(pair.old, url, "master")
+    copy = pair.clone(url)
+    assert pair.fetch_old(url).refs() == copy.refs() == pair.old.refs()
+    assert copy.git("branch", "--show-current") == "trunk"
+
+
 def test_private_repository_of_git_ssb_is_cloned_and_answered(pair: Pair) -> None:
     url = pair.create_old("--recps", f"{pair.lichen.feed},{pair.server.feed}")
     pair.old.grow(12, tags=2)
@@ -119,7 +136,7 @@ def test_conflict_is_restated_and_a_fork_inherits(pair: Pair) -> None:
 @pytest.mark.parametrize("history", ["own", "long", "large", "large-private"])
 def test_real_histories(pair: Pair, history: str) -> None:
     if history == "own":
-        pair.new.git("pull", "-q", str(PROJECT), "HEAD")
+        pair.new.git("pull", "-q", str(PROJECT), EARLY_COMMIT)
     elif history == "long":
         pair.new.grow(1000, tags=125)
         assert pair.new.git("rev-list", "--objects", "--all").count("\n") > 5000

@@ -2,9 +2,11 @@
 
 import os
 import random
+import signal
 import subprocess
 import sys
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 GIT_S_MAX = 280
@@ -29,16 +31,22 @@ class Work:
         }
 
     def run(self, *command: str, data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
-        """Run a program here, whatever comes of it."""
-        return subprocess.run(
+        """Run a program here, whatever comes of it, and end all processes that it has started."""
+        with subprocess.Popen(
             command,
             cwd=self.path,
             env=self.environment,
-            input=data,
-            capture_output=True,
-            timeout=GIT_S_MAX,
-            check=False,
-        )
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            start_new_session=True,
+        ) as process:
+            try:
+                output, errors = process.communicate(data, GIT_S_MAX)
+            finally:
+                with suppress(ProcessLookupError):
+                    os.killpg(process.pid, signal.SIGKILL)
+        return subprocess.CompletedProcess(command, process.returncode, output, errors)
 
     def git(self, *arguments: str, data: bytes = b"") -> str:
         """Return what git prints; it must succeed."""

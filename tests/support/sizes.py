@@ -1,12 +1,34 @@
-"""Large tests have two sizes: one for ``make test``, one for ``make campaign-full``."""
+"""Large tests have two sizes: one for ``make test``, one for ``make campaign-full``.
+
+The small size takes a slice of long lists of cases. The commit chooses it, so that all cases run
+over a number of commits; ``LICHEN_SLICE`` chooses another.
+"""
 
 import os
+import subprocess
 from collections.abc import Sequence
 from itertools import product
+from pathlib import Path
 from typing import TypeVar
 
 Size = TypeVar("Size")
+Case = TypeVar("Case")
 IS_FULL = os.environ.get("LICHEN_FULL_SIZE") == "1"
+SLICES = 8 * 3 * 11
+"""A multiple of each number of parts into which a list is cut."""
+
+
+def slice_of_commit(project: Path) -> int:
+    """Return the slice for the commit that is checked out; the first without ``.git`` or git."""
+    command = ("git", f"--git-dir={project / '.git'}", "rev-parse", "HEAD")
+    try:
+        return int(subprocess.run(command, capture_output=True, check=True).stdout, 16) % SLICES
+    except (OSError, subprocess.CalledProcessError):
+        return 0
+
+
+SLICE = int(os.environ.get("LICHEN_SLICE") or slice_of_commit(Path(__file__).resolve().parents[2]))
+os.environ["LICHEN_SLICE"] = str(SLICE)  # all workers must collect the same tests
 
 
 def sized(small: Size, full: Size) -> Size:
@@ -14,7 +36,14 @@ def sized(small: Size, full: Size) -> Size:
     return full if IS_FULL else small
 
 
-def crossed(*axes: Sequence[object]) -> list[tuple[object, ...]]:
-    """Return every combination at the full size; else the fewest in which each value occurs."""
-    few = [tuple(axis[at % len(axis)] for axis in axes) for at in range(max(map(len, axes)))]
-    return sized(few, list(product(*axes)))
+def sliced(cases: Sequence[Case], parts: int, shift: int = 0) -> Sequence[Case]:
+    """Return all cases at the full size; else one of so many parts, ``shift`` after this run's."""
+    assert SLICES % parts == 0
+    return sized(cases[(SLICE + shift) % parts :: parts], cases)
+
+
+def crossed(one: Sequence[object], other: Sequence[object]) -> list[tuple[object, object]]:
+    """Return every pair at the full size; else the fewest in which each value occurs."""
+    places = range(max(len(one), len(other)))
+    few = [(one[at % len(one)], other[(at + SLICE) % len(other)]) for at in places]
+    return sized(few, list(product(one, other)))

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 import pytest
-from sizes import sized
+from sizes import sized, sliced
 from starlette.datastructures import Headers
 from starlette.routing import Route
 
@@ -111,18 +111,18 @@ def test_nothing_foreign_reaches_a_route(visit: Visit, monkeypatch: pytest.Monke
         reached = watch_handlers(monkeypatch)
         link = house.server.access.make_link(house.server.origin).url
         tried = 0
-        step = sized(11, 1)  # every route and every header; at full size, every pair of them
+        parts = 11  # every route and every header; at full size, every pair of them
         turns: Counter[str] = Counter()
         for method, path, _declared in routes_of(house):
             turns[method] += 1
-            for headers in [*foreign_headers(house, method)][turns[method] % step :: step]:
+            for headers in sliced([*foreign_headers(house, method)], parts, turns[method]):
                 answer = await house.browser.request(method, path, headers=headers)
                 assert answer.status_code == 403, (method, path, headers)
                 assert_tells_nothing(house, answer)
                 assert HEADERS.items() <= dict(answer.headers).items()
                 tried += 1
-        assert tried > 1000 / step
-        assert min(turns["GET"], turns["POST"]) >= step
+        assert tried > 1000 / sized(parts, 1)
+        assert min(turns["GET"], turns["POST"]) >= parts
         assert reached == []
         assert (await house.browser.get(link, headers={"sec-fetch-site": "cross-site"})
                 ).status_code == 403  # fmt: skip

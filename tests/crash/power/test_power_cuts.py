@@ -12,7 +12,7 @@ from lives import Run
 from planted_bugs import BUGS
 from power import CutFailed, Tally, cut_many, live, quick_folder
 from recorder import Recorder
-from sizes import sized
+from sizes import sized, sliced
 
 CUTS = sized(100, 600)
 SEED = os.environ.get("LICHEN_CRASH_SEED", "short")
@@ -26,7 +26,7 @@ RARE = {
     "views_are_not_compared_with_the_log",
 }
 """Bugs that take more lives than every test run has time for."""
-QUICK = sorted(BUGS.keys() - ONLY_BY_KILLS - RARE)[:: sized(2, 1)]
+QUICK = sliced(sorted(BUGS.keys() - ONLY_BY_KILLS - RARE), 2)
 LIKELY_LIVES = {
     "the_log_is_cut_before_the_views_let_go": 1,
 }

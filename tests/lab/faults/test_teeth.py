@@ -10,7 +10,7 @@ import runpy
 from pathlib import Path
 
 import pytest
-from sizes import sized
+from sizes import sliced
 
 from lichen.lab.checkers.tally import Tally
 from lichen.lab.faults.draw import draw_plan
@@ -72,7 +72,7 @@ def test_there_are_enough_bugs_to_say_something() -> None:
     assert set(BUGS) >= RARE
 
 
-@pytest.mark.parametrize("name", [name for name in BUGS if name not in RARE][:: sized(2, 1)])
+@pytest.mark.parametrize("name", sliced([name for name in BUGS if name not in RARE], 2))
 def test_a_planted_bug_is_found(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS[name](monkeypatch)
     assert failing_plan(name, SEEDS_QUICK) is not None

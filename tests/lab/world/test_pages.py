@@ -1,7 +1,12 @@
 """Big pages: which memory may lie in them, and that looking for garbage goes on as before."""
 
 import gc
+from pathlib import Path
+from unittest.mock import Mock, call
 
+import pytest
+
+from lichen.lab.world import pages
 from lichen.lab.world.garbage import no_collections, rare_collections
 from lichen.lab.world.pages import HUGE_BYTES, find_regions, use_huge_pages
 
@@ -22,9 +27,21 @@ def test_only_whole_pages_of_private_memory_are_moved() -> None:
     assert find_regions("") == []
 
 
+def test_only_what_the_system_moves_is_counted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    madvise = Mock(side_effect=[-1, 0])
+    monkeypatch.setattr(pages.ctypes, "CDLL", lambda _name: Mock(madvise=madvise))
+    monkeypatch.setattr(pages, "_MAPS", tmp_path / "maps")
+    assert use_huge_pages() == 0, "a system without this file"
+    (tmp_path / "maps").write_text(MAPS)
+    assert use_huge_pages() == 2 * HUGE_BYTES
+    assert madvise.mock_calls == [call(*region, 25) for region in find_regions(MAPS)]
+
+
 def test_moving_memory_changes_nothing_in_it() -> None:
     kept = [bytes([number % 256]) * 4096 for number in range(2000)]
-    assert use_huge_pages() >= 0
+    use_huge_pages()
     assert all(each == bytes([number % 256]) * 4096 for number, each in enumerate(kept))
 
 

@@ -1,0 +1,49 @@
+"""What ``make`` installs, and which slice of the large tests a commit gets."""
+
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+import sizes
+
+PROJECT = Path(__file__).resolve().parent.parent
+
+
+def pins(lock: str) -> set[str]:
+    return set(re.findall(r"(?m)^\S+==\S+", (PROJECT / lock).read_text()))
+
+
+def test_a_peer_runs_with_the_versions_that_are_tested() -> None:
+    """Both go into one environment, so neither may replace a package of the other."""
+    assert pins("requirements.lock") | pins("requirements-build.lock") < pins(
+        "requirements-dev.lock"
+    )
+
+
+@pytest.mark.parametrize(("goal", "has_tools"), [("run", False), ("demo", False), ("unit", True)])
+def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
+    command = ["make", "--dry-run", "--always-make", goal]
+    said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True).stdout
+    assert "requirements.lock" in said
+    assert ("requirements-dev.lock" in said) == has_tools
+
+
+def test_the_commit_chooses_the_slice(tmp_path: Path) -> None:
+    assert sizes.slice_of_commit(tmp_path) == 0
+    for folder in ("objects", "refs"):
+        (tmp_path / ".git" / folder).mkdir(parents=True)
+    (tmp_path / ".git" / "HEAD").write_text(f"{sizes.SLICES * 1000 + 17:040x}\n")
+    assert sizes.slice_of_commit(tmp_path) == 17
+    assert sizes.slice_of_commit(tmp_path / "inside") == 0
+
+
+def test_the_slices_together_have_every_case(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sizes, "IS_FULL", False)
+    cases, pairs = [], set()
+    for number in range(3):
+        monkeypatch.setattr(sizes, "SLICE", number)
+        cases += sizes.sliced(range(10), 3)
+        pairs.update(sizes.crossed("ab", "xyz"))
+    assert sorted(cases) == [*range(10)]
+    assert len(pairs) == 6
