@@ -55,7 +55,7 @@ from lichen.node.shell import Shell
 from lichen.node.store_news import StoreNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
-from lichen.store.errors import StoreError, Unreadable, opening
+from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
@@ -195,15 +195,14 @@ class Service:
 
     async def publish_sealed(self, texts: Sequence[bytes | Letter]) -> list[Message]:
         """Do the same with JSON texts, and with letters, whose keys are given."""
+        if pause := self.store.pause:
+            raise store_fault(pause)
         if self.shell.is_guarded:
             if self.settings.ssb_folder and predecessor.fork_warning(self):
                 raise ApiError("refused", predecessor.WAITING)
             raise ApiError(
                 "refused",
-                N_(
-                    "Nothing is published yet: this key may have been used elsewhere, and a "
-                    "message written now could split its feed for good."
-                ),
+                PublishGuarded().message,
                 N_(
                     "Connect to at least two peers that know you, or, if you are sure that no "
                     "newer message of yours exists, run lichen allow-publishing or open the page "
@@ -334,7 +333,9 @@ class Service:
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
         guard = self.store.local.guard()
         brain = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
+        blob_limit = self.settings.blob_limit << 20
         self.shell = Shell(self.store, self.keyring, brain, self.hub)
+        self.shell.blobs.bytes_max = blob_limit - 1
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
         self.candidates = Candidates(self)
@@ -352,6 +353,7 @@ class Service:
                 pushes=tuple(self.store.local.pushes().items()),
                 distrusted=self.store.local.distrusted(),
                 members=self.groups.memberships.fetched,
+                blob_limit=blob_limit,
             )
         )
 

@@ -8,6 +8,7 @@ Messages that are refused are not errors but values (``lichen.feed.message.Rejec
 # ruff: noqa: N818 (each name says what is the case)
 
 import errno
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -17,6 +18,10 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.words import N_, Phrase, phrase_of
+
+ONLY_COPY = N_("this is the only copy")
+THIS_BRANCH = N_("continue this branch")
+"""What the owner types to end a pause of publishing."""
 
 
 class StoreError(Exception):
@@ -143,8 +148,8 @@ class PublishGuarded(StoreError):
     def __init__(self) -> None:
         super().__init__(
             N_(
-                "Nothing is published yet: this key may have been used elsewhere, and a message "
-                "written now could split its feed for good."
+                "Publishing is paused: your secret key may have been used elsewhere, and a "
+                "message written now could split your feed for good."
             ),
             N_("Connect to at least two peers that know you, or allow publishing explicitly."),
         )
@@ -155,23 +160,69 @@ class OwnFeedUnaudited(StoreError):
 
     def __init__(self) -> None:
         super().__init__(
-            N_("Nothing is published yet: your messages from elsewhere are still being checked."),
+            N_("Publishing is paused: your messages from elsewhere are still being checked."),
             N_("Try again in a moment."),
         )
 
 
-class OwnFeedForked(StoreError):
-    """The own feed has two different messages with one sequence; it cannot go on."""
+class PublishPaused(StoreError):
+    """Nothing is published until the owner decides; ``reason`` is ``copy`` or ``fork``."""
 
-    def __init__(self, feed: FeedId, sequence: int) -> None:
+    reason: str
+
+
+class DataDirCopied(PublishPaused):
+    """The data directory is a copy of one that may still be in use."""
+
+    reason = "copy"
+
+    def __init__(self, directory: Path) -> None:
         super().__init__(
             N_(
-                "The feed {feed} is forked at sequence {sequence}: two different messages "
-                "exist there, and no peer accepts anything later.",
-                feed=feed,
+                "Publishing is paused: this data folder is a copy. Publishing from two copies "
+                "would split your feed for good."
+            ),
+            N_(
+                "If the other folder is never used again and you published nothing there after "
+                "copying, run: {command}",
+                command=_allowing(ONLY_COPY, directory),
+            ),
+        )
+
+
+class OwnFeedForked(PublishPaused):
+    """Two messages with the owner's signature cannot both be part of the own feed."""
+
+    reason = "fork"
+
+    def __init__(self, directory: Path, sequence: int) -> None:
+        super().__init__(
+            N_(
+                "Publishing is paused: your feed is forked. Your identity was also used in "
+                "another place, and there are two different versions of your message {sequence}. "
+                "Peers that have the other version accept nothing more from this one.",
                 sequence=str(sequence),
             ),
-            N_("Start again with a new identity, and tell your friends in another way."),
+            N_(
+                "Stop using the other copy. Then start again with a new identity, or, if most "
+                "peers have this version, run: {command}",
+                command=_allowing(THIS_BRANCH, directory),
+            ),
+        )
+
+
+def _allowing(sentence: str, directory: Path) -> str:
+    """Return the command that ends a pause; it names the directory, since there are two."""
+    return f'lichen allow-publishing "{sentence}" --home {shlex.quote(str(directory))}'
+
+
+class RestoreUnfinished(StoreError):
+    """A backup is being restored into the data directory, or that was interrupted."""
+
+    def __init__(self, directory: Path) -> None:
+        super().__init__(
+            N_("Restoring a backup into {path} has not finished.", path=directory),
+            N_("Run the same lichen restore command again. To give it up, delete the folder."),
         )
 
 
