@@ -28,7 +28,7 @@ def test_create_browse_release_and_clone(
     root, work = page.url, Work(tmp_path / "work", lichen_environment(peer.home)).init()
     sha = work.commit(HOSTILE, FILES)
     work.git("tag", "-am", "First", "v1")
-    work.git("push", url, "main", "v1")
+    work.git("push", url, "main", "main:trunk", "v1")
 
     page.get_by_role("button", name="Star 0").click()
     expect(page.get_by_role("button", name="Star 1")).to_be_visible()
@@ -38,6 +38,10 @@ def test_create_browse_release_and_clone(
     assert copy.refs() == work.refs()
     assert b"only for fetching" in copy.run("git", "push").stderr
     page.get_by_role("link", name="the code").click()
+    page.get_by_role("link", name="Branches").click()
+    page.get_by_label("Clones start on this branch").select_option(label="trunk")
+    page.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("listitem").filter(has_text="default branch")).to_contain_text("trunk")
     page.get_by_role("link", name="Releases").click()
     page.get_by_text("New release", exact=True).click()
     page.get_by_label("Files").set_input_files(work.path / "README.md")
