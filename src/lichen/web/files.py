@@ -62,9 +62,9 @@ async def watch_files(visit: OwnVisit) -> JsonValue:
     told: dict[str, JsonValue] = {}
     for mark in visit.query.get("of", "").split(",")[: limits.FILES_WATCHED_MAX]:
         try:
-            facts = facts_of(visit.service.blobs, *read_mark(mark))
+            facts = await asyncio.to_thread(facts_of, visit.service.blobs, *read_mark(mark))
         except ValueError:
             continue
         if facts is not None:
-            told[mark] = {"type": facts.type}
+            told[mark] = {"type": facts.type} | ({"isTall": True} if facts.is_tall else {})
     return told

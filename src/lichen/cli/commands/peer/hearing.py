@@ -21,7 +21,16 @@ if TYPE_CHECKING:
 
 WAITING_MAX = 1000
 SUM_S = 1.0
-WARNINGS = {"lan-failed", "fork", "taken-back", "store-failed", "store-works", "aside", "damaged"}
+WARNINGS = {
+    "lan-failed",
+    "fork",
+    "taken-back",
+    "store-failed",
+    "store-works",
+    "aside",
+    "damaged",
+    "limited",
+}
 """The topics that are told with ``--quiet``."""
 
 
@@ -200,6 +209,7 @@ def _line_of(topic: str) -> str | None:
             "the feed of {name} is forked at message {sequence}; new messages are not accepted"
         ),
         "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
         "store-failed": _("messages could not be written: {reason}"),
         "store-works": _("messages can be written again"),
         "blob": _("fetched {blob}"),
