@@ -62,6 +62,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("gathering", name) for name in ("new", "reminders", "show")),
         *(("git", name) for name in ("clone", "create", "forget", "fork", "forks", "list")),
         *(("git", name) for name in ("log", "name", "quota", "star", "sync", "who")),
+        ("git", "default-branch"),
         *(("market", name) for name in market.split()),
         ("room", "aliases"),
         *(("article", name) for name in ("list", "publish", "show")),
