@@ -1,0 +1,99 @@
+"""Refuses to publish the key of a private file or message, unless the person insists.
+
+Insisting is a step of its own (``allow``), so it works the same for every command, page and
+program. It holds for one publication, and is a setting because each command may be a new process.
+"""
+
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import partial
+from typing import NoReturn
+
+from lichen.feed.boxes.links import reveals_key
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats import ContentError
+from lichen.feed.formats.sealing import Sequel
+from lichen.feed.message import Message, Reason
+from lichen.node.errors import ApiError
+from lichen.store.local import Local
+from lichen.words import N_
+
+ALLOWED_S = 600
+"""Time to repeat what was refused; longer than a post can be held."""
+_SETTING = "private-link-allowed-at"
+
+Content = JsonValue | Sequel[JsonValue]
+
+
+class KeyRefused(ApiError):  # noqa: N818 (it says what is the matter)
+    """A public content has a key in it. The key is not quoted: errors may be logged."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            "refused",
+            N_(
+                "This was not published: it contains a link that lets everybody open a private "
+                "file or message."
+            ),
+            N_(
+                "Remove the link with “unbox” in it, or attach the file again. To publish the link "
+                "anyway, first run: lichen allow-private-link"
+            ),
+        )
+
+
+class KeyGuard:
+    """The guard of one peer."""
+
+    def __init__(self, local: Local) -> None:
+        self._local = local
+        self.refusal_count = 0
+
+    @property
+    def is_allowed(self) -> bool:
+        """Tell whether the person has insisted a moment ago."""
+        at = self._local.setting(_SETTING)
+        return isinstance(at, int) and 0 <= time.time() - at <= ALLOWED_S
+
+    def allow(self, is_allowed: bool = True) -> None:
+        """Let the next publication with a key pass, or take that back."""
+        self._local.set_setting(_SETTING, int(time.time()) if is_allowed else None)
+
+    def check(self, contents: Iterable[JsonValue]) -> bool:
+        """Tell whether contents reveal a key; raise ``KeyRefused`` if that is not allowed."""
+        if not any(map(reveals_key, contents)):
+            return False
+        if not self.is_allowed:
+            self._refuse()
+        return True
+
+    @contextmanager
+    def publishing(self, contents: Sequence[Content]) -> Iterator[list[Content]]:
+        """Yield contents to sign; a key among them uses the permission up. Raises ``KeyRefused``.
+
+        A sequel is made in the writer's thread, where only ``ContentError`` refuses a batch.
+        """
+        has_key = self.check(each for each in contents if not callable(each))
+        is_allowed = self.is_allowed
+
+        def checked(sequel: Sequel[JsonValue], made: Sequence[Message]) -> JsonValue:
+            nonlocal has_key
+            content = sequel(made)
+            has_key |= reveals_key(content)
+            if has_key and not is_allowed:
+                raise ContentError(Reason.CONTENT)
+            return content
+
+        try:
+            yield [partial(checked, each) if callable(each) else each for each in contents]
+        except ApiError:
+            if has_key and not is_allowed:
+                self._refuse()
+            raise
+        if has_key:
+            self.allow(False)
+
+    def _refuse(self) -> NoReturn:
+        self.refusal_count += 1
+        raise KeyRefused from None
