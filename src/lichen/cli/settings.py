@@ -49,7 +49,7 @@ def _parse_lan(text: str) -> str:
 
 def _parse_blob_limit(text: str) -> int:
     number = re.sub(r"(?i)\s*m(i?b)?$", "", text)
-    return click.IntRange(5, 128).convert(number, None, None)
+    return click.IntRange(5, 128).convert(click.INT.convert(number, None, None), None, None)
 
 
 def _check_proxy(text: str) -> str:
