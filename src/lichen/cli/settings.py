@@ -10,7 +10,7 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, cast
 
 import click
 
@@ -49,7 +49,7 @@ def _parse_lan(text: str) -> str:
 
 def _parse_blob_limit(text: str) -> int:
     number = re.sub(r"(?i)\s*m(i?b)?$", "", text)
-    return click.IntRange(5, 128).convert(click.INT.convert(number, None, None), None, None)
+    return click.IntRange(5, 128).convert(cast("int", number), None, None)  # it parses a text
 
 
 def _check_proxy(text: str) -> str:
