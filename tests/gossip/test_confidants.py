@@ -143,6 +143,14 @@ def test_a_waiting_stranger_is_told_once_a_blob_is_offered(peer: Any) -> None:
     assert answer(peer.probe, connection, "blobs", "has", argument=HELD) is False
 
 
+def test_a_waiting_stranger_is_told_of_a_pushed_blob_that_a_message_names_twice(peer: Any) -> None:
+    connection = peer.connect(OTHER)
+    peer.say(connection, {HELD: -1})
+    peer.probe.tell(events.BlobPushed(HELD))
+    peer.probe.tell(events.BlobsNamed((HELD, HELD), {}))
+    assert peer.told() == [(connection, {HELD: len(DATA)})]
+
+
 @pytest.mark.parametrize("way", ["follow", "address"])
 def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
     probe = peer.probe

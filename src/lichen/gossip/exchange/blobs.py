@@ -140,13 +140,15 @@ class BlobExchange:
     def tell_all(self, peer: BlobPeer) -> None:
         """Have a peer told everything anew: what we want and push, and what it wanted to know."""
         peer.news = {}
-        self.repeat(peer, dict.fromkeys([*self.wants, *self.pushes, *peer.wants]))
+        self.repeat(peer, [*self.wants, *self.pushes, *peer.wants])
         peer.must_tell = True
         self._dirty[peer.connection] = None
 
     def repeat(self, peer: BlobPeer, blobs: Iterable[BlobId]) -> None:
         """Have a peer told what there is to say of some blobs."""
-        for blob in blobs:
+        for blob in dict.fromkeys(blobs):
+            if peer.news.get(blob, 0) > 0:
+                continue  # it is about to hear that the blob is here
             if peer.their_call and blob in peer.wants and (size := self.size_for(peer, blob)):
                 del peer.wants[blob]
                 self.tell(peer, blob, size)
@@ -241,7 +243,7 @@ class BlobExchange:
                 for blob, size in peer.news.items()
                 if size > 0 and self.size_for(peer, blob)
             }
-            self.repeat(peer, dict.fromkeys([*self.wants, *self.pushes, *peer.wants]))
+            self.repeat(peer, [*self.wants, *self.pushes, *peer.wants])
 
     def _review_help(self, peer: BlobPeer) -> None:
         if peer.is_helped:

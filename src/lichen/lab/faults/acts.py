@@ -279,6 +279,8 @@ class Acts:
         if self.blobs and peer.is_up:
             blob = self.blobs[-1 - fault.count % min(3, len(self.blobs))]
             self.wanted[peer.number, blob] = peer.run_count
+            if fault.count % 4:  # as if an own message named it, so that strangers are asked too
+                self._world.tell(peer, events.BlobsNamed((blob,), {}))
             self._world.tell(peer, events.BlobWanted(blob))
 
     def remove_blob(self, fault: Fault) -> None:

@@ -335,9 +335,10 @@ class LabPeer:
         self.world.tell(self, self.log.ingest(None, (raw,)))
 
     def add_blob(self, data: bytes) -> BlobId:
-        """Add a blob that others are to have; return its id."""
+        """Add a blob of a public message, for others to have; return its id."""
         blob = self.blobs.add(data)
         self.world.tell(self, events.BlobStored(blob, len(data)))
+        self.world.tell(self, events.BlobsNamed((blob,), {}))
         self.world.tell(self, events.BlobPushed(blob))
         return blob
 
