@@ -214,7 +214,7 @@ class Safety:
 
     def look_at_all(self, peer: LabPeer) -> None:
         """Go over the state of a peer."""
-        if peer.is_up:
+        if peer.is_up and peer.node._lifecycle._is_open:  # some events precede ``Started``
             self._look_at_bounds(peer)
             self._look_at_sources(peer)
             self._look_at_set(peer)
