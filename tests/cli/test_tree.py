@@ -42,7 +42,8 @@ def find(path: tuple[str, ...]) -> LichenCommand:
 
 
 def test_all_promised_commands_are_there() -> None:
-    promised = """addresses allow-publishing backup block connect disconnect doctor export follow
+    promised = """addresses allow-private-link
+    allow-publishing backup block connect disconnect doctor export follow
         forget fsck help hops import lan log name nearby open peers people post private publish
         rebuild restore search start status thread trust unfollow whoami join proxy sync
         activity notify demo names edit delete history home channels mute unmute unblock hidden

@@ -17,7 +17,7 @@ from lichen.apps.git.running import read_git
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.net.blobs import ADDED, PeerBlobs
+from lichen.node.net.blobs import SENT, PeerBlobs
 from lichen.node.peer import Peer
 
 MAIN = "refs/heads/main"
@@ -203,7 +203,7 @@ def test_push_killed_after_its_last_message(visit: Any, project: Any, monkeypatc
         assert not (await made.push()).published
         said = house.own_messages()[-1]
         marks = [made.peer.blobs.mark(each["link"]) for each in said["packs"] + said["indexes"]]
-        assert marks == [ADDED, ADDED]
+        assert marks == [SENT, SENT]
 
     visit(scene)
 
