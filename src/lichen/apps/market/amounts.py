@@ -2,7 +2,7 @@
 
 In a message an amount is ``{"value": "1.5", "unit": "h"}``. What a person types may have two
 readings, because languages use the point and the comma differently. Then both are returned, and the
-person chooses. Nothing is rounded.
+person chooses. The same holds for ``$`` and pounds. Nothing is rounded without asking.
 """
 
 import re
@@ -13,8 +13,10 @@ from functools import cache
 
 from msgspec import Struct
 
+from lichen.apps.market import units
+from lichen.apps.market.units import UNITS, Measure, factor_of, is_unit, measure_of
 from lichen.feed.canonical import JsonValue
-from lichen.words import N_, Words
+from lichen.words import N_, Phrase, Words
 
 PLACES = 3
 """Decimal places: enough for grams of a kilogram and for the coins of every currency."""
@@ -23,47 +25,17 @@ VALUE_MAX = 999_999_999
 """Nine million of the largest amount, in thousandths, fit into an integer of SQLite."""
 TYPED_CHARACTERS_MAX = 60
 """The longest amount with the longest name of a unit has half as many."""
+CHOICES_MAX = 3
+"""Currencies that a question names as examples."""
 
-
-class Unit(Struct, frozen=True):
-    """A unit other than a currency."""
-
-    label: str
-    dimension: str
-    size: int
-    """In the smallest unit of its dimension."""
-    om2: str
-    """Its name in the Ontology of Units of Measure 2."""
-    names: str
-    """What people type for it, in the languages of Lichen. A final ``s`` may be added."""
-
-
-UNITS = {
-    "one": Unit("one", "count", 1, "one", "x \xd7 pc piece stück stk pièce pieza peça قطعة قطع"),
-    "min": Unit("minute", "time", 1, "minute-Time", "minute minuten minuto دقيقة دقائق"),
-    "h": Unit("hour", "time", 60, "hour", "hr hour std stunde stunden heure hora ساعة ساعات"),
-    # A day of work is not 24 hours, so days are not converted.
-    "d": Unit("day", "days", 1, "day", "day tag tage jour día dia يوم أيام"),
-    "g": Unit("gram", "mass", 1, "gram", "gram gramm gramme gramo grama غرام"),
-    "kg": Unit("kilogram", "mass", 1000, "kilogram", "kilo kilogram kilogramm quilo كغ كيلو"),
-    "ml": Unit("millilitre", "volume", 1, "millilitre", "مل"),
-    "l": Unit("litre", "volume", 1000, "litre", "litre liter litro لتر"),
-    "m": Unit("metre", "length", 1, "metre", "metre meter mètre metro متر"),
-    "m2": Unit("square metre", "area", 1, "squareMetre", "qm sqm"),
-    "kWh": Unit("kilowatt hour", "energy", 1, "kilowattHour", ""),
-    "credit": Unit("credit", "credit", 1, "", "crédit crédito punkt punkte نقطة نقاط"),
-}
-_NAMES = {
-    name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
-}
-_NAMES |= {"€": "EUR", "euro": "EUR", "يورو": "EUR", "£": "GBP", "r$": "BRL", "us$": "USD"}
-_DOLLARS = frozenset({"ARS", "AUD", "CAD", "CLP", "COP", "HKD", "MXN", "NZD", "SGD", "USD", "UYU"})
-"""Currencies that are written ``$``. The sign alone does not say which one is meant."""
-_CURRENCY = re.compile("[A-Z]{3}")
 _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
 _TYPED = re.compile(r"([^\d.,]*)([.,]?\d(?:[\d.,:/' ]*\d)?)(?:[.,]-)?(.*)")
 _FRACTION = re.compile(r"(?:(\d+) )?(\d+)/([1-9]\d*)")
-_CLOCK = re.compile(r"(\d+)(?::| ?h ?)([0-5]\d) ?(?:(?<!:\d\d)(?<!:\d\d )min|h)?", re.IGNORECASE)
+_CLOCK = re.compile(r"(\d+):([0-5]\d) ?(\D*)")
+_AND = "(?:and|und|et|y|e|و)"
+_TWO_PARTS = re.compile(rf"(\d+) ?([^\W\d]+)\.?,? ?(?:{_AND} ?)?(\d+) ?(\D*)", re.IGNORECASE)
+_RATE = re.compile(r"(?i)(.*?) ?(?:/|\b(?:per|pro|je|par|por|an?|each|apiece|لكل)\b) ?(.*)")
+_METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
 _SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
 
@@ -80,9 +52,11 @@ class Amount(Struct, frozen=True):
 
 
 class Ambiguous(Struct, frozen=True):
-    """A text with two readings, the likelier first. The person must choose."""
+    """A text with several readings, the likeliest first, or a rounded one. The person chooses."""
 
     readings: tuple[Amount, ...]
+    question: str = ""
+    """A phrase for the person, if the readings alone do not explain what is asked."""
 
 
 class Unreadable(Struct, frozen=True):
@@ -92,14 +66,12 @@ class Unreadable(Struct, frozen=True):
     """A phrase for the person."""
 
 
+Reading = Amount | Ambiguous | Unreadable
+
+
 def amount_of(thousandths: int, unit: str) -> Amount:
     """Return the amount of a number in a table."""
     return Amount(Decimal(thousandths) / SCALE, unit)
-
-
-def is_unit(unit: object) -> bool:
-    """Tell whether a message may name this unit. No list of currencies decides: lists change."""
-    return isinstance(unit, str) and (unit in UNITS or _CURRENCY.fullmatch(unit) is not None)
 
 
 def read_amount(plain: object, *, is_signed: bool = False) -> Amount | None:
@@ -128,50 +100,78 @@ def convert(amount: Amount, unit: str) -> Amount | Unreadable:
     return _exact(Fraction(amount.value), amount.unit, unit, "en")
 
 
-def parse_unit(text: str) -> str | None:
-    """Return the unit that a person means by ``Hours``, ``€`` or ``chf``; None if unknown."""
-    name = _plain(text).lower().removesuffix(".")
-    if known := _NAMES.get(name) or (len(name) > 2 and _NAMES.get(name.removesuffix("s"))):
-        return known
-    is_word = name in {"all", "cup", "pen", "top", "mop", "gel"} and not text.isupper()
-    return name.upper() if not is_word and name.upper() in _currencies() else None
+def rounded(amount: Amount, unit: str) -> Amount | None:
+    """Return the nearest amount above zero in another unit; None if it has another dimension."""
+    factor = factor_of(amount.unit, unit)
+    return None if factor is None else _nearest(Fraction(amount.value) * factor, unit)
+
+
+def in_hours(amount: Amount) -> Amount:
+    """Return an hour or more of minutes as hours if that is exact, and anything else as it is."""
+    hours = convert(amount, "h")
+    return hours if isinstance(hours, Amount) and hours.value >= 1 else amount
 
 
 def parse_amount(
-    text: str, language: str, unit: str | None = None, *, may_be_zero: bool = False
-) -> Amount | Ambiguous | Unreadable:
-    """Read what a person typed. With a ``unit`` the result has that unit, which may be left out."""
-    mark = decimal_mark(language)
-    text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
-    if clock := _CLOCK.fullmatch(text):
-        text = f"{clock[1]} {clock[2]}/60 h"
-    found = _TYPED.fullmatch(text)
-    values = _readings(found[2], mark) if found else []
-    if not found or not values:
+    text: str, language: str, unit: str | None = None, *, may_be_zero: bool = False, bare: str = ""
+) -> Reading:
+    """Read what a person typed. With a ``unit`` the result has that unit.
+
+    A number alone is in the unit ``bare``, or else in ``unit``.
+    """
+    values, name = _split(text, language)
+    if not values:
         return Unreadable(N_("Write an amount such as 3, 2 h, ½ kg or 20 EUR."))
-    if "-" in found[1] or not (values[0] or may_be_zero):
+    if values[0] < 0 or not (values[0] or may_be_zero):
         return Unreadable(N_("An amount must be more than zero."))
-    name = f"{found[1].removeprefix('+')} {found[3]}".strip()
-    named = parse_unit(name) if name else unit or "one"
-    if name == "$" and unit in _DOLLARS:
-        named = unit
-    if named is None:
-        units = ", ".join([*list(UNITS)[1:], "EUR", "USD", "…"])
-        return Unreadable(N_("“{name}” is no unit. Use: {units}", name=name, units=units))
-    results = [_exact(value, named, unit or named, language) for value in values]
+    measure = _measure(name, unit) if name else (Fraction(1), bare or unit or "one")
+    if measure is None:
+        return _doubt(values[0], name, unit, language)
+    size, named = measure
+    results = [_exact(value * size, named, unit, language) for value in values]
     amounts = tuple(dict.fromkeys(each for each in results if isinstance(each, Amount)))
     return Ambiguous(amounts) if len(amounts) > 1 else results[0]
 
 
+def parse_price(
+    text: str, language: str, quantity: Amount | None = None, *, may_be_zero: bool = False
+) -> Reading:
+    """Read the price of a quantity, or a limit. Here ``30m`` is more often a time than a length."""
+    values, name = _split(text, language)
+    if values and values[0] > 0:
+        if name.lower().removesuffix(".") == "m":
+            return Ambiguous(tuple(_nearest(values[0], unit) for unit in ("min", "m")))
+        if quantity and (total := _total(values[0], name, quantity)):
+            question = N_(
+                "A price is for all of it. Do you mean {total}? Write it that way.",
+                total=typed(total, language),
+            )
+            return Ambiguous((total,), question)
+        if thing := thing_in(text, language):
+            return _no_unit(thing)
+    return parse_amount(text, language, may_be_zero=may_be_zero)
+
+
+def thing_in(text: str, language: str) -> str:
+    """Return what a text such as ``6 eggs`` counts; empty if it names a unit or nothing."""
+    name = _split(text, language)[1]
+    first = name.partition(" ")[0]
+    is_other = measure_of(first) or units.guesses_for(first) or units.currencies_called(first)
+    return name if units.is_thing(name) and not (is_other or _RATE.fullmatch(name)) else ""
+
+
 def format_amount(amount: Amount, words: Words) -> str:
-    """Return an amount for a reader."""
-    mark, group = _marks(words.language)
-    whole, _, places = encode_value(abs(amount.value)).partition(".")
-    if places and amount.unit not in UNITS:
-        places = places.ljust(2, "0")
-    number = "-" * (amount.value < 0) + f"{int(whole):,}".replace(",", group)
-    number += places and mark + places
-    return words.isolate(f"{number} {format_unit(amount.unit, words)}".rstrip())
+    """Return an amount for a reader; from an hour on, minutes as hours and minutes."""
+    told = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
+    return words.isolate("-" * (amount.value < 0) + told)
+
+
+def phrase_of(amount: Amount) -> Phrase:
+    """Return the size of an amount for a phrase, whose reader is not known yet."""
+    parts = _parts(amount)
+    template = " ".join(f"{{n{place}}} {unit}" for place, (_value, unit) in enumerate(parts))
+    values = {f"n{place}": _number(value) for place, (value, _unit) in enumerate(parts)}
+    return Phrase(template.removesuffix(" one"), values)
 
 
 def format_unit(unit: str, words: Words) -> str:
@@ -179,24 +179,131 @@ def format_unit(unit: str, words: Words) -> str:
     return words.gettext("credit") if unit == "credit" else {"one": "", "m2": "m²"}.get(unit, unit)
 
 
-def typed(amount: Amount, language: str) -> str:
-    """Return a text for a field, which ``parse_amount`` reads as this amount and no other."""
+def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
+    """Return a text for a field, which is read as this amount and no other."""
     mark = decimal_mark(language)
     number = encode_value(amount.value).replace(".", mark)
     if len(_readings(number, mark)) > 1:
         number += "0"
-    return number if amount.unit == "one" else f"{number} {amount.unit}"
+    unit = _METRES.get(language, "metres") if is_price and amount.unit == "m" else amount.unit
+    return number if amount.unit == "one" else f"{number} {unit}"
 
 
 def question_of(found: Ambiguous, language: str) -> str:
-    """Return the phrase that shows both readings, each as it can be typed."""
-    one, other = (typed(each, language) for each in found.readings)
-    return N_("Do you mean {one} or {other}? Write it that way.", one=one, other=other)
+    """Return the phrase that shows the readings, each as it can be typed."""
+    if found.question:
+        return found.question
+    *some, last = (typed(in_hours(each), language, is_price=True) for each in found.readings)
+    if not some:
+        return N_("That is about {near}. Is that close enough? Write it that way.", near=last)
+    return N_("Do you mean {one} or {other}? Write it that way.", one=" / ".join(some), other=last)
 
 
 def decimal_mark(language: str) -> str:
     """Return what stands before the decimal places in a language."""
     return _marks(language)[0]
+
+
+def _parts(amount: Amount) -> list[tuple[Decimal, str]]:
+    hours, minutes = divmod(abs(amount.value), UNITS["h"].size)
+    if amount.unit != "min" or not hours:
+        return [(abs(amount.value), amount.unit)]
+    return [(hours, "h"), (minutes, "min")] if minutes else [(hours, "h")]
+
+
+def _number(value: Decimal) -> float:
+    return int(value) if value == int(value) else float(value)
+
+
+def _format_part(value: Decimal, unit: str, words: Words) -> str:
+    mark, group = _marks(words.language)
+    whole, _, places = encode_value(value).partition(".")
+    if places and unit not in UNITS:
+        places = places.ljust(2, "0")
+    number = f"{int(whole):,}".replace(",", group) + (places and mark + places)
+    return f"{number} {format_unit(unit, words)}".rstrip()
+
+
+def _split(text: str, language: str) -> tuple[list[Fraction], str]:
+    """Return what the number in a text can mean, and the words around it."""
+    mark = decimal_mark(language)
+    text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
+    if joined := _join(text):
+        return [joined[0]], "metres" if joined[1] == "m" else joined[1]
+    if not (found := _TYPED.fullmatch(text)):
+        return [], ""
+    values = [-each if "-" in found[1] else each for each in _readings(found[2], mark)]
+    return values, " ".join(f"{found[1].removeprefix('+')} {found[3]}".split())
+
+
+def _join(text: str) -> Measure | None:
+    """Return the sum of two parts such as ``1:20``, ``1h 30m`` or ``1 kg 200 g``."""
+    if clock := _CLOCK.fullmatch(text):
+        text = f"{clock[1]} {clock[3].removesuffix('.') or 'h'} {clock[2]}"
+    found = _TWO_PARTS.fullmatch(text)
+    if not found or not (large := measure_of(found[2])):
+        return None
+    (size, unit), is_minutes = large, re.fullmatch(r"[0-5]\d", found[3])
+    small = _measure(found[4] or ("min" if is_minutes else ""), unit)
+    if small is None or not 0 < (part := small[0] * (factor_of(small[1], unit) or 0)) < size:
+        return None
+    return int(found[1]) * size + int(found[3]) * part, unit
+
+
+def _measure(name: str, unit: str | None) -> Measure | None:
+    """Return what the words around a number mean where a unit, or any, is expected."""
+    if _RATE.fullmatch(name):
+        return None
+    if unit in {"h", "min"} and name.lower().removesuffix(".") == "m":
+        return Fraction(1), "min"
+    same = Fraction(1), unit or ""
+    if unit in units.currencies_called(name) or same in units.guesses_for(name):
+        return same
+    if unit in {None, "one"} and thing_in(f"1 {name}", "en"):
+        return Fraction(1), "one"
+    # Goods may be named, as in 2 kg apples. After a time or a price, words can change its meaning.
+    first, _, rest = name.partition(" ")
+    measure, is_named = measure_of(first), units.is_thing(rest) and not re.match(rf"{_AND} ", rest)
+    is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
+    return measure if not rest or (is_goods and is_named) else None
+
+
+def _doubt(value: Fraction, name: str, unit: str | None, language: str) -> Ambiguous | Unreadable:
+    """Return the question that words without one exact meaning raise."""
+    if _RATE.fullmatch(name):
+        return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
+    first = name.partition(" ")[0]
+    if unit is None and (codes := units.currencies_called(first)):
+        readings = tuple(_nearest(value, code) for code in codes[:CHOICES_MAX])
+        question = N_(
+            "Which currency do you mean by “{name}”? Write its code, such as {examples}.",
+            name=first,
+            examples=" / ".join(typed(each, language) for each in readings),
+        )
+        return Ambiguous(readings, question)
+    guesses = [
+        _nearest(Fraction(round(value * size) or 1) if named == "g" else value, named)
+        for size, named in units.guesses_for(first)
+    ]
+    if fitting := tuple(filter(None, (rounded(each, unit or each.unit) for each in guesses))):
+        return Ambiguous(fitting)
+    if unit and (guesses or units.currencies_called(first)):
+        return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=first))
+    return _no_unit(name)
+
+
+def _no_unit(name: str) -> Unreadable:
+    known = ", ".join([*list(UNITS)[1:], "EUR", "USD", "…"])
+    return Unreadable(N_("“{name}” is no unit. Use: {units}", name=name, units=known))
+
+
+def _total(value: Fraction, name: str, quantity: Amount) -> Amount | None:
+    """Return what a quantity costs at a rate such as ``€/h``; None if it is no rate for it."""
+    rate = _RATE.fullmatch(name)
+    paid, per = (measure_of(rate[1]), measure_of(rate[2] or "x")) if rate else (None, None)
+    if not (paid and per and (factor := factor_of(quantity.unit, per[1]))):
+        return None
+    return _nearest(value * paid[0] * Fraction(quantity.value) * factor / per[0], paid[1])
 
 
 def _plain(text: str) -> str:
@@ -227,19 +334,34 @@ def _readings(number: str, mark: str) -> list[Fraction]:
     return list(dict.fromkeys(values))
 
 
-def _exact(value: Fraction, named: str, unit: str, language: str) -> Amount | Unreadable:
-    """Return so much of a named unit in another one."""
-    if named != unit:
-        old, new = UNITS.get(named), UNITS.get(unit)
-        if old is None or new is None or old.dimension != new.dimension:
-            return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=named))
-        value = value * old.size / new.size
+def _exact(value: Fraction, named: str, unit: str | None, language: str) -> Amount | Unreadable:
+    """Return so much of a named unit in another one, or in any that holds it exactly."""
+    unit = unit or ("min" if named == "h" and not _fits(value) else named)
+    factor = factor_of(named, unit)
+    if factor is None:
+        return Unreadable(N_("This is counted in {unit}, not {other}.", unit=unit, other=named))
+    value *= factor
     if abs(value) > VALUE_MAX:
         return Unreadable(N_("An amount can be at most {most}.", most=VALUE_MAX))
-    if (value * SCALE).denominator != 1:
-        near = typed(amount_of(round(value * SCALE) or 1, unit), language)
-        return Unreadable(N_("Use at most three decimal places, such as {near}.", near=near))
-    return amount_of(int(value * SCALE), unit)
+    if _fits(value):
+        return amount_of(int(value * SCALE), unit)
+    near = typed(_nearest(value, unit), language)
+    if unit == "h" and (value * UNITS["h"].size).denominator == 1:
+        question = N_(
+            "This is counted in hours, which cannot hold these minutes exactly. "
+            "Round to {near}? Write it that way.",
+            near=near,
+        )
+        return Unreadable(question)
+    return Unreadable(N_("Use at most three decimal places, such as {near}.", near=near))
+
+
+def _fits(value: Fraction) -> bool:
+    return (value * SCALE).denominator == 1
+
+
+def _nearest(value: Fraction, unit: str) -> Amount:
+    return amount_of(round(value * SCALE) or 1, unit)
 
 
 @cache
@@ -249,10 +371,3 @@ def _marks(language: str) -> tuple[str, str]:
 
     locale = language if localedata.exists(language) else "en"
     return numbers.get_decimal_symbol(locale), numbers.get_group_symbol(locale)
-
-
-@cache
-def _currencies() -> frozenset[str]:
-    from babel.numbers import list_currencies  # noqa: PLC0415 (slow to import)
-
-    return frozenset(list_currencies())

@@ -41,5 +41,8 @@ APP = App(
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, *(watch for part in PARTS for watch in part.watches))),
     places=(Place("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
+    work=later("lichen.apps.market.accounts.keeping:keeping_feeds"),
+    on_sync=later("lichen.apps.market.accounts.keeping:keep_feeds"),
+    open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
     kinds=tuple(kind for part in PARTS for kind in part.kinds),
 )

@@ -11,6 +11,8 @@ import pytest
 from commanding import run_command
 
 from lichen.apps import all_apps
+from lichen.apps.market.accounts.gaps import open_in_group
+from lichen.apps.market.accounts.keeping import keep_feeds
 from lichen.feed.message import RawMessage
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -100,30 +102,144 @@ def test_credit_cannot_be_used_twice_while_apart(play: Play) -> None:
         await bo.do("confirm", paid)
         await bo.cannot("already", "dispute", paid)
         await meet(ada, bo)
-        assert (await ada.balance(account), await bo.balance(account)) == ("-4", "4")
+        assert (await ada.balance(account), await bo.balance(account)) == ("-240", "240")
         await ada.cannot("balance is zero", "leave", account)
 
     play(scene)
 
 
 def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Play) -> None:
-    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
         paid = await ada.do("pay", account, amount="3")
         await ada.cannot("cannot be corrected", "correct", paid, amount="2")
         await meet(ada, bo)
         await bo.do("confirm", paid)
         await meet(ada, bo)
-        hers, his = [await each.do("correct", paid, amount="2") for each in (ada, bo)]
+        written = {await each.do("correct", paid, amount="2"): each for each in (ada, bo)}
+        (low, winner), (high, loser) = sorted(written.items())
         await meet(ada, bo)
-        await bo.cannot("your own correction", "confirm", hers)
-        await bo.do("dispute", his)
+        page = (await house.get(f"/market/accounts/{segment_of(account)}")).text
+        assert "Only the other entry can be confirmed" in page
+        assert ('value="confirm"' in page) == (loser is ada)
+        await winner.do("dispute", low)
+        await winner.cannot("entered twice", "confirm", high)
+        await loser.do("confirm", low)
+        await meet(ada, bo)
+        assert (await ada.balance(account), await bo.balance(account)) == ("-120", "120")
+        again = await bo.do("correct", low, amount="2:20")
+        await meet(ada, bo)
+        assert await ada.ask("correct", paid, amount="140m") == {"id": again, "state": "confirmed"}
+        assert await ada.balance(account) == "-140"
+
+    play(scene)
+
+
+def test_a_payment_that_both_entered_is_marked_and_undone_on_the_page(play: Play) -> None:
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        account = await agreed(ada, bo)
+        path = f"/market/accounts/{segment_of(account)}"
+        hers = await ada.do("pay", account, amount="20 min")
+        his = await bo.do("charge", account, amount="0:20")
+        await meet(ada, bo)
+        await ada.do("confirm", his)
         await bo.do("confirm", hers)
-        again = await bo.do("correct", hers, amount="2.5")
         await meet(ada, bo)
-        assert await ada.balance(account) == "-2"
-        await ada.do("confirm", again)
-        assert await ada.balance(account) == "-2.5"
+        page = (await house.get(path)).text
+        assert all(text in page for text in ("40 min", "may have been entered twice", "0 min"))
+        form = {"act": "correct", "amount": "0 min"}
+        await house.post(f"/market/entries/{segment_of(max(hers, his))}", form)
+        await meet(ada, bo)
+        await bo.do("confirm", (await bo.ask("statement", account))["waiting"][0]["id"])
+        await meet(ada, bo)
+        assert await ada.balance(account) == "-20"
+        assert "entered twice" not in (await house.get(path)).text
+
+    play(scene)
+
+
+async def common_account(ada: Neighbour, *others: Neighbour) -> tuple[Any, Any]:
+    group = await ada.service.groups.create()
+    await ada.service.groups.invite(group.id, [each.id for each in others])
+    account = await ada.do("propose", group=group.id, limit="10 h", name="Shed")
+    for each in others:
+        await meet(ada, each)
+        await each.service.groups.accept(group.id)
+        await each.do("agree", account, limit="10")
+    await meet(ada, *others)
+    return group.id, account
+
+
+def test_books_that_a_block_keeps_apart_have_a_warning(play: Play) -> None:
+    async def gaps(who: Neighbour, account: str) -> Any:
+        return [tuple(each.values()) for each in (await who.ask("statement", account))["gaps"]]
+
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
+        _group, account = await common_account(ada, bo, cy)
+        assert await gaps(ada, account) == []
+        await cy.service.publish([{"type": "contact", "contact": ada.id, "blocking": True}])
+        charged = await cy.do("charge", account, amount="7", person=bo.id)
+        await meet(bo, cy)
+        await bo.do("confirm", charged)
+        await bo.do("pay", account, amount="1", person=cy.id)
+        await meet(bo, cy)
+        await meet(ada, bo)  # she gets nothing more from Cy, not even the block
+        assert await gaps(ada, account) == [("missing", bo.id, None), ("unanswered", cy.id, None)]
+        assert await gaps(bo, account) == await gaps(cy, account) == [("block", cy.id, ada.id)]
+        assert "Check the balances" in (await house.get("/market/accounts")).text
+        page = (await house.get(f"/market/accounts/{segment_of(account)}")).text
+        assert "balances here are incomplete" in page
+        await cy.service.publish([{"type": "contact", "contact": ada.id, "blocking": False}])
+        await meet(ada, bo, cy)
+        assert await gaps(ada, account) == [("unanswered", cy.id, None)]
+
+    play(scene, 2)
+
+
+def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> None:
+    async def kept(who: Neighbour) -> Any:
+        return await keep_feeds(who.service.peer_for("market"))
+
+    async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        group, account = await common_account(ada, bo)
+        assert await open_in_group(bo.service.peer_for("market"), group) == []
+        paid = await bo.do("pay", account, amount="2:20")
+        await meet(ada, bo)
+        await ada.do("confirm", paid)
+        await meet(ada, bo)
+        with pytest.raises(ApiError) as refused:
+            await OfflineClient(bo.service).call("groups.leave", {"group": group})
+        assert "You owe 2 h 20 min in the account “Shed”." in refused.value.words
+        await bo.service.groups.leave(group)
+        await meet(ada, bo)
+        path = f"/market/accounts/{segment_of(account)}"
+        assert "has left the group with an open balance" in (await house.get(path)).text
+        assert (await kept(ada), await kept(bo)) == ({bo.id}, {ada.id})
+        assert bo.id in ada.service.shell.brain.wanted()
+        await bo.cannot("nearer to zero", "pay", account, amount="1")
+        await ada.cannot("nearer to zero", "pay", account, amount="3")
+        await house.post(path, {"act": "pay", "person": bo.id, "amount": "2"})
+        rest = await bo.do("charge", account, amount="20 min")
+        await meet(ada, bo)
+        await ada.do("confirm", rest)
+        await bo.do("confirm", (await bo.ask("statement", account))["waiting"][0]["id"])
+        await meet(ada, bo)
+        assert (await ada.balance(account), await bo.balance(account)) == ("0", "0")
+        assert await kept(ada) == await kept(bo) == set()
+
+    play(scene)
+
+
+def test_a_claim_binds_its_author_after_leaving(play: Play) -> None:
+    async def scene(_house: Any, ada: Neighbour, bo: Neighbour) -> None:
+        group, account = await common_account(ada, bo)
+        paid = await bo.do("pay", account, amount="2")
+        (warning,) = await open_in_group(bo.service.peer_for("market"), group)
+        assert "open entries" in warning
+        await bo.service.groups.leave(group)
+        await meet(ada, bo)
+        await ada.do("confirm", paid)
+        assert await ada.balance(account) == "120"
 
     play(scene)
 
@@ -198,8 +314,8 @@ def test_commands_keep_an_account_by_carried_files(tmp_path: Path) -> None:
     give("ada", "bo")
     assert "not agreed yet" in lichen("bo", "market", "account", "list")
     lichen("bo", "market", "account", "agree", account[:8], "10")
-    entry = lichen("bo", "market", "account", "charge", account, "90 min", "Hedge")
+    entry = lichen("bo", "market", "account", "charge", account, "1h 20m", "Hedge")
     give("bo", "ada")
     lichen("ada", "market", "account", "confirm", entry)
     shown = lichen("ada", "market", "account", "show", account)
-    assert shown.split()[-6:] == ["1.5", "h", "confirmed", "-1.5", "h", "Hedge"]
+    assert " ".join(shown.split()).endswith(" 1 h 20 min confirmed -1 h 20 min Hedge")

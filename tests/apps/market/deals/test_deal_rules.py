@@ -1,5 +1,6 @@
 """The state of a deal: whose steps count, and that no order changes it."""
 
+from datetime import date
 from typing import Any
 
 import apsw
@@ -35,6 +36,9 @@ LENT = "g:agree g:handover t:receipt"
         (f"{LENT} t:cancel t:returned", "lent", ""),
         (f"{LENT} t:return", "returning", "g"),
         (f"{LENT} g:returned", "done", ""),
+        ("g:agree g:handover g:returned", "done", ""),
+        ("g:agree g:handover t:cancel g:returned", "done", ""),
+        ("g:agree g:returned", "agreed", ""),
     ],
 )
 def test_states(said: str, state: str, turn: str) -> None:
@@ -67,10 +71,10 @@ def test_one_wrong_term_voids_the_accept(wrong: dict[str, Any]) -> None:
 
 @given(st.data())
 def test_any_order_gives_the_same_rows(data: st.DataObject) -> None:
-    said = st.tuples(st.sampled_from([GIVER, TAKER]), st.sampled_from(ACTS[:4]))
+    said = st.tuples(st.sampled_from([GIVER, TAKER]), st.sampled_from(ACTS[:5]))
     rows = [FoldRow(1, DEAL, TAKER, 1, 0, 0, encode_accept(LOAN), "market/accept")]
     for n, (feed, act) in enumerate(data.draw(st.lists(said, max_size=10)), 2):
-        content = encode_step(act, DEAL, str(n))
+        content = encode_step(act, DEAL, str(n), date(2031, 5, n))
         rows.append(FoldRow(n, KEYS[n], feed, n, -n, 0, content, f"market/{act}"))
     tables = []
     for order in (rows, data.draw(st.permutations(rows * 2))):

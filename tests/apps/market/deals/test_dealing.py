@@ -5,6 +5,7 @@ import os
 import re
 import time
 from collections.abc import Callable
+from datetime import date, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -250,7 +251,7 @@ def test_commands(visit: Visit, writer: Any, tmp_path: Path) -> None:
         return done.stdout.strip()
 
     visit(scene)
-    deal = market("accept", offered[0], "--price", "1.5h", "--due", "2931-05-17")
+    deal = market("accept", offered[0], "--price", "1.5h", "--due", "17.5.2931")
     assert "2931-05-17 · Not agreed yet" in market("mine")
     market("pay", deal, code=6)
     shown = market("deal", deal[:12], "Cancel", "--note", "Found mine")
@@ -268,14 +269,115 @@ def test_a_price_that_both_entered_is_paid_once(visit: Visit, writer: Any) -> No
         await step(house, deal, "agree")
         own = await house.call("market.pay", {"id": deal})
         entry = {"account": account, "unit": "kg", "payer": taker.id, "payee": house.own}
-        first = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+        theirs = await says(house, taker, "entry", amount="2", deal=deal, **entry)
+        if theirs < own["id"]:
+            assert (await house.call("market.pay", {"id": deal}))["id"] == theirs
+        else:
+            with pytest.raises(ApiError, match="Only the other entry"):
+                await house.call("market.accounts.confirm", {"id": theirs})
+            await says(house, taker, "entry-answer", entry=own["id"], confirms=True, **entry)
         second = await says(house, taker, "entry", amount="2", deal=deal, **entry)
         with pytest.raises(ApiError, match="already in an account"):
-            await house.call("market.accounts.confirm", {"id": first})
-        await house.call("market.accounts.dispute", {"id": own["id"]})
-        await house.call("market.accounts.confirm", {"id": first})
-        with pytest.raises(ApiError, match="already in an account"):
             await house.call("market.accounts.confirm", {"id": second})
+        payments = (await house.call("market.deal", {"id": deal}))["payments"]
+        paid = [each["id"] for each in payments if each["state"] == "confirmed"]
+        assert paid == [min(own["id"], theirs)]
+        assert "confirmed meanwhile" in (await house.get(deal_path(deal))).text
+
+    visit(scene)
+
+
+def test_an_account_in_hours_asks_before_rounding(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        taker, offer = writer(1), await offers(house)
+        deal = await asks(house, taker, offer, price={"value": "20", "unit": "min"})
+        account = await says(house, taker, "account", unit="h", limit="10")
+        await house.call("market.accounts.agree", {"id": account, "limit": "10"})
+        await step(house, deal, "agree")
+        with pytest.raises(ApiError, match=r"Round to 0\.333 h\?"):
+            await house.call("market.accounts.pay", {"id": account, "amount": "0:20"})
+        with pytest.raises(ApiError, match=r"Round it to 0\.333 h\?"):
+            await house.call("market.pay", {"id": deal})
+        assert "Round to 0.333 h" in (await house.get(deal_path(deal))).text
+        assert (await house.call("market.pay", {"id": deal, "round": True}))["amount"] == "0.333"
+
+    visit(scene)
+
+
+def test_a_lender_extends_a_loan_and_ends_it_alone(visit: Visit, writer: Any) -> None:
+    async def extend(house: Any, deal: str, due: str = "") -> Any:
+        return await house.call("market.step", {"id": deal, "act": "extend", "due": due})
+
+    async def scene(house: Any) -> None:
+        one, offer = writer(1), await offers(house, way="lend")
+        deal = await asks(house, one, offer, mode="lend", due="2020-01-31")
+        await step(house, deal, "agree")
+        await step(house, deal, "handover")
+        await says(house, one, "extend", deal=deal, due="2931-05-17")
+        case = await case_of(house, deal)
+        assert (str(case.deal.due), case.urgency, case.is_new) == ("2020-01-31", "overdue", True)
+        assert "I ask to keep it until May 17, 2931" in (await house.get(deal_path(deal))).text
+        await extend(house, deal)
+        for typed, cause in (("1.1.2931", "after 2931-05-17"), ("30.2.2932", "no such day")):
+            with pytest.raises(ApiError, match=cause):
+                await extend(house, deal, typed)
+        await house.post(deal_path(deal), {"act": "extend", "due": "31.12.2931"})
+        assert (await extend(house, deal, "2931-12-31"))["already"]
+        assert not (await case_of(house, deal)).urgency
+        assert "December 31, 2931" in (await house.get("/market/mine")).text
+        assert "DATE:29311231" in (await house.get("/market/export/due.ics")).text
+
+        assert await step(house, deal, "returned") == "done"
+        assert await status(house, deal) == "open"
+
+    visit(scene)
+
+
+def test_an_offer_shows_what_is_left(visit: Visit, writer: Any) -> None:
+    async def left(house: Any, offer: str) -> Any:
+        return (await house.call("market.offer", {"id": offer}))["left"]
+
+    async def scene(house: Any) -> None:
+        one, offer = writer(1), await offers(house, quantity=kilos("10"))
+        deal = await asks(house, one, offer, quantity=kilos("8"))
+        await step(house, deal, "agree")
+        await house.call("market.renew", {"id": offer})
+        assert "2 kg left of 10 kg" in (await house.get("/market")).text
+        assert 'value="2 kg"' in (await house.get(f"/market/offers/{segment_of(offer)}/edit")).text
+        await says(house, one, "cancel", deal=deal)
+        assert (await case_of(house, deal)).acts == ["restock"]
+        await step(house, deal, "restock")
+        assert (await left(house, offer), (await case_of(house, deal)).acts) == (None, [])
+
+        theirs = await offers(house, one, quantity=kilos("10"), price={"value": "5", "unit": "EUR"})
+        for told, shown in (("11", None), ("-1", None), ("2", kilos("2"))):
+            state = {"offer": theirs, "state": "open", "expires": 9e12, "left": kilos(told)}
+            one.write(type="market/offer-state", **state)
+            await house.receive(one)
+            assert await left(house, theirs) == shown
+        form = (await house.get(f"/market/deals/new/{segment_of(theirs)}")).text
+        assert all(text in form for text in ('value="2 kg"', 'value="1 EUR"'))
+        with pytest.raises(ApiError, match="more than the offer"):
+            await house.call("market.accept", {"offer": theirs, "quantity": "3", "price": "1"})
+        asked = await house.call("market.accept", {"offer": theirs, "price": "1"})
+        assert (await house.call("market.deal", asked))["deal"]["terms"]["quantity"] == kilos("2")
+
+    visit(scene)
+
+
+def test_things_rates_and_dates_are_read_as_typed(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        soon = date.today() + timedelta(days=9)  # noqa: DTZ011 (local, as it is read)
+        eggs = {"title": "Eggs", "quantity": "6 eggs", "from": f"{soon:%d.%m.%Y}"}
+        for price, question in (("30m", "30 min or 30 metres"), ("0.5 € each", "mean 3 EUR")):
+            page = (await house.post("/market/add", {**eggs, "price": price})).text
+            assert question in page
+        assert not house.own_messages()
+        page = (await house.post("/market/add", eggs, follow_redirects=True)).text
+        assert "6 eggs" in page
+        (offer,) = house.own_messages()
+        assert offer["quantity"] == {"value": "6", "unit": "one"}
+        assert reading.day_of(offer["from"] / 1000) == soon
 
     visit(scene)
 

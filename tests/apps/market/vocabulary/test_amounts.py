@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from lichen.apps.market import amounts
 from lichen.apps.market.amounts import Ambiguous, Amount, Unreadable, parse_amount
+from lichen.apps.market.units import UNITS
 from lichen.words import LANGUAGES, words_for
 
 
@@ -30,6 +31,21 @@ def amount(text: str) -> Amount:
         ("en", "1 3/4 l", "1.75 l"),
         ("en", "1:30", "1.5 h"),
         ("en", "1 h 15 min", "1.25 h"),
+        ("en", "1:20", "80 min"),
+        ("de", "1:20 Std.", "80 min"),
+        ("en", "⅓ h", "20 min"),
+        ("en", "1h 30m", "1.5 h"),
+        ("en", "2 hours and 5 mins", "125 min"),
+        ("de", "1 Std. 30 Min.", "1.5 h"),
+        ("es", "1 hora y 20 minutos", "80 min"),
+        ("en", "30m", "30 m"),
+        ("en", "1m 20cm", "1.2 m"),
+        ("en", "6 eggs", "6 one"),
+        ("fr", "3 pots de miel", "3 one"),
+        ("en", "2 dozen eggs", "24 one"),
+        ("en", "500 gr", "500 g"),
+        ("en", "2 kg apples", "2 kg"),
+        ("fr", "75 cl", "750 ml"),
         ("en", "£.50", "0.5 GBP"),
         ("en", '\ufeff"3"\r\n', "3 one"),
         ("en", "12 m²", "12 m2"),
@@ -51,6 +67,11 @@ def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
         ("en", "1,5 h", "1.5 h or 15 h"),
         ("de", "1.500 €", "1500 EUR or 1,5 EUR"),
         ("en", "1.125 kg", "1.1250 kg or 1125 kg"),
+        ("en", "$5", "5 USD / 5 CAD"),
+        ("es", "200 pesos", "200 MXN"),
+        ("en", "2 lb", "about 907 g"),
+        ("en", "2 pounds", "907 g or 2 GBP"),
+        ("de", "1 Pfund", "500 g / 454 g or 1 GBP"),
     ],
 )
 def test_two_readings_are_shown_back(language: str, text: str, question: str) -> None:
@@ -66,7 +87,9 @@ def test_two_readings_are_shown_back(language: str, text: str, question: str) ->
         (["-1", "\u22122 h", "0", "€-5"], "more than zero"),
         (["1000000000"], "at most"),
         (["⅓ kg", "0.0001", "1,2345"], "decimal places"),
-        (["1e9", "2 cup", "2 ms", "$5", "2-3 h"], "no unit"),
+        (["1e9", "2 cup", "2 ms", "2-3 h", "3 weeks", "2 square metres"], "no unit"),
+        (["1 hora y media", "1 kilo y medio", "10 EUR hourly"], "no unit"),
+        (["10 €/h", "€10/h", "10 EUR per hour", "10€ pro Stunde", "2 € each"], "a rate"),
     ],
 )
 def test_a_refusal_names_its_cause(texts: list[str], cause: str) -> None:
@@ -87,6 +110,17 @@ def test_an_expected_unit_is_assumed_converted_or_named() -> None:
     assert "0,333 h" in parse_amount("20 min", "de", "h").reason
 
 
+def test_a_price_is_neither_metres_nor_things_without_asking() -> None:
+    assert amounts.parse_price("30m", "en") == Ambiguous((amount("30 min"), amount("30 m")))
+    for language in LANGUAGES:
+        text = amounts.typed(amount("30 m"), language, is_price=True)
+        assert amounts.parse_price(text, language) == amount("30 m")
+    assert isinstance(amounts.parse_price("6 eggs", "en"), Unreadable)
+    assert amounts.parse_price("10 €/h", "en", amount("90 min")).readings == (amount("15 EUR"),)
+    assert parse_amount("30m", "en", "min") == amount("30 min")
+    assert parse_amount("2", "en", "min", bare="h") == amount("120 min")
+
+
 def test_a_message_holds_a_plain_positive_decimal_and_a_unit() -> None:
     for value in (1.5, None, "1e3", "NaN", "-1", "0", "1,5", "1\n", "\u0661", "1" * 10, "0.0001"):
         assert amounts.read_amount({"value": value, "unit": "h"}) is None
@@ -98,11 +132,13 @@ def test_a_message_holds_a_plain_positive_decimal_and_a_unit() -> None:
 def test_amounts_are_shown_with_the_marks_of_the_language() -> None:
     assert amounts.format_amount(amount("-1234.5 EUR"), words_for("de")) == "-1.234,50 EUR"
     assert amounts.format_amount(amount("1000.000 one"), words_for("en")) == "1,000"
+    for minutes, told in {"20": "20 min", "-80": "-1 h 20 min", "600": "10 h"}.items():
+        assert amounts.format_amount(amount(f"{minutes} min"), words_for("en")) == told
 
 
 @given(
     st.integers(1, 99_999) | st.integers(1, amounts.VALUE_MAX * amounts.SCALE),
-    st.sampled_from([*amounts.UNITS, "EUR", "CUP"]),
+    st.sampled_from([*UNITS, "EUR", "CUP"]),
     st.sampled_from(list(LANGUAGES)),
 )
 def test_fields_messages_and_tables_keep_an_amount(count: int, unit: str, language: str) -> None:
@@ -116,6 +152,6 @@ def test_fields_messages_and_tables_keep_an_amount(count: int, unit: str, langua
 def test_whatever_is_accepted_fits_into_a_message(text: str) -> None:
     found = parse_amount(text, "de")
     if isinstance(found, Ambiguous):
-        assert len(found.readings) == 2
+        assert amounts.question_of(found, "de")
     elif isinstance(found, Amount):
         assert amounts.read_amount(amounts.encode_amount(found)) == found

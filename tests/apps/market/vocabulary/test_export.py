@@ -4,13 +4,17 @@ import csv
 import io
 import json
 import os
+import subprocess
+import sys
 from base64 import b64encode
+from contextlib import suppress
 from datetime import date
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 import pytest
+from commanding import run_command
 from rdflib import RDF, Graph, Literal, Namespace, URIRef
 
 from lichen.apps.market.accounts.content import (
@@ -64,7 +68,7 @@ async def trade(house: Any, other: Any) -> None:
     await mine(encode_answer(account, "h", paid, True))
     less = await mine(encode_entry(account, "h", *pair, Decimal(1), corrects=paid))
     theirs(encode_answer(account, "h", less, True))
-    theirs(encode_entry(account, "h", *pair, Decimal(7)))
+    theirs(encode_entry(account, "h", *pair, Decimal(7), note="a\u202eb\x9b"))
     await house.receive(other)
 
 
@@ -140,6 +144,21 @@ def test_tables_and_calendar_are_downloaded_with_a_session_only(visit: Any, writ
             assert (await house.get(f"/market/export/{file}")).is_client_error
 
     visit(scene)
+
+
+def test_a_terminal_gets_no_direction_characters(visit: Any, writer: Any, tmp_path: Path) -> None:
+    visit(lambda house: trade(house, writer(1)))
+    assert "a\u202eb" in run_command(tmp_path / "house", "market", "export", "entries").stdout
+    screen, terminal = os.openpty()
+    command = [sys.executable, "-m", "lichen", "market", "export", "entries"]
+    with subprocess.Popen([*command, "--home", str(tmp_path / "house")], stdout=terminal):
+        os.close(terminal)
+        shown = b""
+        with os.fdopen(screen, "rb", buffering=0) as lines, suppress(OSError):  # it has ended
+            while piece := lines.read(4096):
+                shown += piece
+    assert rb"a\u202eb" in shown
+    assert "\u202e" not in shown.decode()
 
 
 def test_text_stays_text_and_numbers_stay_numbers() -> None:

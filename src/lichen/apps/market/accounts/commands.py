@@ -1,12 +1,14 @@
 """``market account``: accounts in a terminal."""
 
+from collections.abc import Iterator
 from decimal import Decimal
 
 import click
 import msgspec
 
-from lichen.apps.market.accounts.rules import Account, Entry, Statement
-from lichen.apps.market.amounts import format_amount
+from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
+from lichen.apps.market.accounts.telling import ADVICE, tell_gap
+from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.cli.command import OPENS_DATA, command, limit_option, section
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
@@ -42,7 +44,7 @@ async def list_command(session: Session) -> None:
         found = list_member(await client.call("market.accounts.list"))
         own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
         accounts = msgspec.convert(found, list[Account])
-        await names.learn(feed for each in accounts for feed in each.people)
+        await names.learn(feed for each in accounts for feed in each.balances)
         await tell_missing(session.out, client)
     if not found:
         session.out.words(_("No accounts yet. Propose one: lichen market account new"))
@@ -60,6 +62,9 @@ async def list_command(session: Session) -> None:
             for each in accounts
         ]
         session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
+        for account, plain in zip(accounts, found, strict=True):
+            for gap in msgspec.convert(list_member(plain, "gaps"), list[Gap]):
+                session.out.warning(f"{short_id(account.id)}  {_gap(gap, names)}")
 
 
 @command("show", examples=("lichen market account show %Kwa6Ey",), exits=FINDS)
@@ -99,6 +104,8 @@ async def show_command(
         header = ("ID", _("When"), _("Payer"), _("Payee"), _("Amount"), _("State"))
         rows = [_row(statement, entry, names) for entry in entries]
         out.table((*header, _("Your balance"), _("What for")), rows)
+    for line in _warnings(statement, names):
+        out.warning(line)
     if statement.older:
         out.words(f"{_('Older entries')}: --after {statement.older}")
 
@@ -201,8 +208,25 @@ async def _write(session: Session, act: str, given: dict[str, str | None]) -> No
             asked["person"] = await resolve(client, person, FEED)
         written = await client.call(f"market.accounts.{act}", asked)
     session.out.value(written, text_member(written, "id"))
-    if "amount" in given:
+    if text_member(written, "state") == "confirmed":
+        session.out.words(_("The other person had written the same correction. It is confirmed."))
+    elif "amount" in given:
         session.out.words(_("An entry counts once the other person confirms it."))
+
+
+def _warnings(statement: Statement, names: Names) -> Iterator[str]:
+    yield from (_gap(gap, names) for gap in statement.gaps)
+    for key, advice in statement.advice.items():
+        other = _("The other entry: {id}").format(id=short_id(advice.other))
+        yield f"{short_id(key)}  {WORDS.tell(ADVICE[advice.kind])} {other}"
+        if advice.amount is not None:
+            right = typed(in_hours(statement.account.amount(advice.amount)), WORDS.language)
+            command_line = f'lichen market account correct {key[:12]} "{right}"'
+            yield "  " + _("If so, correct it: {command}").format(command=command_line)
+
+
+def _gap(gap: Gap, names: Names) -> str:
+    return WORDS.tell(tell_gap(gap, names.name(gap.person), names.name(gap.other or gap.person)))
 
 
 def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:

@@ -39,9 +39,10 @@ def parse_line(content: Content, name: str) -> str:
     return text[:LINE_CHARACTERS_MAX] if isinstance(text, str) else ""
 
 
-def encode_account(unit: str, limit: Decimal, name: str = "") -> Content:
-    """Return the content that proposes an account to its readers."""
-    return _without_empty(type=ACCOUNT, unit=unit, limit=encode_value(limit), name=name)
+def encode_account(unit: str, limit: Decimal, name: str = "", typed: str = "") -> Content:
+    """Return the content that proposes an account. ``typed``: the unit of a number typed alone."""
+    value = encode_value(limit)
+    return _without_empty(type=ACCOUNT, unit=unit, limit=value, name=name, typedUnit=typed)
 
 
 def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
@@ -53,7 +54,7 @@ def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
 def encode_entry(
     account: MsgId, unit: str, payer: FeedId, payee: FeedId, amount: Decimal, **more: str | None
 ) -> Content:
-    """Return the content that claims a payment. ``more``: ``note``, ``corrects``, ``deal``."""
+    """Return the content that claims a payment. ``more``: note, deal, corrects and total."""
     value = encode_value(amount)
     return _without_empty(
         type=ENTRY, account=account, unit=unit, payer=payer, payee=payee, amount=value, **more

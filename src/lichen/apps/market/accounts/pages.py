@@ -5,8 +5,9 @@ from collections.abc import Iterable
 from functools import partial
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import content, reading, rules, writing
+from lichen.apps.market.accounts import content, gaps, reading, rules, telling, writing
 from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -32,10 +33,10 @@ def path_of_message(_peer: Peer, opened: Opened) -> str | None:
 
 async def show_list(visit: Visit) -> Answer:
     """Show the owner's accounts."""
-    accounts, waiting = listed = await _listed(visit.peer)
+    accounts, waiting, warned = listed = await _listed(visit.peer)
     people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {"accounts": accounts, "waiting": waiting, "version": _version(visit, listed)}
-    return await _shown(visit, "list", people, None, **data)
+    data = {"accounts": accounts, "waiting": waiting, "warned": warned}
+    return await _shown(visit, "list", people, None, version=_version(visit, listed), **data)
 
 
 async def show_new(visit: Visit, fault: ApiError | None = None) -> Answer:
@@ -52,7 +53,7 @@ async def show_new(visit: Visit, fault: ApiError | None = None) -> Answer:
     members = [feed for each in groups for feed in each.members[: NAMED_MAX + 1]]
     unit = visit.query.get("unit")
     data = {"chosen": chosen, "found": found, "groups": groups, "group_names": names}
-    limit = f"10 {unit}" if amounts.is_unit(unit) else ""
+    limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
     return await _shown(visit, "new", [*chosen, *found, *members], fault, limit=limit, **data)
 
 
@@ -78,7 +79,7 @@ async def show_statement(visit: Visit, fault: ApiError | None = None) -> Answer:
     limit = account.limits.get(visit.peer.id)
     if limit is None:
         limit = min((each for each in account.limits.values() if each is not None), default=None)
-    typed = "" if limit is None else amounts.typed(account.amount(limit), visit.words.language)
+    typed = "" if limit is None else _typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
     return await _shown(visit, "statement", [account.author, *account.balances], fault, **data)
@@ -88,14 +89,14 @@ async def change_account(visit: Visit) -> Answer:
     """Publish an entry, a limit, or that the owner leaves."""
     peer, form, act = visit.peer, visit.form, visit.form.get("act")
     account = await reading.open_account(peer, _key(visit.path["account"]))
-    read = partial(writing.read_typed, language=visit.words.language, unit=account.unit)
+    read = partial(writing.read_value, language=visit.words.language, account=account)
     try:
         if act in {"pay", "charge"}:
-            other, amount = FeedId(form.get("person", "")), read(form.get("amount", "")).value
+            other, amount = FeedId(form.get("person", "")), read(form.get("amount", ""))
             payer, payee = (peer.id, other) if act == "pay" else (other, peer.id)
             await writing.record(peer, account.id, payer, payee, amount, form.get("note", ""))
         else:
-            limit = None if act == "leave" else read(form.get("limit", "")).value
+            limit = None if act == "leave" else read(form.get("limit", ""))
             await writing.set_limit(peer, account.id, limit)
     except ApiError as fault:
         return await show_statement(visit, fault)
@@ -106,10 +107,12 @@ async def show_entry(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show a payment with its corrections, and the form to dispute or correct it."""
     entry = await reading.open_entry(visit.peer, _key(visit.path["entry"]))
     account = await reading.open_account(visit.peer, entry.account)
-    history = await asyncio.to_thread(reading.history_of, visit.peer, account, entry)
+    history = await asyncio.to_thread(reading.history_of, visit.peer, entry)
+    judged = [entry, history[0], *history[-reading.PAGE_ENTRIES :]]
+    advice = await asyncio.to_thread(reading.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
     data = {"account": account, "entry": entry, "history": history, "total": total}
-    return await _shown(visit, "entry", account.balances, fault, **data)
+    return await _shown(visit, "entry", account.balances, fault, advice=advice, **data)
 
 
 async def answer_entry(visit: Visit) -> Answer:
@@ -120,9 +123,9 @@ async def answer_entry(visit: Visit) -> Answer:
         raise ApiError("usage", N_("This form could not be read."))
     try:
         if act == "correct":
-            typed = visit.form.get("amount", "")
-            amount = writing.read_typed(typed, visit.words.language, entry.unit)
-            await writing.correct(peer, entry.id, amount.value, note)
+            account = await reading.open_account(peer, entry.account)
+            amount = writing.read_value(visit.form.get("amount", ""), visit.words.language, account)
+            await writing.correct(peer, entry.id, amount, note)
         else:
             await writing.answer(peer, entry.id, act == "confirm", note)
     except ApiError as fault:
@@ -143,19 +146,27 @@ async def watch_books(visit: Visit) -> JsonValue:
     return {"version": _version(visit, shown)}
 
 
-async def _listed(peer: Peer) -> tuple[list[rules.Account], dict[MsgId, int]]:
-    await reading.folded(peer)
-    accounts = await asyncio.to_thread(reading.accounts_of, peer)
-    return accounts, await asyncio.to_thread(
-        lambda: {each.id: reading.waiting_in(peer, each) for each in accounts}
-    )
+async def _listed(peer: Peer) -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
+    """Return the accounts, how much waits in each, and which have a warning."""
+
+    def read() -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
+        accounts = reading.accounts_of(peer)
+        waiting = {each.id: reading.waiting_in(peer, each) for each in accounts}
+        return accounts, waiting, [each.id for each in accounts if gaps.gaps_of(peer, each)]
+
+    await gaps.folded(peer)
+    return await asyncio.to_thread(read)
 
 
 async def _statement(visit: Visit, segment: str) -> rules.Statement:
     peer, older = visit.peer, visit.query.get("after")
     account = await reading.open_account(peer, _key(segment))
     after = await reading.open_entry(peer, _key(older)) if older else None
-    return await asyncio.to_thread(reading.statement_of, peer, account, after)
+    return await gaps.open_statement(peer, account, after)
+
+
+def _typed(visit: Visit, amount: amounts.Amount) -> str:
+    return amounts.typed(amounts.in_hours(amount), visit.words.language)
 
 
 def _is_indexing(visit: Visit) -> bool:
@@ -176,6 +187,8 @@ async def _shown(
         "line_max": content.LINE_CHARACTERS_MAX,
         "named_max": NAMED_MAX,
         "is_indexing": _is_indexing(visit),
+        "telling": telling,
+        "as_typed": partial(_typed, visit),
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
     }

@@ -1,23 +1,39 @@
 """Accounts and statements from the tables. What is not ``async`` blocks: call it in a thread."""
 
 import asyncio
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from decimal import Decimal
+from math import inf
 from typing import Any
 
-from lichen.apps.market.accounts.rules import STATES, ZERO, Account, Entry, Statement, agreed_limit
+from lichen.apps.market.accounts import rivals
+from lichen.apps.market.accounts.rivals import TWIN_MS_MAX, Signed
+from lichen.apps.market.accounts.rules import (
+    STATES,
+    ZERO,
+    Account,
+    Advice,
+    Entry,
+    Statement,
+    agreed_limit,
+    corrected_amount,
+)
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.circle import circle_of
+from lichen.people.circle import as_list, circle_of
 from lichen.words import N_
 
 PAGE_ENTRIES = 30
 """Entries on a page of a statement, and in a list of those that wait."""
 PROPOSALS_MAX = 5
 """Unanswered accounts that are listed of one person, who could otherwise fill the list."""
+NEAR_ENTRIES_MAX = 200
+"""Entries before and after a payment among which a double is sought: a busy week."""
+EQUAL_ENTRIES_MAX = 7
+"""Equal ones among these that are examined, the nearest: a week of daily payments."""
 
 _ENTRIES = """
 SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state, corrects, deal,
@@ -25,6 +41,27 @@ SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state,
         WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0), '')
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
 CROSS JOIN market_accounts a ON a.book = e.book ORDER BY at_ms DESC, e.key DESC
+"""
+_SIGNED = """
+SELECT sequence, total,
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.author AND confirms = 0),
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 1),
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0)
+FROM json_each(?) j CROSS JOIN market_entries e ON e.key = j.value ORDER BY j.key
+"""
+_EQUAL = """
+SELECT n.rowid FROM market_entries e CROSS JOIN market_entries n
+WHERE e.key = ?1 AND n.rowid IN (
+    SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+        AND at_ms BETWEEN e.at_ms - ?2 AND e.at_ms ORDER BY at_ms DESC LIMIT ?3)
+    UNION ALL SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+        AND at_ms BETWEEN e.at_ms AND e.at_ms + ?2 ORDER BY at_ms LIMIT ?3))
+AND (n.author, n.payer, n.payee, n.amount) = (e.asked, e.payer, e.payee, e.amount)
+AND n.corrects IS NULL AND (n.deal IS NULL OR e.deal IS NULL)
+ORDER BY abs(n.at_ms - e.at_ms), n.key LIMIT ?4
 """
 _PAGE = """
 SELECT rowid FROM market_entries WHERE book = ? AND (at_ms, key) < (?, ?)
@@ -103,7 +140,8 @@ def statement_of(
     sql = "SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2 LIMIT ?"
     waiting = _asked(peer, account) + _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
     older = entries[-1].id if len(found) > count else None
-    return Statement(account, entries, balances, waiting, older)
+    advice = advice_for(peer, [*entries, *waiting])
+    return Statement(account, entries, balances, waiting, older, advice)
 
 
 def all_entries(peer: Peer, account: Account) -> Iterator[Entry]:
@@ -120,18 +158,61 @@ def entries_of_deal(peer: Peer, deal: MsgId, people: Collection[FeedId]) -> list
     return [each for each in found if {each.payer, each.payee} == set(people)]
 
 
-def history_of(peer: Peer, account: Account, entry: Entry) -> list[Entry]:
+def history_of(peer: Peer, entry: Entry) -> list[Entry]:
     """Return the first entry of a payment and its corrections, given any of them.
 
     A correction of anything but a first entry of the same two people stands alone.
     """
     first = entry.corrects or entry.id
-    sql = """SELECT rowid FROM market_entries WHERE key = ?1 AND book = ?2 AND corrects IS NULL
-        UNION ALL SELECT rowid FROM market_entries WHERE corrects = ?1 AND book = ?2"""
-    found = _entries(peer, sql, first, account.book)
+    sql = """SELECT rowid FROM market_entries WHERE key = ?1 AND corrects IS NULL
+        UNION ALL SELECT rowid FROM market_entries WHERE corrects = ?1"""
+    found = [each for each in _entries(peer, sql, first) if each.account == entry.account]
     found = [each for each in found if {each.payer, each.payee} == {entry.payer, entry.payee}]
     found.sort(key=lambda each: (each.id != first, each.at_ms))
     return found if found and found[0].id == first else [entry]
+
+
+def series_of(peer: Peer, entry: Entry) -> list[Entry]:
+    """Return the corrections of the same payment, or the payments for the same deal, with it."""
+    if entry.corrects:
+        return history_of(peer, entry)[1:] or [entry]
+    found = entries_of_deal(peer, entry.deal, (entry.payer, entry.payee)) if entry.deal else [entry]
+    return [each for each in found if each.payer == entry.payer and not each.corrects]
+
+
+def signed(peer: Peer, entries: Collection[Entry]) -> list[Signed]:
+    """Return entries with their places in the feeds, in the order of their ids."""
+    by_key = {each.id: each for each in entries}
+    rows = _read(peer, _SIGNED, as_list(by_key))
+    return [
+        Signed(by_key[key], place, total and _number(total), *(each or inf for each in answers))
+        for key, (place, total, *answers) in zip(sorted(by_key), rows, strict=True)
+    ]
+
+
+def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
+    """Return what speaks against those of some entries that the owner pays or is paid by."""
+    found: dict[MsgId, Advice] = {}
+    own = (each for each in entries if each.change_for(peer.id) and each.state != "withdrawn")
+    left = {each.id: each for each in own if each.corrects or each.deal or _equal(peer, each)}
+    while left:  # a series is read once, however many of its entries are asked for
+        key, entry = next(iter(left.items()))
+        series = signed(peer, series_of(peer, entry))
+        first = history_of(peer, entry)[0] if entry.corrects else None
+        for one in (each for each in series if left.pop(each.entry.id, None)):
+            if first:
+                advice = rivals.on_correction(one, first, series)
+            else:
+                advice = _on_payment(peer, one, series)
+            found |= {one.entry.id: advice} if advice else {}
+        left.pop(key, None)
+    return found
+
+
+def amount_now(peer: Peer, entry: Entry) -> Decimal:
+    """Return what the payment of an entry comes to with its confirmed corrections."""
+    first, *later = history_of(peer, entry)
+    return corrected_amount(first, later)
 
 
 def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
@@ -143,15 +224,32 @@ def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
 
 def waiting_in(peer: Peer, account: Account) -> int:
     """Count what waits for the owner: a proposal, claims of others, own disputed ones."""
-    if not account.has(peer.id):
+    if peer.id not in account.traders:
         return int(peer.id in account.people and peer.id not in account.limits)
+    asked = _asked(peer, account)
+    advice = advice_for(peer, (each for each in asked if each.corrects or each.deal))
+    beaten = sum(each.kind == rivals.RIVAL for each in advice.values())
     sql = "SELECT sum(state) FROM market_entries WHERE book = ? AND author = ? AND state < 2"
-    return len(_asked(peer, account)) + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
+    return len(asked) - beaten + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
 
 
 def waiting_count(peer: Peer) -> int:
     """Count what waits for the owner in all accounts."""
     return sum(waiting_in(peer, account) for account in accounts_of(peer))
+
+
+def _equal(peer: Peer, entry: Entry) -> list[Entry]:
+    """Return equal payments that the other person entered at about the same time."""
+    return _entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
+
+
+def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
+    equal = signed(peer, _equal(peer, one.entry))
+    if len(series) == 1 and not equal:
+        return None
+    counted = (each.entry for each in (*series, *equal) if each.is_confirmed)
+    now = {each.id: amount_now(peer, each) for each in counted}
+    return rivals.on_price(one, series, now) or rivals.on_payment(one, equal, now)
 
 
 def _asked(peer: Peer, account: Account) -> list[Entry]:
@@ -170,10 +268,10 @@ def _proposed(peer: Peer) -> Iterator[str]:
 
 
 def _account(peer: Peer, key: str) -> Account | None:
-    sql = "SELECT book, author, name, unit, readers FROM market_accounts WHERE key = ?"
+    sql = "SELECT book, author, name, unit, readers, typed_unit FROM market_accounts WHERE key = ?"
     if not (rows := _read(peer, sql, key)):
         return None
-    book, author, name, unit, readers = rows[0]
+    book, author, name, unit, readers, typed = rows[0]
     group, people = None, readers.split()
     if readers.startswith("%"):
         group, info = readers, peer.groups.get(readers)
@@ -188,7 +286,7 @@ def _account(peer: Peer, key: str) -> Account | None:
     balances |= {feed: _number(total) for feed, total in _read(peer, sql, book)}
     limit = agreed_limit(limits.values())
     return Account(
-        MsgId(key), book, author, name, unit, group, tuple(people), limits, limit, balances
+        MsgId(key), book, author, name, unit, group, tuple(people), limits, limit, balances, typed
     )
 
 

@@ -35,10 +35,26 @@ class Account(Struct, frozen=True, rename="camel"):
     """How far a balance may go below zero; None until two take part."""
     balances: dict[FeedId, Decimal]
     """From confirmed entries. Their sum is zero."""
+    typed_unit: str = ""
+    """The unit of a number that is typed alone: hours, in minutes that were proposed as hours."""
 
     def has(self, feed: FeedId) -> bool:
         """Tell whether somebody takes part."""
         return self.limits.get(feed) is not None
+
+    def is_settling(self, feed: FeedId) -> bool:
+        """Tell whether somebody takes no part, but has a balance."""
+        return not self.has(feed) and bool(self.balances.get(feed))
+
+    @property
+    def traders(self) -> list[FeedId]:
+        """Return who can pay or be paid."""
+        return [feed for feed in self.balances if self.has(feed) or self.is_settling(feed)]
+
+    @property
+    def everybody(self) -> list[FeedId]:
+        """Return who may take part, and former members who have a balance."""
+        return [feed for feed in self.balances if feed in self.people or self.is_settling(feed)]
 
     def amount(self, value: Decimal) -> Amount:
         """Return a number with the unit of the account."""
@@ -74,6 +90,29 @@ class Entry(Struct, frozen=True, rename="camel"):
         return self.state in {"claimed", "disputed"}
 
 
+class Advice(Struct, frozen=True):
+    """What speaks against an entry; ``rivals.py`` has the kinds."""
+
+    kind: str
+    other: MsgId
+    """The entry that is the cause."""
+    amount: Decimal | None = None
+    """What a suspected double that is confirmed should be corrected to."""
+
+    @property
+    def forbids(self) -> bool:
+        """Tell whether the entry must not be confirmed."""
+        return self.kind != "double"
+
+
+class Gap(Struct, frozen=True):
+    """Why members may see different balances, or miss each other; ``gaps.py`` has the kinds."""
+
+    kind: str
+    person: FeedId
+    other: FeedId | None = None
+
+
 class Statement(Struct, frozen=True):
     """A page of an account, newest first."""
 
@@ -85,6 +124,8 @@ class Statement(Struct, frozen=True):
     """Entries of any page that wait for the owner's answer, and the owner's open claims."""
     older: MsgId | None
     """The entry after which the next page begins."""
+    advice: dict[MsgId, Advice] = {}
+    gaps: list[Gap] = []
 
 
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
@@ -96,6 +137,11 @@ def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
 def is_within_limit(balance: Decimal, reserved: Decimal, amount: Decimal, limit: Decimal) -> bool:
     """Tell whether a payer can pay an amount besides what the signer's open claims reserve."""
     return balance - reserved - amount >= -limit
+
+
+def settles(balance: Decimal, change: Decimal) -> bool:
+    """Tell whether a change brings a balance nearer to zero, and not beyond."""
+    return balance * change < 0 and abs(change) <= abs(balance)
 
 
 def corrected_amount(first: Entry, corrections: Collection[Entry]) -> Decimal:

@@ -3,8 +3,11 @@
 import asyncio
 from decimal import Decimal
 
+import msgspec
+
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import reading, writing
+from lichen.apps.market.accounts import gaps, reading, writing
+from lichen.apps.market.accounts.rules import Account
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
@@ -17,9 +20,13 @@ PAGE_MAX = 200
 
 
 async def list_accounts(call: Call) -> JsonValue:
-    """Return the owner's accounts."""
-    await reading.folded(call.peer)
-    return to_json(await asyncio.to_thread(reading.accounts_of, call.peer))
+    """Return the owner's accounts, each with its ``gaps``."""
+    peer, listed = call.peer, []
+    await gaps.folded(peer)
+    for account in await asyncio.to_thread(reading.accounts_of, peer):
+        found = await asyncio.to_thread(gaps.gaps_of, peer, account)
+        listed.append({**msgspec.to_builtins(account), "gaps": found})
+    return to_json(listed)
 
 
 async def statement(call: Call) -> JsonValue:
@@ -28,7 +35,7 @@ async def statement(call: Call) -> JsonValue:
     account = await reading.open_account(peer, _text(call, "id"))
     after = await reading.open_entry(peer, key) if (key := _text(call, "after")) else None
     count = max(1, min(limit, PAGE_MAX)) if isinstance(limit, int) else reading.PAGE_ENTRIES
-    return to_json(await asyncio.to_thread(reading.statement_of, peer, account, after, count))
+    return to_json(await gaps.open_statement(peer, account, after, count))
 
 
 async def propose(call: Call) -> JsonValue:
@@ -37,14 +44,15 @@ async def propose(call: Call) -> JsonValue:
     people = [each for each in given if is_feed_id(each)] if isinstance(given, list) else []
     if people != given:
         raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
-    group, name, limit = _text(call, "group"), _text(call, "name"), _amount(call, "limit", None)
+    group, name = _text(call, "group"), _text(call, "name")
+    limit = writing.read_typed(*_typed(call, "limit"), None)
     return {"id": await writing.propose(call.peer, people, group, limit, name)}
 
 
 async def agree(call: Call) -> JsonValue:
     """Take part in an account, or change the limit that the owner agrees to: ``{id, limit}``."""
     account = await reading.open_account(call.peer, _text(call, "id"))
-    limit = _amount(call, "limit", account.unit).value
+    limit = _value(call, "limit", account)
     return {"id": await writing.set_limit(call.peer, account.id, limit)}
 
 
@@ -81,27 +89,30 @@ async def dispute(call: Call) -> JsonValue:
 async def correct(call: Call) -> JsonValue:
     """Claim the right amount of a confirmed entry: ``{id, amount, note}``."""
     entry = await reading.open_entry(call.peer, _text(call, "id"))
-    amount = _amount(call, "amount", entry.unit).value
-    return {"id": await writing.correct(call.peer, entry.id, amount, _text(call, "note"))}
+    amount = _value(call, "amount", await reading.open_account(call.peer, entry.account))
+    key = await writing.correct(call.peer, entry.id, amount, _text(call, "note"))
+    return {"id": key, "state": (await reading.open_entry(call.peer, key)).state}
 
 
 async def _payment(call: Call) -> tuple[MsgId, FeedId, Decimal]:
     account = await reading.open_account(call.peer, _text(call, "id"))
     named = FeedId(_text(call, "person"))
-    others = [named] if named else [feed for feed in account.people if feed != call.peer.id]
+    others = [named] if named else [feed for feed in account.everybody if feed != call.peer.id]
     if len(others) != 1:
         raise ApiError("usage", N_("In a common account, name the other person."))
-    return account.id, others[0], _amount(call, "amount", account.unit).value
+    return account.id, others[0], _value(call, "amount", account)
 
 
-def _amount(call: Call, name: str, unit: str | None) -> amounts.Amount:
-    """Read ``{value, unit}`` of a program, or what a person typed in a ``language``."""
+def _value(call: Call, name: str, account: Account) -> Decimal:
+    return writing.read_value(*_typed(call, name), account)
+
+
+def _typed(call: Call, name: str) -> tuple[str, str]:
+    """Return a text and its language, of ``{value, unit}`` or of what a person typed."""
     language = given if (given := _text(call, "language")) in LANGUAGES else "en"
     exact = amounts.read_amount(call.options().get(name), is_signed=True)
-    text = amounts.typed(exact, language) if exact else _text(call, name)
-    return writing.read_typed(
-        f"{text} x" if exact and exact.unit == "one" else text, language, unit
-    )
+    text = amounts.typed(exact, language, is_price=True) if exact else _text(call, name)
+    return f"{text} x" if exact and exact.unit == "one" else text, language
 
 
 def _text(call: Call, name: str) -> str:

@@ -3,7 +3,8 @@
 A message lands in the *book* that follows from the account it names, its unit and its readers. One
 with the wrong unit or from an outsider lands in a book that no account has, so no fold has to wait
 for the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
-when it becomes confirmed, which can happen once.
+when it becomes confirmed, which can happen once. Sequences tell what an author knew when signing;
+they and ``total`` decide what is advised, never a balance.
 """
 
 from collections.abc import Sequence
@@ -12,6 +13,7 @@ from hashlib import blake2b
 from itertools import chain
 
 import apsw
+import orjson
 
 from lichen.apps.market.accounts.content import (
     ACCOUNT,
@@ -46,7 +48,7 @@ _ADD_TO_TOTALS = f"""
 _SCHEMA = f"""
 CREATE TABLE market_accounts(
     book TEXT PRIMARY KEY, key TEXT NOT NULL UNIQUE, author TEXT NOT NULL, name TEXT NOT NULL,
-    unit TEXT NOT NULL, readers TEXT NOT NULL) STRICT, WITHOUT ROWID;
+    unit TEXT NOT NULL, readers TEXT NOT NULL, typed_unit TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE INDEX market_accounts_by_author ON market_accounts(author);
 CREATE TABLE market_limits(
     book TEXT NOT NULL, member TEXT NOT NULL, sequence INTEGER NOT NULL, most INTEGER,
@@ -55,7 +57,7 @@ CREATE INDEX market_limits_by_member ON market_limits(member);
 CREATE TABLE market_entries(
     key TEXT NOT NULL UNIQUE, book TEXT NOT NULL, author TEXT NOT NULL, payer TEXT NOT NULL,
     payee TEXT NOT NULL, amount INTEGER NOT NULL, note TEXT NOT NULL, at_ms INTEGER NOT NULL,
-    corrects TEXT, deal TEXT, state INTEGER NOT NULL,
+    corrects TEXT, deal TEXT, sequence INTEGER NOT NULL, total INTEGER, state INTEGER NOT NULL,
     asked TEXT AS (iif(author = payer, payee, payer))) STRICT;
 CREATE INDEX market_entries_by_time ON market_entries(book, at_ms, key);
 CREATE INDEX market_entries_asked ON market_entries(book, asked) WHERE state = 0;
@@ -64,7 +66,12 @@ CREATE INDEX market_entries_corrects ON market_entries(corrects, book) WHERE cor
 CREATE INDEX market_entries_deal ON market_entries(deal) WHERE deal NOT NULL;
 CREATE TABLE market_answers(
     entry TEXT NOT NULL, book TEXT NOT NULL, author TEXT NOT NULL, confirms INTEGER NOT NULL,
-    note TEXT NOT NULL, PRIMARY KEY (entry, book, author, confirms)) STRICT, WITHOUT ROWID;
+    note TEXT NOT NULL, sequence INTEGER NOT NULL,
+    PRIMARY KEY (entry, book, author, confirms)) STRICT, WITHOUT ROWID;
+CREATE TABLE market_missing(
+    entry TEXT NOT NULL, book TEXT NOT NULL, author TEXT NOT NULL,
+    PRIMARY KEY (entry, book, author)) STRICT, WITHOUT ROWID;
+CREATE INDEX market_missing_by_book ON market_missing(book, author);
 CREATE TABLE market_totals(
     book TEXT NOT NULL, member TEXT NOT NULL, period INTEGER NOT NULL, total INTEGER NOT NULL,
     PRIMARY KEY (book, member, period)) STRICT, WITHOUT ROWID;
@@ -84,14 +91,20 @@ WHEN EXISTS (SELECT 1 FROM market_entries WHERE key = new.entry) BEGIN
     WHERE key = new.entry AND book = new.book AND new.author IN (payer, payee);
 END;
 """  # noqa: S608 (fixed texts)
-_ADD_ACCOUNT = "INSERT INTO market_accounts VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
+_ADD_ACCOUNT = "INSERT INTO market_accounts VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING"
 _SET_LIMIT = """
 INSERT INTO market_limits VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, most = excluded.most WHERE excluded.sequence > sequence
 """
 _ADD_ANSWERS = """
-INSERT INTO market_answers VALUES {} ON CONFLICT DO UPDATE SET note = max(note, excluded.note)
+INSERT INTO market_answers VALUES {} ON CONFLICT DO UPDATE
+SET note = max(note, excluded.note), sequence = min(sequence, excluded.sequence)
 """
+_ADD_MISSING = """
+INSERT OR IGNORE INTO market_missing SELECT column1, column2, column3 FROM (VALUES {})
+WHERE NOT EXISTS (SELECT 1 FROM market_entries WHERE key = column1)
+"""
+_DROP_MISSING = "DELETE FROM market_missing WHERE entry IN (SELECT value FROM json_each(?))"
 _ADD_ENTRIES = """
 INSERT OR IGNORE INTO market_entries SELECT *, (
     SELECT ifnull(max(iif(author = column3, iif(confirms, 0, 2), iif(confirms, 3, 1))), 0)
@@ -113,7 +126,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 1
+    version = 2
     types = TYPES | {"about"}
     schema = _SCHEMA
 
@@ -144,10 +157,19 @@ class AccountsView:
                     db.execute(_SET_LIMIT, (book, row.feed, row.sequence, most))
                 if most is not None and row.type == ACCOUNT:
                     name = parse_line(content, "name")
-                    db.execute(_ADD_ACCOUNT, (book, row.key, row.feed, name, unit, readers))
-        # In this order most entries are written once, with their last state.
-        _insert(db, _ADD_ANSWERS, [*filter(None, answers)])
-        _insert(db, _ADD_ENTRIES, [*filter(None, entries)])
+                    typed = "h" if (unit, content.get("typedUnit")) == ("min", "h") else unit
+                    db.execute(_ADD_ACCOUNT, (book, row.key, row.feed, name, unit, readers, typed))
+        _add(db, [*filter(None, entries)], [*filter(None, answers)])
+
+
+def _add(db: apsw.Connection, entries: list[_Values], answers: list[_Values]) -> None:
+    """Add entries and answers, and keep which confirmed entries are not here."""
+    # In this order most entries are written once, with their last state.
+    _insert(db, _ADD_ANSWERS, answers)
+    _insert(db, _ADD_ENTRIES, entries)
+    keys = {entry[0] for entry in entries}
+    db.execute(_DROP_MISSING, (orjson.dumps([*keys]).decode(),))
+    _insert(db, _ADD_MISSING, [each[:3] for each in answers if each[3] and each[0] not in keys])
 
 
 def _insert(db: apsw.Connection, sql: str, rows: list[_Values]) -> None:
@@ -194,15 +216,16 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
         return None
     if not ((corrects is None or is_msg_id(corrects)) and (deal is None or is_msg_id(deal))):
         return None
-    note = parse_line(content, "note")
-    return row.key, book, row.feed, payer, payee, amount, note, _time_of(row), corrects, deal
+    note, total = parse_line(content, "note"), parse_thousandths(content, "total")
+    said = (payer, payee, amount, note, _time_of(row), corrects, deal)
+    return row.key, book, row.feed, *said, row.sequence, total
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
     entry, confirms = content.get("entry"), content.get("confirms")
     if not (is_msg_id(entry) and isinstance(confirms, bool)):
         return None
-    return entry, book, row.feed, confirms, parse_line(content, "note")
+    return entry, book, row.feed, confirms, parse_line(content, "note"), row.sequence
 
 
 def _name_group(db: apsw.Connection, row: FoldRow, content: Content) -> None:

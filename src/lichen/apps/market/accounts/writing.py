@@ -1,13 +1,16 @@
 """What the owner signs in accounts. Each function raises ApiError, and then publishes nothing."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from decimal import Decimal
+from math import inf
 
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import content, reading, rules
+from lichen.apps.market.accounts.rivals import DONE
 from lichen.apps.market.accounts.rules import ZERO, Account, Entry
+from lichen.apps.market.accounts.telling import ADVICE, PAID
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
@@ -21,9 +24,21 @@ INDEXING_S_MAX = 10
 """How long a step waits for complete books: a person is waiting, too."""
 
 
-def read_typed(text: str, language: str, unit: str | None) -> amounts.Amount:
-    """Return the one amount that a text means; two readings are shown back."""
-    found = amounts.parse_amount(text, language, unit, may_be_zero=True)
+def read_typed(text: str, language: str, unit: str | None, bare: str = "") -> amounts.Amount:
+    """Return the one amount that a text means; without a unit, as a price or a limit."""
+    if unit is None:
+        return sure_of(amounts.parse_price(text, language, may_be_zero=True), language)
+    found = amounts.parse_amount(text, language, unit, may_be_zero=True, bare=bare)
+    return sure_of(found, language)
+
+
+def read_value(text: str, language: str, account: Account) -> Decimal:
+    """Return what a text means in the unit of an account."""
+    return read_typed(text, language, account.unit, account.typed_unit).value
+
+
+def sure_of(found: amounts.Reading, language: str) -> amounts.Amount:
+    """Return an amount that was read; several readings are shown back."""
     if isinstance(found, amounts.Ambiguous):
         raise ApiError("usage", amounts.question_of(found, language))
     if isinstance(found, amounts.Unreadable):
@@ -34,7 +49,7 @@ def read_typed(text: str, language: str, unit: str | None) -> amounts.Amount:
 async def propose(
     peer: Peer, people: Collection[FeedId], group: str | None, limit: amounts.Amount, name: str = ""
 ) -> MsgId:
-    """Propose an account in the unit of its limit, to people or to a private group."""
+    """Propose an account in the unit of its limit, or in minutes for hours."""
     others = sorted(set(people) - {peer.id})
     if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
         most = RECIPIENTS_MAX - 1
@@ -45,8 +60,11 @@ async def propose(
         raise ApiError("not-found", N_("You are not in this group."))
     if limit.unit == "one":
         raise ApiError("usage", N_("Write the limit with its unit: 10 h, 100 credit or 50 EUR."))
-    said = content.encode_account(limit.unit, limit.value, _line(name))
-    return await _publish(peer, said, others, group)
+    typed = "h" if limit.unit == "h" else ""
+    limit = sure_of(amounts.convert(limit, "min"), "en") if typed else limit
+    said = content.encode_account(limit.unit, limit.value, _line(name), typed)
+    sent = peer.groups.publish(said, group) if group else peer.private.publish(said, others)
+    return (await sent).key
 
 
 async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
@@ -60,8 +78,7 @@ async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
             if account.balances[peer.id] or any(each.author == peer.id for each in waiting):
                 reason = N_("You can leave when your balance is zero and you have no open entry.")
                 raise ApiError("refused", reason)
-        said = content.encode_limit(key, account.unit, limit)
-        return await _publish(peer, said, account.people, account.group)
+        return await _publish(peer, account, content.encode_limit(key, account.unit, limit))
 
 
 async def record(
@@ -76,23 +93,39 @@ async def record(
     """Claim that the owner pays somebody, or that somebody pays the owner."""
     async with _whole_books(peer):
         account = await reading.open_account(peer, key)
-        return await _claim(peer, account, payer, payee, amount, note=_line(note), deal=deal)
+        earlier = []
+        if deal:
+            found = await asyncio.to_thread(reading.entries_of_deal, peer, deal, (payer, payee))
+            earlier = [each for each in found if each.payer == payer and not each.corrects]
+            standing = await asyncio.to_thread(_standing, peer, earlier)
+            if any(each.state != "disputed" or each.author == peer.id for each in standing):
+                raise ApiError("refused", PAID)
+        more = {"note": _line(note), "deal": deal}
+        return await _claim(peer, account, (payer, payee), amount, earlier, more)
 
 
 async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> MsgId:
-    """Claim the difference that brings a confirmed payment to the right amount."""
+    """Claim the difference that brings a confirmed payment to the right amount; return the entry.
+
+    If the other person has claimed just that, their entry is confirmed instead.
+    """
     async with _whole_books(peer):
         entry, account = await _own_entry(peer, key)
-        first, *later = await asyncio.to_thread(reading.history_of, peer, account, entry)
+        first, *later = await asyncio.to_thread(reading.history_of, peer, entry)
         if first.state != "confirmed" or first.corrects:
             raise ApiError("refused", N_("This entry cannot be corrected. Write a new one."))
-        _refuse_second_correction(peer, later)
-        more = amount - rules.corrected_amount(first, later)
-        if not more:
+        change, note = amount - rules.corrected_amount(first, later), _line(note) or first.note
+        for each in await asyncio.to_thread(_standing, peer, [e for e in later if e.is_open]):
+            if each.author == peer.id:
+                raise ApiError("refused", N_("Withdraw your own correction of this entry first."))
+            if each.change_for(first.payee) == change:
+                await _confirm(peer, account, each, "")
+                return each.id
+        if not change:
             raise ApiError("usage", N_("Nothing to change; nothing was published."))
-        payer, payee = (first.payer, first.payee) if more > 0 else (first.payee, first.payer)
-        note = _line(note) or first.note
-        return await _claim(peer, account, payer, payee, abs(more), note=note, corrects=first.id)
+        people = (first.payer, first.payee) if change > 0 else (first.payee, first.payer)
+        more = {"note": note, "corrects": first.id, "total": amounts.encode_value(amount)}
+        return await _claim(peer, account, people, abs(change), later, more)
 
 
 async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgId:
@@ -102,14 +135,8 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
         if not entry.is_open:
             raise ApiError("refused", N_("This entry is already confirmed or withdrawn."))
         if confirms:
-            if entry.author == peer.id:
-                raise ApiError("refused", N_("Only the other person can confirm your entry."))
-            history = await asyncio.to_thread(reading.history_of, peer, account, entry)
-            _refuse_second_correction(peer, history[1:])
-            await asyncio.to_thread(_refuse_second_payment, peer, entry)
-            await _check(peer, account, entry.payer, entry.payee, entry.amount)
-        said = content.encode_answer(account.id, account.unit, key, confirms, _line(note))
-        return await _publish(peer, said, account.people, account.group)
+            return await _confirm(peer, account, entry, _line(note))
+        return await _reject(peer, entry, _line(note))
 
 
 @asynccontextmanager
@@ -140,44 +167,83 @@ def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
         raise ApiError("refused", N_("The entry must be between you and one other person."))
 
 
-def _refuse_second_correction(peer: Peer, corrections: Collection[Entry]) -> None:
-    """Both may notice a mistake while apart; it must not be corrected twice."""
-    if any(each.is_open and each.author == peer.id for each in corrections):
-        raise ApiError("refused", N_("Withdraw your own correction of this entry first."))
+def _standing(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
+    """Return the entries that are confirmed, or can still be."""
+    advice = reading.advice_for(peer, (each for each in entries if each.is_open))
+    barred = {key for key, each in advice.items() if each.forbids}
+    return [each for each in entries if each.state != "withdrawn" and each.id not in barred]
 
 
-def _refuse_second_payment(peer: Peer, entry: Entry) -> None:
-    """Both may enter the price of a deal while apart; it must not be paid twice."""
-    people = (entry.payer, entry.payee)
-    for each in reading.entries_of_deal(peer, entry.deal, people) if entry.deal else ():
-        is_signed = each.state == "confirmed" or (each.is_open and each.author == peer.id)
-        if is_signed and each.payer == entry.payer:
-            raise ApiError(
-                "refused",
-                N_("A payment for this deal is already in an account."),
-                N_("Withdraw or dispute one of the two entries."),
-            )
+async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> MsgId:
+    """Confirm an entry, and withdraw the owner's rivals of it."""
+    if entry.author == peer.id:
+        raise ApiError("refused", N_("Only the other person can confirm your entry."))
+    advice = (await asyncio.to_thread(reading.advice_for, peer, [entry])).get(entry.id)
+    if advice and advice.forbids:
+        other = N_("The other entry: {id}", id=advice.other)
+        is_paid = entry.deal and advice.kind == DONE
+        raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
+    series = await asyncio.to_thread(reading.series_of, peer, entry)
+    own = [each for each in series if each.is_open and each.author == peer.id]
+    # Leaving a group does not take back what one has signed there.
+    bound = [peer.id, entry.author] if entry.author in account.people else [peer.id]
+    _check_people(account, {feed: entry.change_for(feed) for feed in bound})
+    await _check_limit(peer, account, entry.payer, entry.amount, own)
+    said = content.encode_answer(account.id, account.unit, entry.id, True, note)
+    key = await _publish(peer, account, said)
+    for each in own:
+        await _reject(peer, each)
+    return key
+
+
+async def _reject(peer: Peer, entry: Entry, note: str = "") -> MsgId:
+    said = content.encode_answer(entry.account, entry.unit, entry.id, False, note)
+    return await _publish(peer, await reading.open_account(peer, entry.account), said)
 
 
 async def _claim(
-    peer: Peer, account: Account, payer: FeedId, payee: FeedId, amount: Decimal, **more: str | None
+    peer: Peer,
+    account: Account,
+    people: tuple[FeedId, FeedId],
+    amount: Decimal,
+    earlier: Sequence[Entry],
+    more: Mapping[str, str | None],
 ) -> MsgId:
+    """Claim an entry in place of the unconfirmed ones among some earlier entries."""
+    payer, payee = people
     _refuse_others(peer, payer, payee)
     said = content.encode_entry(account.id, account.unit, payer, payee, amount, **more)
     if not content.parse_thousandths(said, "amount"):
         raise ApiError("usage", N_("An amount must be more than zero."))
-    await _check(peer, account, payer, payee, amount)
-    return await _publish(peer, said, account.people, account.group)
+    own = [each for each in earlier if each.is_open and each.author == peer.id]
+    _check_people(account, {payer: -amount, payee: amount})
+    await _check_limit(peer, account, payer, amount, own)
+    # Also what the other has withdrawn is answered: only that shows the new entry to be no rival.
+    theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
+    answers = await asyncio.to_thread(reading.signed, peer, theirs)
+    for each in (*own, *(each.entry for each in answers if each.disputed == inf)):
+        await _reject(peer, each)
+    return await _publish(peer, account, said)
 
 
-async def _check(
-    peer: Peer, account: Account, payer: FeedId, payee: FeedId, amount: Decimal
+def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
+    """Refuse a change of the balance of somebody who takes no part, unless it settles it."""
+    for feed, change in changes.items():
+        if feed not in account.traders:
+            raise ApiError("refused", N_("Both people must agree to the account first."))
+        if account.is_settling(feed) and not rules.settles(account.balances[feed], change):
+            reason = N_("The balance of somebody who has left can only be brought nearer to zero.")
+            raise ApiError("refused", reason)
+
+
+async def _check_limit(
+    peer: Peer, account: Account, payer: FeedId, amount: Decimal, withdrawn: Collection[Entry]
 ) -> None:
-    if account.limit is None or not (account.has(payer) and account.has(payee)):
-        raise ApiError("refused", N_("Both people must agree to the account first."))
+    """Refuse a payment beyond the limit, given that some own claims are being withdrawn."""
+    limit = min((each for each in account.limits.values() if each is not None), default=ZERO)
     reserved = await asyncio.to_thread(reading.reserved_for, peer, account, payer)
-    balance = account.balances.get(payer, ZERO)
-    if not rules.is_within_limit(balance, reserved, amount, account.limit):
+    reserved -= sum(e.amount for e in withdrawn if (e.account, e.payer) == (account.id, payer))
+    if not rules.is_within_limit(account.balances.get(payer, ZERO), reserved, amount, limit):
         raise ApiError(
             "refused",
             N_("The payer would owe more than the agreed limit."),
@@ -192,8 +258,9 @@ def _line(text: str) -> str:
     return clean_line(text, most)
 
 
-async def _publish(
-    peer: Peer, said: content.Content, people: Collection[FeedId], group: str | None
-) -> MsgId:
-    sent = peer.groups.publish(said, group) if group else peer.private.publish(said, people)
-    return (await sent).key
+async def _publish(peer: Peer, account: Account, said: content.Content) -> MsgId:
+    if account.group is None:
+        return (await peer.private.publish(said, account.people)).key
+    if peer.id in account.people:
+        return (await peer.groups.publish(said, account.group)).key
+    return (await peer.groups.publish_after_leaving(said, account.group)).key

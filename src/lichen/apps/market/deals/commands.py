@@ -1,9 +1,13 @@
 """``market accept``, ``deal``, ``pay``, ``mine`` and ``history``."""
 
+from decimal import Decimal
+
 import click
 
-from lichen.apps.market.amounts import format_amount, read_amount
+from lichen.apps.market.accounts.telling import ADVICE
+from lichen.apps.market.amounts import Amount, format_amount, read_amount
 from lichen.apps.market.deals import telling
+from lichen.apps.market.deals.content import parse_due
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
@@ -62,6 +66,7 @@ async def accept_command(
     examples=(
         "lichen market deal %p3Rt0c",
         'lichen market deal %p3Rt0c agree --note "Saturday at ten"',
+        "lichen market deal %p3Rt0c extend --due 2031-05-31",
     ),
     exits=PUBLISHES,
 )
@@ -72,18 +77,24 @@ async def accept_command(
     type=click.Choice([act for act in telling.SAYINGS if act != "accept"], case_sensitive=False),
     required=False,
 )
+@click.option("--due", metavar="DATE", help=_("With extend: the new day of the return."))
 @_note_option
-async def deal_command(session: Session, deal: str, act: str | None, text: str | None) -> None:
+async def deal_command(
+    session: Session, deal: str, act: str | None, due: str | None, text: str | None
+) -> None:
     """Show a deal and your possible steps, or take a step.
 
-    The steps are agree, handover, receipt, thanks and cancel; return and returned for a loan; seen
-    for a witness; release to remove the mark of a cancelled promise.
+    The steps are agree, handover, receipt, thanks and cancel; extend, return and returned for a
+    loan; seen for a witness; release to remove the mark of a cancelled promise; restock to show
+    how much is left.
     """
     if text and not act:
         raise usage_error(_("A note needs a step."))
+    if due and not act:
+        raise usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
         key, names = await resolve(client, deal, MESSAGE), Names(client)
-        step: JsonValue = {"id": key, "act": act, "text": text}
+        step: JsonValue = {"id": key, "act": act, "text": text, "due": due}
         if act and member(await client.call("market.step", step), "already"):
             session.out.words(_("Nothing to change; nothing was published."))
         case = await client.call("market.deal", {"id": key})
@@ -91,18 +102,22 @@ async def deal_command(session: Session, deal: str, act: str | None, text: str |
     session.out.value(case, "\n".join(_deal_lines(case, names)))
     for each in map(str, list_member(case, "acts")):
         saying = WORDS.tell(telling.SAYINGS[each])
-        session.out.words(f"lichen market deal {key[:12]} {each:8}  # {saying}")
+        more = " --due DATE" if each == "extend" else ""
+        session.out.words(f"lichen market deal {key[:12]} {each + more:8}  # {saying}")
 
 
 @command("pay", examples=("lichen market pay %p3Rt0c",), exits=PUBLISHES)
 @click.argument("deal", metavar="ID")
 @click.option("--account", metavar="ID", help=_("Which account, if you share several."))
-async def pay_command(session: Session, deal: str, account: str | None) -> None:
+@click.option(
+    "--round", "may_round", is_flag=True, help=_("Round a price that the account cannot hold.")
+)
+async def pay_command(session: Session, deal: str, account: str | None, may_round: bool) -> None:
     """Enter the price of a deal in an account, or confirm that entry."""
     async with session.client() as client:
         key = await resolve(client, deal, MESSAGE)
         book = await resolve(client, account, MESSAGE) if account else None
-        entry = await client.call("market.pay", {"id": key, "account": book})
+        entry = await client.call("market.pay", {"id": key, "account": book, "round": may_round})
     session.out.value(entry, _payment(entry))
 
 
@@ -119,7 +134,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     for case in cases:
         terms, key = member(case, "deal", "terms"), text_member(case, "deal", "id")
         section = WORDS.tell(telling.SECTIONS[text_member(case, "section")])
-        facts = (section, _between(terms, names), text_member(terms, "due"), _standing(case))
+        facts = (section, _between(terms, names), _due(case), _standing(case))
         head = f"{short_id(key)}  {clean_line(text_member(terms, 'title'))}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
     if not cases:
@@ -160,7 +175,7 @@ def _deal_lines(case: JsonValue, names: Names) -> list[str]:
         _("Quantity"): asked[1],
         _("Price"): asked[2],
         _("Originally"): "" if asked == offered else " · ".join(filter(None, offered)),
-        _("Due back") if is_loan else _("Due"): text_member(terms, "due"),
+        _("Due back") if is_loan else _("Due"): _due(case),
         _("Witnesses"): ", ".join(map(names.name, _people(case)[2:])),
     }
     lines = [asked[0], _between(terms, names), _standing(case)]
@@ -169,8 +184,9 @@ def _deal_lines(case: JsonValue, names: Names) -> list[str]:
     if member(case, "deal", "isPublic"):
         lines.append(_("Everybody can read this deal."))
     for step in list_member(case, "deal", "steps"):
-        who = names.name(text_member(step, "author"))
-        saying = WORDS.tell(telling.SAYINGS[text_member(step, "act")])
+        author, day = text_member(step, "author"), parse_due(member(step, "due"))
+        who, is_giver = names.name(author), author == text_member(terms, "giver")
+        saying = telling.tell_step(text_member(step, "act"), day, is_giver, WORDS)
         lines.append(f"{_when(step)}  {who}: {saying}. {text_member(step, 'text')}".rstrip())
     return lines
 
@@ -196,10 +212,26 @@ def _standing(case: JsonValue) -> str:
     return " · ".join(WORDS.tell(part) for part in parts if part)
 
 
+def _due(case: JsonValue) -> str:
+    return text_member(case, "deal", "due") or text_member(case, "deal", "terms", "due")
+
+
 def _payment(entry: JsonValue) -> str:
-    paid: JsonValue = {"paid": {"value": member(entry, "amount"), "unit": member(entry, "unit")}}
     state = telling.PAYMENTS.get(text_member(entry, "state"), telling.STATES["cancelled"])
-    return f"{WORDS.tell(state)}: {_amount(paid, 'paid')}"
+    parts = [f"{WORDS.tell(state)}: {_paid(entry, 'amount')}"]
+    if member(entry, "corrected") not in (None, member(entry, "amount")):
+        corrected = _("With confirmed corrections: %(amount)s")
+        parts.append(corrected % {"amount": _paid(entry, "corrected")})
+    if kind := text_member(entry, "advice", "kind"):
+        account = text_member(entry, "account")[:12]
+        parts.append(f"{WORDS.tell(ADVICE[kind])} (lichen market account show {account})")
+    return " · ".join(parts)
+
+
+def _paid(entry: JsonValue, name: str) -> str:
+    return format_amount(
+        Amount(Decimal(text_member(entry, name)), text_member(entry, "unit")), WORDS
+    )
 
 
 def _amount(value: JsonValue, name: str) -> str:

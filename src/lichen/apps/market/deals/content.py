@@ -15,7 +15,10 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.text.lines import clean_line
 
-ACTS = ("accept", "agree", "handover", "receipt", "return", "returned", "cancel", "seen", "thanks")
+ACTS = (
+    "accept", "agree", "handover", "receipt", "extend", "return", "returned", "cancel", "seen",
+    "thanks",
+)  # fmt: skip
 """In the order in which the steps of a deal are listed."""
 TYPES = {f"market/{act}": act for act in ACTS}
 MODES = ("give", "lend", "help")
@@ -68,9 +71,12 @@ def encode_accept(terms: Terms, text: str = "") -> dict[str, JsonValue]:
     return {name: value for name, value in content.items() if value}
 
 
-def encode_step(act: str, deal: MsgId, text: str = "") -> dict[str, JsonValue]:
-    """Return the content of any later step."""
-    return {"type": f"market/{act}", "deal": deal, **({"text": text} if text else {})}
+def encode_step(
+    act: str, deal: MsgId, text: str = "", due: date | None = None
+) -> dict[str, JsonValue]:
+    """Return the content of any later step; only an extension has a day."""
+    more = {"text": text, "due": due.isoformat() if due else ""}
+    return {"type": f"market/{act}", "deal": deal, **{k: each for k, each in more.items() if each}}
 
 
 def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | None:

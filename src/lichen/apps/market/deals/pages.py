@@ -8,6 +8,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.accounts.telling import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, typed
 from lichen.apps.market.deals import content, reading, telling, things, writing
 from lichen.apps.market.deals.part import deal_path
@@ -37,8 +38,11 @@ async def show_request(visit: Visit) -> Answer:
     if earlier := await asyncio.to_thread(writing.open_request, visit.peer, offer):
         return Moved(deal_path(earlier.id))
     writing.check_open(visit.peer, offer, visit.now)
-    amounts = {"quantity": offer.quantity, "price": offer.price}
-    form = {name: typed(each, visit.words.language) for name, each in amounts.items() if each}
+    form = {
+        name: typed(each, visit.words.language, is_price=name == "price")
+        for name, each in zip(("quantity", "price"), offer.rest, strict=True)
+        if each
+    }
     return await _request_form(visit, offer, form)
 
 
@@ -65,6 +69,7 @@ async def show_deal(visit: Visit, fault: ApiError | None = None) -> Answer:
     data = await _deal_data(visit)
     reading.mark_read(visit.peer, data["case"].deal)
     data |= {"version": digest_of(data), "fault": fault, "text": visit.form.get("text", "")}
+    data["due"] = visit.form.get("due", "")
     return await _shown(visit, "deal", data, data["case"].deal.terms.people)
 
 
@@ -74,9 +79,10 @@ async def take_step(visit: Visit) -> Answer:
     act, text = form.get("act", ""), form.get("text", "")
     try:
         if "account" in form:
-            await writing.pay(peer, deal.id, form["account"])
+            # Where the price is rounded, the button says so.
+            await writing.pay(peer, deal.id, form["account"], may_round=True)
         else:
-            await writing.take_step(peer, deal.id, act, text, visit.now)
+            await writing.take_step(peer, deal.id, act, text, visit.now, form.get("due", ""))
     except ApiError as fault:
         return await show_deal(visit, fault)
     return Moved(deal_path(deal.id))
@@ -151,9 +157,13 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
     circle = await asyncio.to_thread(circle_of, peer, peer.id)
     return {
         "case": replace(case, is_new=False),
-        "payments": [(entry, Amount(entry.amount, entry.unit)) for entry in payments],
+        "payments": payments,
+        "is_payable": not writing.standing_of(payments),
         "claim": writing.claim_of(case.deal, payments, peer.id),
-        "accounts": [(account.id, account.name) for account, _price in possible],
+        "accounts": [
+            (account.id, account.name, None if writing.is_exact(case.deal, price) else price)
+            for account, price in possible
+        ],
         "hidden": [feed for feed in case.deal.terms.people if feed in circle.hidden],
     }
 
@@ -175,6 +185,8 @@ async def _shown(
     shared = {
         "faces": await visit.peer.faces(people),
         "telling": telling,
+        "advice": ADVICE,
+        "amount_in": Amount,
         "amount": partial(format_amount, words=visit.words),
         "text_max": content.TEXT_CHARACTERS_MAX,
     }

@@ -7,9 +7,10 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.apps.market.deals import things
-from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.content import Terms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
 from lichen.apps.market.offers.content import Offer
@@ -28,10 +29,12 @@ OTHERS_MAX = 500
 REMINDER_DAYS = 1
 """So long before it is due, a deal counts as waiting: there is still time to arrange a meeting."""
 LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
+PUBLIC_ACTS = frozenset({"release", "restock"})
+"""They are no steps of a deal, and only correct what its offer says in public."""
 
 _TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
 _STEPS = """
-SELECT s.key, act, author, sequence, at_ms, text FROM json_each(?) p
+SELECT s.key, act, author, sequence, at_ms, text, due FROM json_each(?) p
 CROSS JOIN market_deal_steps s ON author = p.value AND deal = ?
 """
 _JOINED = "SELECT DISTINCT deal FROM market_deal_steps WHERE author = ?"
@@ -56,13 +59,13 @@ class Case(msgspec.Struct, frozen=True, rename="camel"):
     section: str
     """One of ``LISTS``."""
     acts: list[str]
-    """The owner's possible steps, and ``release`` if the offer is still marked as promised."""
+    """The owner's possible steps, and ``PUBLIC_ACTS`` if what the offer says is outdated."""
     warning: str
     is_turn: bool
     urgency: str
     """``soon``, ``overdue`` or empty."""
     is_new: bool
-    """The other party has agreed or cancelled since the owner last opened it."""
+    """The other party has agreed, cancelled or extended since the owner last opened it."""
 
     @property
     def is_waiting(self) -> bool:
@@ -117,13 +120,21 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         if deal.owner == peer.id and deal.terms.offer in offers and deal.step("agree"):
             agreed.setdefault(deal.terms.offer, []).append(deal)
     stale = {key for key, some in agreed.items() if things.stale_marks(offers[key], some)}
+    miscounted = {
+        some[0].id
+        for key, some in agreed.items()
+        if offers[key].state == "open"
+        and offers[key].left != things.left_to_tell(offers[key], some)
+    }
     today, cases = day_of(now), []
     for deal in deals:
         offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
         warning = things.warning_of(deal, offer) if offer else ""
         if deal.terms.offer in stale and deal.state == "cancelled" and deal.step("agree"):
             acts.append("release")
-        has_turn = is_turn(deal, peer.id) or "release" in acts
+        elif deal.id in miscounted and deal.terms.offer not in stale:
+            acts.append("restock")
+        has_turn = is_turn(deal, peer.id) or not PUBLIC_ACTS.isdisjoint(acts)
         section, urgency = _section(deal, peer.id), _urgency(deal, today)
         is_new = bool(_unread_answer(peer, deal))
         cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency, is_new))
@@ -173,13 +184,15 @@ def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
 
 
 def _unread_answer(peer: Peer, deal: Deal) -> int:
-    """Return the ``received_no`` of the other party's yes or no; 0 if none is unread."""
-    step = deal.step({"agreed": "agree", "cancelled": "cancel"}.get(deal.state, ""))
+    """Return the ``received_no`` of the other party's yes, no or new day; 0 if none is unread."""
     own = {each.act for each in deal.steps if each.author == peer.id}
-    if step is None or step.act in own or own.isdisjoint({"accept", "agree"}):
+    if own.isdisjoint({"accept", "agree"}):
         return 0
-    stored, read = peer.log.get(step.key), peer.read_to(peer.private.mark_of(deal.id.encode()))
-    return stored.received_no if stored and stored.received_no > read else 0
+    acts = {{"agreed": "agree", "cancelled": "cancel"}.get(deal.state)} - own
+    acts |= set() if deal.is_over else {"extend"}
+    news = (peer.log.get(s.key) for s in deal.steps if s.act in acts and s.author != peer.id)
+    number = max((stored.received_no for stored in news if stored), default=0)
+    return number if number and number > peer.read_to(peer.private.mark_of(deal.id.encode())) else 0
 
 
 def _section(deal: Deal, own: FeedId) -> str:
@@ -193,9 +206,9 @@ def _section(deal: Deal, own: FeedId) -> str:
 
 
 def _urgency(deal: Deal, today: date) -> str:
-    if deal.terms.due is None or deal.state not in {"agreed", "claimed", "lent"}:
+    if deal.due is None or deal.state not in {"agreed", "claimed", "lent"}:
         return ""
-    days = (deal.terms.due - today).days
+    days = (deal.due - today).days
     return "overdue" if days < 0 else "soon" if days <= REMINDER_DAYS else ""
 
 
@@ -210,7 +223,8 @@ def _deal(peer: Peer, key: MsgId, is_public: bool) -> Deal | None:
     if not rows:
         return None
     terms = msgspec.json.decode(rows[0][0], type=Terms)
-    steps = [Step(*row) for row in _read(peer, is_public, _STEPS, as_list(terms.people), key)]
+    rows = _read(peer, is_public, _STEPS, as_list(terms.people), key)
+    steps = [replace(Step(*row), due=parse_due(row[-1])) for row in rows]
     accept = next((step for step in steps if step.key == key), None)
     return settle(accept, terms, steps, is_public=is_public) if accept else None
 

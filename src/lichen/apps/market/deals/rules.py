@@ -1,11 +1,13 @@
 """The state of a deal, and who can do what next.
 
 The state depends only on which steps exist, not on their order or on a clock. A thing changes hands
-when both have said so. Witnesses and due dates change no state.
+when both have said so; a loan ends when the lender says so. Witnesses and due dates change no
+state.
 """
 
 import hashlib
 from collections.abc import Iterable
+from datetime import date
 
 from msgspec import Struct
 
@@ -14,10 +16,10 @@ from lichen.feed.message import FeedId, MsgId
 
 _NEXT = {
     "asked": ("agree", "cancel"),
-    "agreed": ("handover", "receipt", "seen", "cancel"),
-    "claimed": ("handover", "receipt", "seen", "cancel"),
-    "disputed": ("handover", "receipt", "seen", "cancel"),
-    "lent": ("return", "returned", "seen", "thanks"),
+    "agreed": ("handover", "receipt", "seen", "extend", "cancel"),
+    "claimed": ("handover", "receipt", "returned", "seen", "extend", "cancel"),
+    "disputed": ("handover", "receipt", "returned", "seen", "cancel"),
+    "lent": ("return", "returned", "seen", "thanks", "extend"),
     "returning": ("returned", "seen", "thanks"),
     "done": ("seen", "thanks"),
     "cancelled": (),
@@ -39,6 +41,8 @@ class Step(Struct, frozen=True, rename="camel"):
     sequence: int = 0
     at_ms: float = 0
     text: str = ""
+    due: date | None = None
+    """The day to which a lender extends a loan, or for which a borrower asks."""
 
 
 class Deal(Struct, frozen=True, rename="camel"):
@@ -50,6 +54,8 @@ class Deal(Struct, frozen=True, rename="camel"):
     state: str
     steps: tuple[Step, ...]
     is_public: bool = False
+    due: date | None = None
+    """The day of the terms, or the later one to which the lender has extended the loan."""
 
     def step(self, act: str) -> Step | None:
         """Return a step of this kind, if there is one."""
@@ -69,6 +75,12 @@ class Deal(Struct, frozen=True, rename="camel"):
         return self.state in {"done", "cancelled"}
 
     @property
+    def wish(self) -> date | None:
+        """Return the later day for which the borrower asks."""
+        days = (step.due for step in self.steps if step.author == self.terms.taker)
+        return next((day for day in days if day and self.due and day > self.due), None)
+
+    @property
     def promise(self) -> str:
         """Return the text of its public mark."""
         return promise_of(self.id, self.terms)
@@ -80,19 +92,24 @@ def promise_of(key: MsgId, terms: Terms) -> str:
 
 
 def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool = False) -> Deal:
-    """Return a deal. Of each kind of step, the first of each person who may take it counts."""
+    """Return a deal. Of each kind of step, the first of each person who may take it counts.
+
+    Of extensions the last counts.
+    """
     owner = terms.taker if accept.author == terms.giver else terms.giver
     first: dict[tuple[int, FeedId], Step] = {}
-    for step in sorted(steps, key=lambda each: each.sequence):
+    for step in sorted(steps, key=lambda each: each.sequence * (-1 if each.act == "extend" else 1)):
         if step.author in _who_may(step.act, terms, owner):
             first.setdefault((ACTS.index(step.act), step.author), step)
     counted = (accept, *(first[place] for place in sorted(first)))
-    return Deal(accept.key, terms, owner, _state(terms, counted), counted, is_public)
+    days = [terms.due, *(step.due for step in counted if step.author == terms.giver)]
+    due = max(filter(None, days), default=None)
+    return Deal(accept.key, terms, owner, _state(terms, counted), counted, is_public, due)
 
 
 def acts_of(deal: Deal, feed: FeedId) -> list[str]:
     """Return the steps that somebody can take now."""
-    taken = {step.act for step in deal.steps if step.author == feed}
+    taken = {step.act for step in deal.steps if step.author == feed} - {"extend"}
     possible = (act for act in _NEXT[deal.state] if act not in taken)
     return [act for act in possible if feed in _who_may(act, deal.terms, deal.owner)]
 
@@ -108,6 +125,7 @@ def _who_may(act: str, terms: Terms, owner: FeedId) -> tuple[FeedId, ...]:
         "agree": (owner,),
         "handover": (terms.giver,),
         "receipt": (terms.taker,),
+        "extend": (terms.giver, terms.taker) if is_loan and terms.due else (),
         "return": (terms.taker,) if is_loan else (),
         "returned": (terms.giver,) if is_loan else (),
         "cancel": (terms.giver, terms.taker),
@@ -120,8 +138,10 @@ def _state(terms: Terms, steps: tuple[Step, ...]) -> str:
     acts = {step.act for step in steps}
     if "agree" not in acts:
         return "cancelled" if "cancel" in acts else "asked"
+    if "returned" in acts and not acts.isdisjoint({"handover", "receipt"}):
+        return "done"
     if {"handover", "receipt"} <= acts:
-        if terms.mode != "lend" or "returned" in acts:
+        if terms.mode != "lend":
             return "done"
         return "returning" if "return" in acts else "lent"
     claiming = {step.author for step in steps if step.act in {"handover", "receipt"}}

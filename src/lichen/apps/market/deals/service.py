@@ -29,19 +29,20 @@ async def accept(call: Call) -> JsonValue:
 
 
 async def step(call: Call) -> JsonValue:
-    """Take a step: ``{id, act, text}``."""
-    key, act, text = (call.options().get(name) or "" for name in ("id", "act", "text"))
-    if not isinstance(text, str):
-        raise ApiError("usage", N_("{name} must be a text.", name="text"))
-    is_new = await finish(writing.take_step(call.peer, key, str(act), text, time.time()))
+    """Take a step: ``{id, act, text, due}``."""
+    key, act, text, due = (call.options().get(name) or "" for name in ("id", "act", "text", "due"))
+    if not (isinstance(text, str) and isinstance(due, str)):
+        name = "due" if isinstance(text, str) else "text"
+        raise ApiError("usage", N_("{name} must be a text.", name=name))
+    is_new = await finish(writing.take_step(call.peer, key, str(act), text, time.time(), due))
     deal = await reading.open_deal(call.peer, key)
     return {"id": deal.id, "state": deal.state, "already": not is_new}
 
 
 async def pay(call: Call) -> JsonValue:
-    """Enter or confirm the payment for a deal, and return its entry: ``{id, account}``."""
-    options = call.options()
-    entry = await finish(writing.pay(call.peer, options.get("id"), options.get("account")))
+    """Enter or confirm the payment for a deal, and return its entry: ``{id, account, round}``."""
+    key, account, may_round = map(call.options().get, ("id", "account", "round"))
+    entry = await finish(writing.pay(call.peer, key, account, may_round=may_round is True))
     return to_json(await accounts.open_entry(call.peer, entry))
 
 

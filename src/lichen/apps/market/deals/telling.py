@@ -27,12 +27,14 @@ SAYINGS = {
     "agree": N_("I agree"),
     "handover": N_("I have given it"),
     "receipt": N_("I have received it"),
+    "extend": N_("Extend the loan"),
     "return": N_("I have given it back"),
     "returned": N_("I have it back"),
     "cancel": N_("I cancel this deal"),
     "seen": N_("I saw the handover"),
     "thanks": N_("Thank you"),
     "release": N_("Remove the mark “promised”"),
+    "restock": N_("Show publicly how much is left"),
 }
 """What a step says: the text of its button, and its line in the list of steps."""
 WARNINGS = {
@@ -54,6 +56,15 @@ MOVES = {
     "help": N_("Helped"),
     "returned": N_("Given back"),
 }
+
+
+def tell_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
+    """Return what a step says."""
+    if day is None:
+        return words.tell(SAYINGS[act])
+    if is_giver:
+        return words.tell(N_("You can keep it until {day}", day=tell_day(day, words)))
+    return words.tell(N_("I ask to keep it until {day}", day=tell_day(day, words)))
 
 
 def tell_day(day: date, words: Words) -> str:

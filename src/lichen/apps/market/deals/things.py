@@ -75,6 +75,14 @@ def left_of(offer: Offer, deals: Sequence[Deal]) -> Decimal:
     return (offer.quantity or ONE).value - taken
 
 
+def left_to_tell(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
+    """Return what the author should say is left; None for all, or if a mark says it is nothing."""
+    left = max(left_of(offer, deals), Decimal(0))
+    if offer.quantity is None or left == offer.quantity.value or not (left or offer.left):
+        return None
+    return Amount(left, offer.quantity.unit)
+
+
 def stale_marks(offer: Offer, deals: Sequence[Deal]) -> list[str]:
     """Return the public marks of these deals that are no longer true."""
     is_free = left_of(offer, deals) > 0
@@ -100,7 +108,7 @@ def warning_of(deal: Deal, offer: Offer) -> str:
 def events_of(deal: Deal) -> list[Event]:
     """Return the confirmed handover and return of a deal, without resources."""
     terms, handover = deal.terms, deal.step("handover")
-    if handover is None or deal.state not in {"lent", "returning", "done"}:
+    if not (handover and deal.step("receipt")) or deal.state not in {"lent", "returning", "done"}:
         return []
     action, quantity = _ACTIONS[terms.mode], terms.quantity or ONE
     events = [Event(handover.key, action, terms.giver, terms.taker, quantity)]

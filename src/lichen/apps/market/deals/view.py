@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import apsw
 import msgspec
 
-from lichen.apps.market.deals.content import TYPES, line_in, parse_terms
+from lichen.apps.market.deals.content import TYPES, line_in, parse_due, parse_terms
 from lichen.feed.refs import is_msg_id
 from lichen.store.views import FoldRow
 from lichen.words import N_
@@ -13,9 +13,10 @@ from lichen.words import N_
 _ADD_DEAL = "INSERT OR IGNORE INTO market_deals VALUES (?, ?, ?)"
 _ADD_PERSON = "INSERT OR IGNORE INTO market_deal_people VALUES (?, ?, ?, ?)"
 _ADD_STEP = """
-INSERT INTO market_deal_steps VALUES (?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+INSERT INTO market_deal_steps VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+    due = excluded.due,
     key = excluded.key, sequence = excluded.sequence, at_ms = excluded.at_ms, text = excluded.text
-WHERE excluded.sequence < sequence
+WHERE iif(act = 'extend', excluded.sequence > sequence, excluded.sequence < sequence)
 """
 
 
@@ -25,9 +26,9 @@ def sql_for(sql: str, is_public: bool) -> str:
 
 
 class DealsView:
-    """Terms by deal, deals by whom they ask, and each author's first step of each kind."""
+    """Terms by deal, deals by whom they ask, and each author's step of each kind that counts."""
 
-    version = 1
+    version = 2
     types = frozenset(TYPES)
     _schema = """
     CREATE TABLE market_deals(
@@ -37,7 +38,7 @@ class DealsView:
         PRIMARY KEY (feed, received_no)) STRICT, WITHOUT ROWID;
     CREATE TABLE market_deal_steps(
         author TEXT NOT NULL, deal TEXT NOT NULL, act TEXT NOT NULL, key TEXT NOT NULL,
-        sequence INTEGER NOT NULL, at_ms REAL NOT NULL, text TEXT NOT NULL,
+        sequence INTEGER NOT NULL, at_ms REAL NOT NULL, text TEXT NOT NULL, due TEXT,
         PRIMARY KEY (author, deal, act)) STRICT, WITHOUT ROWID;
     """
 
@@ -60,9 +61,10 @@ class DealsView:
                 self._add(db, _ADD_DEAL, row.key, terms.offer, msgspec.json.encode(terms))
                 for feed in {*terms.people} - {row.feed}:
                     self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.feed)
-            if is_msg_id(deal):
+            due = parse_due(content.get("due")) if act == "extend" else None
+            if is_msg_id(deal) and (due or act != "extend"):
                 said = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
-                self._add(db, _ADD_STEP, row.feed, deal, act, *said)
+                self._add(db, _ADD_STEP, row.feed, deal, act, *said, str(due) if due else None)
 
-    def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes) -> None:
+    def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes | None) -> None:
         db.execute(sql_for(sql, self._is_public), values)

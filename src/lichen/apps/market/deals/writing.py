@@ -4,14 +4,25 @@ import asyncio
 import secrets
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from datetime import date
+from decimal import Decimal
 
 from msgspec import Struct
+from msgspec.structs import asdict
 
 from lichen.apps.market.accounts import reading as accounts
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
-from lichen.apps.market.accounts.rules import Account, Entry
-from lichen.apps.market.accounts.writing import answer, read_typed, record
-from lichen.apps.market.amounts import Amount, convert
+from lichen.apps.market.accounts.rules import Account, Advice, Entry
+from lichen.apps.market.accounts.telling import PAID
+from lichen.apps.market.accounts.writing import answer, record, sure_of
+from lichen.apps.market.amounts import (
+    Amount,
+    convert,
+    parse_amount,
+    parse_price,
+    phrase_of,
+    rounded,
+)
 from lichen.apps.market.deals import content, reading, things
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.rules import Deal, Step, settle
@@ -21,6 +32,7 @@ from lichen.apps.market.offers.reading import open_offer
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.node.times import parse_day
 from lichen.people.circle import BLOCKS
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -42,6 +54,14 @@ class Request(Struct, frozen=True):
     language: str = "en"
 
 
+class Payment(Entry, frozen=True):
+    """An entry for a deal."""
+
+    corrected: Decimal
+    """Its amount with its confirmed corrections."""
+    advice: Advice | None
+
+
 async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId:
     """Ask the author of an offer or need for a deal, and return its id."""
     async with _all_deals(peer):
@@ -49,9 +69,7 @@ async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId
         check_open(peer, offer, now)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
-        terms = _terms(peer.id, offer, request)
-        if request.due and (terms.due is None or terms.due < reading.day_of(now)):
-            raise ApiError("usage", N_("Write a day that is not in the past, such as 2031-05-17."))
+        terms = _terms(peer.id, offer, request, _day(request.due, now))
         said = content.encode_accept(terms, _note(request.text))
         if content.parse_terms(said, peer.id) is None:
             most = content.WITNESSES_MAX
@@ -76,17 +94,23 @@ def open_request(peer: Peer, offer: Offer) -> Deal | None:
     return next((deal for deal in own if deal.terms.offer == offer.id), None)
 
 
-async def take_step(peer: Peer, key: object, act: str, text: str, now: float) -> bool:
+async def take_step(
+    peer: Peer, key: object, act: str, text: str, now: float, due: str = ""
+) -> bool:
     """Publish a step together with what it changes in public. False: it was taken before."""
     async with _all_deals(peer):
         case = await reading.open_case(peer, key, now)
         deal = case.deal
-        if any((step.act, step.author) == (act, peer.id) for step in deal.steps):
+        day = _day(due, now)
+        if day and act != "extend":
+            raise ApiError("usage", N_("Only the extension of a loan takes a day."))
+        if any((s.act, s.author, s.due) == (act, peer.id, day) for s in deal.steps):
             return False
         if act not in case.acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
-        said = content.encode_step(act, deal.id, _note(text))
-        step = [] if act == "release" else [_addressed(said, deal.terms, deal.is_public)]
+        day = _extension(deal, peer.id, day) if act == "extend" else None
+        said = content.encode_step(act, deal.id, _note(text), day)
+        step = [] if act in reading.PUBLIC_ACTS else [_addressed(said, deal.terms, deal.is_public)]
         marks: list[Content] = []
         if deal.owner == peer.id and case.offer and case.warning != "unfit":
             marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
@@ -97,33 +121,53 @@ async def take_step(peer: Peer, key: object, act: str, text: str, now: float) ->
         return True
 
 
-def payments_of(peer: Peer, deal: Deal) -> list[Entry]:
+def payments_of(peer: Peer, deal: Deal) -> list[Payment]:
     """Return the entries in which the taker pays for a deal, unless withdrawn. Blocks."""
     entries = accounts.entries_of_deal(peer, deal.id, (deal.terms.giver, deal.terms.taker))
-    return [e for e in entries if e.payer == deal.terms.taker and e.state != "withdrawn"]
+    entries = [e for e in entries if e.payer == deal.terms.taker and e.state != "withdrawn"]
+    advice = accounts.advice_for(peer, entries)
+    return [
+        Payment(
+            **asdict(each), corrected=accounts.amount_now(peer, each), advice=advice.get(each.id)
+        )
+        for each in entries
+    ]
 
 
 def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
-    """Return the accounts through which a deal can be paid, with the price in each. Blocks."""
+    """Return the accounts through which a deal can be paid, with the price in each. Blocks.
+
+    The price is rounded where an account cannot hold it.
+    """
     price = deal.terms.price
     if price is None or not deal.is_party(peer.id) or deal.state in {"asked", "cancelled"}:
         return []
     shared = accounts.accounts_with(peer, deal.other(peer.id))
-    prices = ((account, convert(price, account.unit)) for account in shared)
-    return [(account, amount) for account, amount in prices if isinstance(amount, Amount)]
+    return [(each, amount) for each in shared if (amount := rounded(price, each.unit))]
 
 
-def claim_of(deal: Deal, payments: list[Entry], own: FeedId) -> Entry | None:
-    """Return the other party's claim if it is the only payment, and exactly the price."""
-    if len(payments) != 1 or deal.terms.price is None or deal.state in {"asked", "cancelled"}:
+def is_exact(deal: Deal, paid: Amount) -> bool:
+    """Tell whether an amount is the price of a deal, and not only near it."""
+    return deal.terms.price is not None and convert(deal.terms.price, paid.unit) == paid
+
+
+def standing_of(payments: list[Payment]) -> list[Payment]:
+    """Return the payments that are confirmed, or can still be."""
+    return [each for each in payments if not (each.advice and each.advice.forbids)]
+
+
+def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
+    """Return the other party's claim if no other payment stands, and it is the price."""
+    standing, price = standing_of(payments), deal.terms.price
+    if len(standing) != 1 or price is None or deal.state in {"asked", "cancelled"}:
         return None
-    (entry,) = payments
+    (entry,) = standing
     is_asked = entry.state == "claimed" and deal.is_party(own) and entry.author != own
-    is_price = convert(deal.terms.price, entry.unit) == Amount(entry.amount, entry.unit)
+    is_price = rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
     return entry if is_asked and is_price else None
 
 
-async def pay(peer: Peer, key: object, account: object = None) -> MsgId:
+async def pay(peer: Peer, key: object, account: object = None, *, may_round: bool = False) -> MsgId:
     """Enter the price of a deal in an account, or confirm the other party's entry."""
     async with _all_deals(peer):
         deal = await reading.open_deal(peer, key)
@@ -132,21 +176,33 @@ async def pay(peer: Peer, key: object, account: object = None) -> MsgId:
         if claim := claim_of(deal, payments, peer.id):
             await answer(peer, claim.id, True)
             return claim.id
-        if payments:
-            raise ApiError("refused", N_("A payment for this deal is already in an account."))
+        if any(each.state != "disputed" for each in standing_of(payments)):
+            raise ApiError("refused", PAID)
         possible = await asyncio.to_thread(accounts_for, peer, deal)
-        chosen = [each for each in possible if account in (None, each[0].id)]
-        if not chosen:
-            reason = N_("This needs an agreed price, and an account of you both in its unit.")
-            raise ApiError("refused", reason)
-        if len(chosen) > 1:
-            choices = ", ".join(each.id for each, _price in chosen)
-            raise ApiError("usage", N_("Choose one of: {choices}", choices=choices))
-        ((book, price),), terms = chosen, deal.terms
+        book, price = _choose(deal, [each for each in possible if account in (None, each[0].id)])
+        if not (may_round or is_exact(deal, price)):
+            question = N_(
+                "This account cannot hold the price exactly. Round it to {near}?",
+                near=phrase_of(price),
+            )
+            raise ApiError("usage", question, N_("If so, add: --round"))
+        terms = deal.terms
         # Other members of a common account must not learn what a private deal is about.
         is_told = deal.is_public or (not book.group and {*book.people} <= {*terms.people})
         note = clean_line(terms.title, LINE_CHARACTERS_MAX) if is_told else ""
         return await record(peer, book.id, terms.taker, terms.giver, price.value, note, deal.id)
+
+
+def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account, Amount]:
+    """Return the only account, or the only one that holds the price exactly."""
+    chosen = [each for each in possible if is_exact(deal, each[1])] or possible
+    if not chosen:
+        reason = N_("This needs an agreed price, and an account of you both in its unit.")
+        raise ApiError("refused", reason)
+    if len(chosen) > 1:
+        choices = ", ".join(each.id for each, _price in chosen)
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=choices))
+    return chosen[0]
 
 
 @asynccontextmanager
@@ -165,19 +221,41 @@ async def _all_deals(peer: Peer) -> AsyncIterator[None]:
     )
 
 
-def _terms(own: FeedId, offer: Offer, request: Request) -> Terms:
-    quantity, price, language = offer.quantity, offer.price, request.language
+def _day(text: str, now: float) -> date | None:
+    """Read a typed day that lies ahead; None for no text."""
+    if not text.strip():
+        return None
+    today = reading.day_of(now)
+    day = parse_day(text, today)
+    if day < today:
+        raise ApiError("usage", N_("Write a day that is not in the past, such as 2031-05-17."))
+    if day.year not in content.DUE_YEARS:
+        raise ApiError("usage", N_("This day is too far ahead."))
+    return day
+
+
+def _extension(deal: Deal, own: FeedId, day: date | None) -> date:
+    """Return the day to extend a loan to; for a lender who names none, the one asked for."""
+    day = day or (deal.wish if own == deal.terms.giver else None)
+    if day is None or deal.due is None or day <= deal.due:
+        raise ApiError("usage", N_("Name a day after {day}.", day=str(deal.due)))
+    return day
+
+
+def _terms(own: FeedId, offer: Offer, request: Request, due: date | None) -> Terms:
+    left, price, language = offer.left or offer.quantity, offer.price, request.language
+    quantity = left
     if request.quantity.strip():
-        unit = quantity.unit if quantity else None
-        quantity = read_typed(request.quantity, language, unit)
-        if not quantity.value:
-            raise ApiError("usage", N_("An amount must be more than zero."))
-        if offer.quantity and quantity.value > offer.quantity.value:
-            raise ApiError("usage", N_("This is more than the offer or need has left."))
+        found = parse_amount(request.quantity, language, left.unit if left else None)
+        quantity = sure_of(found, language)
+    if left and quantity and not 0 < quantity.value <= left.value:
+        reason = N_("This is more than the offer or need has left.")
+        raise ApiError("usage", reason, N_("Left: {left}", left=phrase_of(left)))
     if request.price is not None:
-        price = _price(request.price, language, offer.price)
-    elif price and offer.quantity and quantity != offer.quantity:
-        raise ApiError("usage", N_("Name the price for this quantity."))
+        price = _price(request.price, language, offer.price, quantity)
+    elif price and offer.quantity and quantity and quantity != offer.quantity:
+        hint = N_("Left: {left}", left=phrase_of(offer.left)) if offer.left else ""
+        raise ApiError("usage", N_("Name the price for this quantity."), hint)
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
     return Terms(
         offer.id,
@@ -188,18 +266,22 @@ def _terms(own: FeedId, offer: Offer, request: Request) -> Terms:
         secrets.token_hex(16),
         quantity,
         price,
-        content.parse_due(request.due.strip()),
+        due,
         tuple(dict.fromkeys(request.witnesses)),
     )
 
 
-def _price(text: str, language: str, offered: Amount | None) -> Amount | None:
-    price = read_typed(text.strip() or "0", language, None)
+def _price(
+    text: str, language: str, offered: Amount | None, quantity: Amount | None
+) -> Amount | None:
+    price = sure_of(
+        parse_price(text.strip() or "0", language, quantity, may_be_zero=True), language
+    )
     if not price.value:
         return None
     if price.unit != "one":
         return price
-    if offered is None:
+    if offered is None or offered.unit == "min":  # minutes are shown as hours, too
         raise ApiError("usage", N_("Write the price with its unit, such as 20 EUR or 2 h."))
     return Amount(price.value, offered.unit)
 
@@ -221,7 +303,8 @@ def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
     deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
     stale = things.stale_marks(offer, others if act == "agree" else deals)
     marks = [encode_promise(offer.id, mark, is_released=True) for mark in stale]
-    left = things.left_of(offer, deals)
+    left, state = things.left_of(offer, deals), offer.state
+    is_gone = left <= 0 and all(each.state != "agreed" for each in deals)
     if act == "agree":
         if offer.state == "closed":
             raise ApiError("refused", _OVER)
@@ -231,8 +314,9 @@ def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
             raise ApiError("refused", N_("This is more than the offer or need has left."))
         if left == 0:
             marks.append(encode_promise(offer.id, deal.promise))
-    elif act in {"handover", "receipt"} and (offer.side, offer.way) != ("have", "lend"):
-        is_gone = left <= 0 and all(each.state != "agreed" for each in deals)
-        if is_gone and offer.state == "open":
-            marks.append(encode_state(offer.id, "closed", offer.expires_ms))
+    elif is_gone and act in {"handover", "receipt"} and (offer.side, offer.way) != ("have", "lend"):
+        state = "closed"
+    told = things.left_to_tell(offer, deals)
+    if offer.state == "open" and (state, told) != (offer.state, offer.left):
+        marks.append(encode_state(offer.id, state, offer.expires_ms, told))
     return marks

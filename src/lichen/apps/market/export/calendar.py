@@ -21,7 +21,7 @@ def _lines(records: Records) -> Iterator[str]:
     yield from ("BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Market//EN")
     for deal in records.deals:
         terms, agree = deal.terms, deal.step("agree")
-        if terms.due is None or agree is None or deal.is_over:
+        if terms.due is None or deal.due is None or agree is None or deal.is_over:
             continue
         people = (terms.taker, terms.giver) if terms.mode == "lend" else (terms.giver, terms.taker)
         giver, taker = map(records.name, people)
@@ -29,7 +29,9 @@ def _lines(records: Records) -> Iterator[str]:
         summary = encode_text(template.format(title=terms.title, giver=giver, taker=taker))
         yield from ("BEGIN:VEVENT", f"UID:{segment_of(deal.id)}@ssb")
         yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), _TIME_MS_MAX))}"
-        yield f"DTSTART;VALUE=DATE:{terms.due:%Y%m%d}"
+        yield f"DTSTART;VALUE=DATE:{deal.due:%Y%m%d}"
+        if days := (deal.due - terms.due).days:  # a calendar moves an event only if this grows
+            yield f"SEQUENCE:{days}"
         yield from (f"SUMMARY:{summary}", "CLASS:PRIVATE", "TRANSP:TRANSPARENT")
         yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{summary}")
         yield from (f"TRIGGER:{ALARM}", "END:VALARM", "END:VEVENT")

@@ -53,7 +53,7 @@ async def export_command(
             session.out.line_of_json({"text": "".join([str(piece) async for piece in pieces])})
         else:
             async for piece in pieces:
-                session.out.raw(str(piece).encode())
+                session.out.document(str(piece))
         await tell_missing(session.out, client)
 
 

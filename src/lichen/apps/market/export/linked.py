@@ -11,11 +11,12 @@ import orjson
 
 from lichen.apps.market.accounts.reading import all_entries, history_of
 from lichen.apps.market.accounts.rules import Account, Entry
-from lichen.apps.market.amounts import UNITS, Amount, encode_value
+from lichen.apps.market.amounts import Amount, encode_value
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.deals.things import ONE, events_of, mode_of
 from lichen.apps.market.export.records import Records
 from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.units import UNITS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
@@ -118,8 +119,8 @@ class _Graph:
             promise = _node("Commitment", f"{uri}#{leg}", finished=deal.is_over) | flow
             if place == 0 and terms.offer in self._records.offers:
                 promise["satisfies"] = f"{to_uri(terms.offer)}#intent"
-            if place == len(legs) - 1 and terms.due:
-                promise["due"] = f"{terms.due}T23:59:59Z"
+            if place == len(legs) - 1 and deal.due:
+                promise["due"] = f"{deal.due}T23:59:59Z"
             if place < len(events):
                 key, promise["finished"] = MsgId(events[place].id), True
                 event = _node("EconomicEvent", to_uri(key), hasPointInTime=times[key])
@@ -159,7 +160,7 @@ class _Graph:
 
     def _payment(self, account: Account, entry: Entry) -> Node:
         """Return an entry. A correction has the direction of what it corrects, and a sign."""
-        first = history_of(self._records.peer, account, entry)[0] if entry.corrects else entry
+        first = history_of(self._records.peer, entry)[0] if entry.corrects else entry
         first = first if first.state == "confirmed" else entry
         event = _node(
             "EconomicEvent",

@@ -48,7 +48,7 @@ def encode_deals(records: Records) -> Iterator[str]:
         terms = deal.terms
         cells: list[Cell] = [_day(deal.steps[0].at_ms), terms.title, terms.mode]
         cells += [records.name(terms.giver), records.name(terms.taker)]
-        cells += [*_amount(terms.quantity), *_amount(terms.price), terms.due, deal.state]
+        cells += [*_amount(terms.quantity), *_amount(terms.price), deal.due, deal.state]
         cells += _uris(deal.id, terms.offer, terms.giver, terms.taker)
         yield encode_row(cells, records.words)
 

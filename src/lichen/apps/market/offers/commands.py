@@ -45,7 +45,7 @@ _OPTIONS = (
         metavar="FILE",
         help=_("It is made small. Location and camera data are removed."),
     ),
-    click.option("--from", metavar="YYYY-MM-DD", help=_("The first day; by default today.")),
+    click.option("--from", metavar="DATE", help=_("The first day; by default today.")),
     _DAYS,
     click.option("--replaces", metavar="ID", help=_("Withdraw this one at the same time.")),
     dry_run_option,

@@ -6,6 +6,7 @@ offer, which would otherwise look like a gift.
 """
 
 from collections.abc import Mapping
+from decimal import Decimal
 
 import msgspec
 
@@ -28,6 +29,7 @@ TEXT_CHARACTERS_MAX = 2_000
 EPOCH_MS_MAX = 32_503_680_000_000
 """The year 3000 begins: every earlier time can be written in every time zone."""
 DAY_MS = 86_400_000
+_CENT = Decimal("0.01")
 
 Content = dict[str, JsonValue]
 
@@ -45,6 +47,8 @@ class Terms(msgspec.Struct, frozen=True, rename="camel"):
     quantity: Amount | None = None
     price: Amount | None = None
     from_ms: int | None = None
+    counted: str = ""
+    """What a quantity of pieces counts, such as ``eggs``."""
 
 
 class Offer(Terms, frozen=True, kw_only=True):
@@ -57,6 +61,18 @@ class Offer(Terms, frozen=True, kw_only=True):
     state: str = "open"
     promises: tuple[str, ...] = ()
     """The marks of the promises that stand. More than one is a double promise."""
+    left: Amount | None = None
+    """What deals have left of the quantity; None if its author has reported none."""
+
+    @property
+    def rest(self) -> tuple[Amount | None, Amount | None]:
+        """Return the quantity that can be asked for, and its share of the price, to propose."""
+        if not (self.left and self.left.value and self.quantity):
+            return self.quantity, self.price
+        if self.price is None:
+            return self.left, None
+        share = (self.price.value * self.left.value / self.quantity.value).quantize(_CENT)
+        return self.left, Amount(max(share, _CENT), self.price.unit)
 
     def status(self, now_ms: float) -> str:
         """Return ``closed``, ``promised``, ``expired`` or ``open``. A promise never expires."""
@@ -92,6 +108,7 @@ def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
         quantity=read_amount(content.get("quantity")),
         price=price,
         from_ms=parse_time(content.get("from")),
+        counted=_line(content.get("counted")),
     )
 
 
@@ -115,15 +132,17 @@ def encode_offer(terms: Terms, expires_ms: int) -> Content:
         "image": terms.image,
         "quantity": encode_amount(terms.quantity) if terms.quantity else None,
         "price": encode_amount(terms.price) if terms.price else None,
+        "counted": terms.counted,
         "from": terms.from_ms,
         "expires": expires_ms,
     }
     return {name: value for name, value in content.items() if value}
 
 
-def encode_state(offer: MsgId, state: str, expires_ms: int) -> Content:
-    """Return the content that renews or closes an offer."""
-    return {"type": STATE, "offer": offer, "state": state, "expires": expires_ms}
+def encode_state(offer: MsgId, state: str, expires_ms: int, left: Amount | None = None) -> Content:
+    """Return the content that renews or closes an offer, or says how much of it is left."""
+    content: Content = {"type": STATE, "offer": offer, "state": state, "expires": expires_ms}
+    return {**content, "left": encode_amount(left)} if left else content
 
 
 def encode_promise(offer: MsgId, promise: str, is_released: bool = False) -> Content:

@@ -7,10 +7,11 @@ import asyncio
 import sys
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import islice
-from typing import cast
+from typing import Any
 
 import msgspec
 
+from lichen.apps.market.amounts import amount_of
 from lichen.apps.market.offers.content import DAY_MS, Offer
 from lichen.apps.market.offers.view import OffersView
 from lichen.feed.message import FeedId, MsgId
@@ -29,7 +30,8 @@ CHUNK_ROWS = 100
 """Offers that are read in one go: a page, and some that turn out not to belong on it."""
 
 _OFFERS = """
-SELECT offer, state, expires_ms, (SELECT json_group_array(promise) FROM market_promises p
+SELECT offer, state, expires_ms, rest, unit, (
+    SELECT json_group_array(promise) FROM market_promises p
     WHERE p.key = o.key AND p.author = o.author AND NOT is_released)
 FROM market_offers o WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
 """
@@ -73,17 +75,8 @@ async def open_offer(peer: Peer, key: object) -> Offer:
 
 def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
     """Return those of some messages that are offers or needs."""
-    rows = cast("list[tuple[bytes, str, int, str]]", peer.views.read(_OFFERS, (as_list(keys),)))
-    offers = (
-        msgspec.structs.replace(
-            msgspec.json.decode(offer, type=Offer),
-            state=state,
-            expires_ms=expires_ms,
-            promises=tuple(sorted(msgspec.json.decode(promises))),
-        )
-        for offer, state, expires_ms, promises in rows
-    )
-    return {offer.id: offer for offer in offers}
+    rows: list[Any] = peer.views.read(_OFFERS, (as_list(keys),))
+    return {offer.id: offer for offer in map(_offer, rows)}
 
 
 def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
@@ -108,6 +101,20 @@ def cause_of(circle: Circle, offer: Offer) -> Cause | None:
     """Return why an offer is hidden; None if it is not."""
     text = f"{offer.title}\n{offer.text}\n{offer.area}"
     return circle.cause_of(offer.author, {"text": text}, offer.id)
+
+
+def _offer(row: tuple[bytes, str, int, int, str | None, str]) -> Offer:
+    published, state, expires_ms, rest, unit, promises = row
+    offer = msgspec.json.decode(published, type=Offer)
+    whole = offer.quantity
+    is_part = whole and unit == whole.unit and 0 <= rest < whole.thousandths
+    return msgspec.structs.replace(
+        offer,
+        state=state,
+        expires_ms=expires_ms,
+        promises=tuple(sorted(msgspec.json.decode(promises))),
+        left=amount_of(rest, unit) if unit and is_part else None,
+    )
 
 
 def _is_near(peer: Peer, feed: FeedId) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Sequence
 import apsw
 import msgspec
 
+from lichen.apps.market.amounts import read_amount
 from lichen.apps.market.offers.content import (
     LINE_CHARACTERS_MAX,
     OFFER,
@@ -25,9 +26,11 @@ from lichen.store.views import FoldRow
 from lichen.words import N_
 
 _SET_STATE = """
-INSERT INTO market_offers(key, author, sequence, state, expires_ms) VALUES (?, ?, ?, ?, ?)
+INSERT INTO market_offers(key, author, sequence, state, expires_ms, rest, unit)
+VALUES (?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
-SET sequence = excluded.sequence, state = excluded.state, expires_ms = excluded.expires_ms
+SET sequence = excluded.sequence, state = excluded.state, expires_ms = excluded.expires_ms,
+    rest = excluded.rest, unit = excluded.unit
 WHERE excluded.sequence > sequence
 """
 _SET_OFFER = "UPDATE market_offers SET received_no = ?, offer = ? WHERE key = ? AND author = ?"
@@ -42,12 +45,12 @@ class OffersView:
 
     name = "market_offers"
     title = N_("Offers and needs")
-    version = 1
+    version = 2
     types = frozenset({OFFER, STATE, PROMISED})
     schema = """
     CREATE TABLE market_offers(
         key TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL, state TEXT NOT NULL,
-        expires_ms INTEGER NOT NULL, received_no INTEGER, offer BLOB,
+        expires_ms INTEGER NOT NULL, received_no INTEGER, rest INTEGER, unit TEXT, offer BLOB,
         PRIMARY KEY (key, author)) STRICT, WITHOUT ROWID;
     CREATE INDEX market_offers_current ON market_offers(state, expires_ms, received_no)
         WHERE received_no IS NOT NULL;
@@ -80,13 +83,15 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
         created_ms=parse_time(row.timestamp) or 0,
         expires_ms=expires_ms,
     )
-    db.execute(_SET_STATE, (row.key, row.feed, row.sequence, "open", expires_ms))
+    db.execute(_SET_STATE, (row.key, row.feed, row.sequence, "open", expires_ms, None, None))
     db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), row.key, row.feed))
 
 
 def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
     state, promise = content.get("state"), content.get("promise")
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
-        db.execute(_SET_STATE, (key, row.feed, row.sequence, str(state), expires_ms))
+        left = read_amount(content.get("left"), is_signed=True)
+        rest = (left.thousandths, left.unit) if left else (None, None)
+        db.execute(_SET_STATE, (key, row.feed, row.sequence, str(state), expires_ms, *rest))
     elif row.type == PROMISED and isinstance(promise, str) and len(promise) <= LINE_CHARACTERS_MAX:
         db.execute(_SET_PROMISE, (key, row.feed, promise, content.get("released") is True))

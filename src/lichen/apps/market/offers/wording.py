@@ -27,7 +27,7 @@ def tell_terms(terms: Terms, words: Words) -> dict[str, str]:
         "side": words.tell(_SIDE_LABELS[terms.side]),
         "way": words.tell(WAY_LABELS[terms.way]),
         "kind": words.tell(KIND_LABELS.get(terms.kind, "")),
-        "quantity": format_amount(terms.quantity, words) if terms.quantity else "",
+        "quantity": _tell_quantity(terms, words),
         "price": format_amount(terms.price, words) if terms.price else "",
         "start": _tell_day(terms.from_ms, words) if terms.from_ms else "",
     }
@@ -36,12 +36,25 @@ def tell_terms(terms: Terms, words: Words) -> dict[str, str]:
 def tell_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
     """Return the same with the expiry, and with the status unless it is open."""
     status = words.tell(_STATUS_LABELS.get(offer.status(now_ms), ""))
-    return {**tell_terms(offer, words), "status": status, "end": _tell_day(offer.expires_ms, words)}
+    told = {**tell_terms(offer, words), "status": status, "end": _tell_day(offer.expires_ms, words)}
+    if offer.left and offer.quantity and offer.state == "open":
+        left, whole = format_amount(offer.left, words), told["quantity"]
+        told["quantity"] = words.tell(N_("{left} left of {whole}", left=left, whole=whole))
+        if offer.price:
+            told["price"] = words.tell(N_("{price} for {whole}", price=told["price"], whole=whole))
+    return told
 
 
 def day_of(epoch_ms: int) -> dt.date:
     """Return the date of a time in the time zone of this computer."""
     return dt.datetime.fromtimestamp(epoch_ms / 1000, dt.UTC).astimezone().date()
+
+
+def _tell_quantity(terms: Terms, words: Words) -> str:
+    if terms.quantity is None:
+        return ""
+    counted = words.isolate(terms.counted) if terms.counted and terms.quantity.unit == "one" else ""
+    return f"{format_amount(terms.quantity, words)} {counted}".rstrip()
 
 
 def _tell_day(epoch_ms: int, words: Words) -> str:

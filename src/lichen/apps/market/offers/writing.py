@@ -5,7 +5,8 @@ The details are texts as people type them, by the names in ``DETAILS``.
 
 import datetime as dt
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 import msgspec
 
@@ -30,8 +31,9 @@ from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.attaching import facts_of
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.node.times import parse_day
 from lichen.text.lines import clean_line
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 DETAILS = (
     "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
@@ -65,7 +67,7 @@ async def add(
             old = await open_own(peer, typed["replaces"])
             if old.promises:
                 raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
-            contents.append(encode_state(old.id, "closed", old.expires_ms))
+            contents.append(closing(old))
         if is_dry_run:
             return Written(None, contents)
         published = await peer.publish(contents)
@@ -81,7 +83,7 @@ async def renew(
     async with peer.alone(LOCK):
         old = await open_own(peer, key)
         expires_ms = max(_expiry(old, days, now_ms), 0 if days else old.expires_ms)
-        contents = [encode_state(old.id, "open", expires_ms)]
+        contents = [encode_state(old.id, "open", expires_ms, old.left)]
         if not is_dry_run:
             await peer.publish(contents)
     return Written(old.id, contents)
@@ -91,7 +93,7 @@ async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> Writ
     """Take an own offer off the lists. Its promises stand. Raises ApiError."""
     async with peer.alone(LOCK):
         old = await open_own(peer, key)
-        contents = [encode_state(old.id, "closed", old.expires_ms)] if old.state == "open" else []
+        contents = [closing(old)] if old.state == "open" else []
         if contents and not is_dry_run:
             await peer.publish(contents)
     return Written(old.id, contents)
@@ -105,14 +107,23 @@ async def open_own(peer: Peer, key: object) -> Offer:
     return offer
 
 
+def closing(offer: Offer) -> Content:
+    """Return the content that closes an offer."""
+    return encode_state(offer.id, "closed", offer.expires_ms, offer.left)
+
+
 def details_of(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
-    """Return the details with which an offer is replaced by an equal one."""
+    """Return the details with which an offer is replaced by one of what is left."""
     left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
+    # What is lent comes back.
+    quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
     return {
         **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
         "image": offer.image or "",
-        "quantity": amounts.typed(offer.quantity, language) if offer.quantity else "",
-        "price": amounts.typed(offer.price, language) if offer.price else "",
+        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
+        if quantity
+        else "",
+        "price": amounts.typed(price, language, is_price=True) if price else "",
         "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
         "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else DAYS),
         "replaces": offer.id,
@@ -133,7 +144,9 @@ def _terms(peer: Peer, typed: Details, language: str, now_ms: float) -> Terms:
     )
     if not title:
         raise ApiError("usage", N_("Say in one line what you have or need."))
-    way, price = one_of(typed["way"], WAYS, "give"), _amount(typed["price"], language)
+    way = one_of(typed["way"], WAYS, "give")
+    quantity = _amount(typed["quantity"], language, amounts.parse_amount)
+    price = _amount(typed["price"], language, partial(amounts.parse_price, quantity=quantity))
     if price and price.unit == "one":
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
     return Terms(
@@ -144,9 +157,10 @@ def _terms(peer: Peer, typed: Details, language: str, now_ms: float) -> Terms:
         text=_within(typed["text"].replace("\r\n", "\n"), TEXT_CHARACTERS_MAX),
         area=area,
         image=_picture(peer, typed["image"]) if typed["image"] else None,
-        quantity=_amount(typed["quantity"], language),
+        quantity=quantity,
         price=price,
         from_ms=_start(typed["from"], now_ms) if typed["from"] else None,
+        counted=clean_line(amounts.thing_in(typed["quantity"], language), LINE_CHARACTERS_MAX),
     )
 
 
@@ -159,8 +173,10 @@ def _within(text: str, most: int) -> str:
     return text
 
 
-def _amount(text: str, language: str) -> amounts.Amount | None:
-    found = amounts.parse_amount(text, language) if text else None
+def _amount(
+    text: str, language: str, parse: Callable[[str, str], amounts.Reading]
+) -> amounts.Amount | None:
+    found = parse(text, language) if text else None
     if found is None or isinstance(found, amounts.Amount):
         return found
     hint = (
@@ -183,9 +199,10 @@ def _picture(peer: Peer, link: str) -> BlobId:
 def _start(text: str, now_ms: float) -> int:
     today = day_of(int(now_ms))
     try:
-        day = dt.date(*map(int, re.split("[-/]", text)))
-    except (ValueError, TypeError, OverflowError):
-        day = dt.date.min
+        day = parse_day(text, today)
+    except ApiError as fault:
+        cause = Phrase("{message} {hint}", {"message": fault.message, "hint": fault.hint})
+        raise ApiError("usage", N_("Check the first day."), cause) from fault
     if not 0 <= (day - today).days <= DAYS_MAX:
         raise ApiError(
             "usage", N_("Give a first day within the next year, such as {day}.", day=str(today))

@@ -1,0 +1,107 @@
+"""Why the books of an account may differ between its members, and what leaving its group means.
+
+A block stops messages in both directions, and the blocked person often never receives the block.
+They notice it only by a confirmation whose entry is missing, or by an answer that does not come.
+"""
+
+import asyncio
+from itertools import islice
+
+from msgspec.structs import replace
+
+from lichen.apps.market import amounts
+from lichen.apps.market.accounts import reading
+from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
+from lichen.feed.message import FeedId
+from lichen.node.peer import Peer
+from lichen.people.circle import BLOCKS, as_list, public_blockers
+from lichen.words import N_, Phrase
+
+GAPS_MAX = 5
+"""Gaps of one kind that are named: more would tell nothing new."""
+
+_MISSING = """
+SELECT value FROM json_each(?2) j
+WHERE EXISTS (SELECT 1 FROM market_missing WHERE book = ?1 AND author = j.value) LIMIT ?3
+"""
+_UNANSWERED = """
+SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
+    WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4) LIMIT ?3
+"""
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the books and the blocks hold what the log got last, but not for long."""
+    await peer.folded("contacts")
+    await reading.folded(peer)
+
+
+async def open_statement(
+    peer: Peer, account: Account, after: Entry | None, count: int = reading.PAGE_ENTRIES
+) -> Statement:
+    """Return a page of an account with its gaps, also those of the kind ``unanswered``."""
+    await folded(peer)
+    statement = await asyncio.to_thread(reading.statement_of, peer, account, after, count)
+    gaps = await asyncio.to_thread(lambda: gaps_of(peer, account) + _unanswered(peer, account))
+    return replace(statement, gaps=gaps)
+
+
+def gaps_of(peer: Peer, account: Account) -> list[Gap]:
+    """Return ``block``, ``missing`` and ``left`` with the people concerned. Blocks."""
+    members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
+    blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
+    # Whether somebody whom the owner blocks has joined meanwhile cannot be known.
+    blocks = [Gap("block", peer.id, f) for f in account.balances if peer.relation(f) == BLOCKS]
+    blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
+    left = (feed for feed in account.traders if feed not in account.people)
+    return [
+        *islice((each for each in blocks if each.person != each.other), GAPS_MAX),
+        *_asked_for(peer, "missing", _MISSING, account, members),
+        *(Gap("left", feed) for feed in left),
+    ]
+
+
+async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
+    """Return what the owner would leave unsettled in the accounts of a group."""
+    await reading.folded(peer)
+    return await asyncio.to_thread(_open_in_group, peer, group)
+
+
+def feeds_to_settle(peer: Peer) -> set[FeedId]:
+    """Return whose feeds no group brings, although a balance of a former member needs them."""
+    feeds: set[FeedId] = set()
+    for account in reading.accounts_of(peer):
+        if account.group and peer.id in account.traders:
+            is_member = peer.id in account.people
+            feeds.update(f for f in account.traders if not (is_member and f in account.people))
+    return feeds - {peer.id}
+
+
+def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
+    found = []
+    for account in reading.accounts_of(peer):
+        if account.group != group:
+            continue
+        balance, name = account.balances[peer.id], account.name or N_("Account")
+        amount = amounts.phrase_of(account.amount(abs(balance)))
+        if balance < 0:
+            found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))
+        elif balance > 0:
+            owed = N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name)
+            found.append(owed)
+        if reading.statement_of(peer, account, count=1).waiting:
+            found.append(N_("The account “{name}” has open entries with you.", name=name))
+    return found
+
+
+def _unanswered(peer: Peer, account: Account) -> list[Gap]:
+    """Return whose answer to a third member is not here."""
+    others = [feed for feed in account.balances if feed != peer.id]
+    return _asked_for(peer, "unanswered", _UNANSWERED, account, others, peer.id)
+
+
+def _asked_for(
+    peer: Peer, kind: str, sql: str, account: Account, feeds: list[FeedId], *more: str
+) -> list[Gap]:
+    rows = peer.private.views.read(sql, (account.book, as_list(feeds), GAPS_MAX, *more))
+    return [Gap(kind, FeedId(str(feed))) for (feed,) in rows]

@@ -1,0 +1,41 @@
+"""The words for accounts that pages, commands and refusals share."""
+
+from lichen.apps.market.accounts.rivals import DONE, DOUBLE, RIVAL, VOID
+from lichen.apps.market.accounts.rules import Gap
+from lichen.words import N_, Phrase
+
+PAID = N_("A payment for this deal is already in an account.")
+ADVICE = {
+    RIVAL: N_("This was entered twice. Only the other entry can be confirmed."),
+    DONE: N_(
+        "Another entry was confirmed meanwhile, so this one cannot be. Withdraw or dispute it."
+    ),
+    VOID: N_("This was entered twice, and neither entry can be confirmed. Enter it again."),
+    DOUBLE: N_("This may have been entered twice."),
+}
+
+
+def tell_gap(gap: Gap, name: str, other: str) -> Phrase:
+    """Return the warning about a gap, given what its people are called."""
+    if gap.kind == "block":
+        return N_(
+            "{name} blocks {other}, so entries may not reach every member. Balances can differ.",
+            name=name,
+            other=other,
+        )
+    return {
+        "missing": N_(
+            "{name} has confirmed entries that have not reached you, so balances here are "
+            "incomplete. If syncing does not help, a block may be the cause.",
+            name=name,
+        ),
+        "unanswered": N_(
+            "No answer of {name} to an entry of another member has reached you. "
+            "If there is one, the others see different balances.",
+            name=name,
+        ),
+        "left": N_(
+            "{name} has left the group with an open balance. It can still be settled here.",
+            name=name,
+        ),
+    }[gap.kind]

@@ -1,0 +1,149 @@
+"""The units of messages, and the names that people type for them and for other units."""
+
+import re
+from collections.abc import Mapping
+from fractions import Fraction
+from functools import cache
+from typing import TypeVar
+
+from msgspec import Struct
+
+Meaning = TypeVar("Meaning")
+
+
+class Unit(Struct, frozen=True):
+    """A unit other than a currency."""
+
+    label: str
+    dimension: str
+    size: int
+    """In the smallest unit of its dimension."""
+    om2: str
+    """Its name in the Ontology of Units of Measure 2."""
+    names: str
+    """What people type for it, in the languages of Lichen. A final ``s`` may be added."""
+
+
+UNITS = {
+    "one": Unit("one", "count", 1, "one", "x \xd7 pc piece stück stk st pièce pieza peça قطعة قطع"),
+    "min": Unit("minute", "time", 1, "minute-Time", "mn minute minuten minuto دقيقة دقائق"),
+    "h": Unit("hour", "time", 60, "hour", "hr hour std stunde stunden heure hora ساعة ساعات"),
+    # A day of work is not 24 hours, so days are not converted.
+    "d": Unit("day", "days", 1, "day", "day tag tage jour día dia يوم أيام"),
+    "g": Unit("gram", "mass", 1, "gram", "gr gram gramm gramme gramo grama غرام"),
+    "kg": Unit("kilogram", "mass", 1000, "kilogram", "kilo kilogram kilogramm quilo كغ كيلو"),
+    "ml": Unit("millilitre", "volume", 1, "millilitre", "مل"),
+    "l": Unit("litre", "volume", 1000, "litre", "lt ltr litre liter litro لتر"),
+    "m": Unit("metre", "length", 1, "metre", "metre meter mètre metro متر"),
+    "m2": Unit("square metre", "area", 1, "squareMetre", "qm sqm"),
+    "kWh": Unit("kilowatt hour", "energy", 1, "kilowattHour", ""),
+    "credit": Unit("credit", "credit", 1, "", "crédit crédito punkt punkte نقطة نقاط"),
+}
+
+Measure = tuple[Fraction, str]
+"""So many of a unit of messages."""
+
+_NAMES = {
+    name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
+}
+_NAMES |= {"€": "EUR", "euro": "EUR", "يورو": "EUR", "£": "GBP", "r$": "BRL", "us$": "USD"}
+_MULTIPLES = {
+    "dozen dutzend douzaine docena dúzia": ("12", "one"),
+    "mg": ("0.001", "g"),
+    "t tonne tonnen tonelada": ("1000", "kg"),
+    "cl": ("10", "ml"),
+    "dl": ("100", "ml"),
+    "mm": ("0.001", "m"),
+    "cm": ("0.01", "m"),
+    "km": ("1000", "m"),
+}
+_POUND = ("453.59237", "g")
+_DOLLARS = "USD CAD AUD NZD HKD SGD"
+_PESOS = "MXN ARS CLP COP UYU"
+_UNCLEAR = {
+    "lb": [_POUND],
+    "oz ounce": [("28.349523125", "g")],
+    "pound": [_POUND, ("1", "GBP")],
+    "pfund livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
+}
+"""Names with several meanings, or with one that no message can hold exactly."""
+_SHARED = {
+    "$": f"{_DOLLARS} {_PESOS}",
+    "dollar dólar dólares buck دولار": _DOLLARS,
+    "peso": _PESOS,
+    "¥": "JPY CNY",
+    "kr": "SEK NOK DKK ISK",
+    "fr franc franken": "CHF XOF XAF",
+}
+"""Names that several currencies have."""
+_OTHER_MEASURES = re.compile(
+    r"(cup|pint|quart|gallon|ton|inch|inche|foot|feet|yard|mile|acre|hectare|cent|sec|second"
+    r"|week|woche|wochen|semaine|semana|month|monat|monate|mois|mes|meses|mês|year|jahr|jahre)s?"
+)
+"""Words that measure something, so their number is no count of pieces."""
+_THING = re.compile(r"[^\W\d_][^\d/]{2,}|[^\x00-\x7f]+")
+_CURRENCY = re.compile("[A-Z]{3}")
+
+
+def is_unit(unit: object) -> bool:
+    """Tell whether a message may name this unit. No list of currencies decides: lists change."""
+    return isinstance(unit, str) and (unit in UNITS or _CURRENCY.fullmatch(unit) is not None)
+
+
+def factor_of(old: str, new: str) -> Fraction | None:
+    """Return how many of a new unit are one of the old; None if they measure different things."""
+    if old == new:
+        return Fraction(1)
+    one, other = UNITS.get(old), UNITS.get(new)
+    if one is None or other is None or one.dimension != other.dimension:
+        return None
+    return Fraction(one.size, other.size)
+
+
+def measure_of(name: str) -> Measure | None:
+    """Return what ``Hours``, ``€``, ``cm`` or ``chf`` means; None if unknown or unclear."""
+    forms = _forms(name)
+    if known := next(filter(None, map(_NAMES.get, forms)), None):
+        return Fraction(1), known
+    for size, unit in _listed(_MULTIPLES, name):
+        return Fraction(size), unit
+    is_word = forms[0] in {"all", "cup", "pen", "top", "mop", "gel"} and not name.isupper()
+    code = forms[0].upper()
+    return (Fraction(1), code) if not is_word and code in _currencies() else None
+
+
+def currencies_called(name: str) -> list[str]:
+    """Return the currencies that share a name such as ``$``."""
+    return [code for codes in _listed(_SHARED, name) for code in codes.split()]
+
+
+def guesses_for(name: str) -> list[Measure]:
+    """Return what a name such as ``pounds`` may mean."""
+    return [(Fraction(size), unit) for some in _listed(_UNCLEAR, name) for size, unit in some]
+
+
+def is_thing(name: str) -> bool:
+    """Tell whether words such as ``eggs`` or ``jars of jam`` name what is counted."""
+    words = name.split()
+    is_measured = any(
+        _OTHER_MEASURES.fullmatch(_forms(word)[0]) or (len(word) > 3 and measure_of(word))
+        for word in words
+    )
+    return name[:1].isalpha() and _THING.fullmatch(name) is not None and not is_measured
+
+
+def _forms(name: str) -> list[str]:
+    """Return a name as the tables may have it: in lower case, and without a plural ``s``."""
+    name = name.lower().removesuffix(".")
+    return [name, name.removesuffix("s")] if len(name) > 2 else [name]
+
+
+def _listed(table: Mapping[str, Meaning], name: str) -> list[Meaning]:
+    return [each for names, each in table.items() if {*names.split()} & {*_forms(name)}]
+
+
+@cache
+def _currencies() -> frozenset[str]:
+    from babel.numbers import list_currencies  # noqa: PLC0415 (slow to import)
+
+    return frozenset(list_currencies())
