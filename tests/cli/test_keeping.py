@@ -103,7 +103,7 @@ def test_backup_says_where_the_key_is(lichen: Lichen, home: str, tmp_path: Path)
     ended = lichen("backup", str(tmp_path / "one"), "--home", home)
     assert ended.code == Exit.DONE
     assert "messages 20, feeds 1" in ended.out
-    assert "Your key is not in it" in ended.err
+    assert "Your secret key is not in it" in ended.err
     assert not (tmp_path / "one" / "secret").exists()
     ended = lichen("backup", str(tmp_path / "two"), "--with-secret", "--home", home)
     assert "can write as you" in ended.err

@@ -159,7 +159,12 @@ def test_a_log_can_come_before_the_identity_that_wrote_it(
     assert lichen(*home, "import", str(log)).code == Exit.DONE
     unused = lichen(*home, "whoami").out.strip()
     (answer,) = lichen(*home, "identity", "import", str(secret), "--json").lines
-    assert answer == {"id": anna.id, "secret": str(tmp_path / "home" / "secret"), "isGuarded": True}
+    assert answer == {
+        "id": anna.id,
+        "secret": str(tmp_path / "home" / "secret"),
+        "isGuarded": True,
+        "isExposed": False,
+    }
     (status,) = lichen(*home, "status", "--json").lines
     assert (status["id"], status["ownSequence"], status["messages"]) == (anna.id, 3, 3)
     assert lichen(*home, "post", "too early").code == Exit.REFUSED

@@ -233,7 +233,7 @@ async def test_whom_nobody_can_invite(open_peer: OpenPeer, link_up: Any, until: 
         assert why(DAN.id) is None
         assert "already" in str(why(ADA.id))
         assert "block" in str(why(EVE.id))
-        assert "not a usable key" in str(why(FeedId("@" + "A" * 43 + "=.ed25519")))
+        assert "allows no encryption" in str(why(FeedId("@" + "A" * 43 + "=.ed25519")))
         with pytest.raises(ApiError, match="1 to 15 people"):
             await groups.invite(group.id, [])
         with pytest.raises(ApiError, match="already"):

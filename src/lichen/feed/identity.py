@@ -129,7 +129,7 @@ def parse_secret_file(text: str | bytes) -> Identity:
     named = value.get("id")
     if isinstance(named, str) and named.startswith(("@", "%", "&")) and named != identity.id:
         raise SecretError(
-            "this secret file is damaged: its id does not match its key; restore it from a copy"
+            "this secret file is damaged: its id does not match its secret key; restore a copy"
         )
     return identity
 

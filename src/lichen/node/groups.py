@@ -235,7 +235,7 @@ class Groups:
         if graph.value(own, feed) == BLOCK:
             return N_("You block this person.")
         if curve_public(feed) is None:
-            return N_("Nobody can write to this person in private: the id is not a usable key.")
+            return N_("Nobody can write to this person in private: the id allows no encryption.")
         return None
 
     async def accept(self, group: str) -> GroupInfo:

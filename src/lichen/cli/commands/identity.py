@@ -37,9 +37,9 @@ async def import_command(session: Session, secret_file: Path) -> None:
     """Import the identity from an existing Secure Scuttlebutt secret file.
 
     The file is only read, never changed. First, stop the program that used it for good: two
-    programs publishing with one key destroy its feed. Publishing waits until at least two peers
-    have been asked what this key has published before. An identity that was created here and has
-    published nothing is replaced; the messages stay.
+    programs publishing with one secret key destroy its feed. Publishing waits until at least two
+    peers have been asked what this id has published before. An identity that was created here and
+    has published nothing is replaced; the messages stay.
     """
     identity, secret = read_secret(secret_file), session.home.secret
     is_guarded = await take_identity(session, identity)

@@ -250,12 +250,12 @@ def _slowest(record: JsonValue) -> tuple[int, int]:
     exits=(*OPENS_DATA, Exit.NO_IDENTITY),
 )
 @click.argument("dest", type=click.Path(path_type=Path))
-@click.option("--with-secret", is_flag=True, help=_("Copy your key, too. Keep the copy secret."))
+@click.option("--with-secret", is_flag=True, help=_("Copy your secret key, too. Keep it safe."))
 async def backup_command(session: Session, dest: Path, with_secret: bool) -> None:
     """Copy log, drafts, settings and pictures to a new folder, even while the peer is running.
 
     The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
-    are left out because they can be rebuilt. Your key is copied only with --with-secret.
+    are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
     """
     options: dict[str, JsonValue] = {"path": whole_path(dest), "withSecret": with_secret}
     async with session.keeper() as keeper:
@@ -268,10 +268,10 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     if (config := config_path(session.home.directory)).exists():
         out.words(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if with_secret:
-        out.words(_("Your key is in it: whoever can read this backup can write as you."))
+        out.words(_("Your secret key is in it: whoever can read this backup can write as you."))
     else:
         out.words(
-            _("Your key is not in it. Keep a copy elsewhere: {path}").format(
+            _("Your secret key is not in it. Keep a copy elsewhere: {path}").format(
                 path=session.home.secret
             )
         )
@@ -326,7 +326,7 @@ async def restore_command(session: Session, src: Path) -> int:
             )
         if not member(last, "manifest", "has_secret"):
             out.warning(
-                _("Your key was not in it. Put your copy here: {path}").format(
+                _("Your secret key was not in it. Put your copy here: {path}").format(
                     path=text_member(last, "secret")
                 )
             )

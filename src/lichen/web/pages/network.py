@@ -7,13 +7,13 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import RefError, is_feed_id
+from lichen.feed.refs import RefError
 from lichen.feed.tunnels import room_of
 from lichen.node.api.people import FAILURES, next_step
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.meeting.friend_links import GivenLink
-from lichen.node.meeting.joining import KINDS, Joined, outcome
+from lichen.node.meeting.joining import joined_in, outcome
 from lichen.node.meeting.methods import REASONS, Attendant, attendants_of, room_state
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
@@ -72,7 +72,11 @@ async def show_network(visit: OwnVisit) -> Answer:
     service = visit.service
     links, attempts, door = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
-    staged, given, joined = _staged(visit), _given(visit), _joined(visit)
+    staged, given, joined = (
+        _staged(visit),
+        _given(visit),
+        joined_in(visit.query, dict(visit.peer.standing().rooms)),
+    )
     choices = _choices(visit)
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
     brought = {each.peer: each.brought for each in choices.links}
@@ -170,15 +174,6 @@ def _given(visit: OwnVisit) -> list[GivenLink]:
     """Return all open friend links and the latest others."""
     latest = enumerate(reversed(visit.service.friend_links.given.values()))
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
-
-
-def _joined(visit: OwnVisit) -> Joined | None:
-    """Return what to say of the invite that was just used."""
-    kind, peer = visit.query.get("joined", ""), visit.query.get("peer")
-    if kind not in KINDS or not is_feed_id(peer):
-        return None
-    room = visit.service.rooms.joined.get(peer)
-    return Joined(kind, peer, (room.name or room.host) if room else "")
 
 
 def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:

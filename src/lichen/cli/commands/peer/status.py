@@ -162,7 +162,7 @@ async def peers_command(session: Session, *, why: bool = False) -> None:
 async def connect_command(session: Session, address: str) -> None:
     """Connect to a peer now, and reconnect whenever the connection is lost.
 
-    The address is the one that the other peer prints: host, port and key. You exchange the messages
+    The address is the one that the other peer prints: host, port and id. You exchange the messages
     of people whom you, or people you follow, follow.
     """
     answer = await session.call("conn.connect", address)
