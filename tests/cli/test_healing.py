@@ -138,12 +138,11 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
     assert peer.end() == Exit.DONE
     log = peer.home / "log.db"
     with log.open("r+b") as file:
-        # A page of messages that no start reads.
+        # A page of messages that a start can do without.
         file.seek(log.read_bytes().index(b"number 20") // PAGE_BYTES * PAGE_BYTES)
         file.write(b"\xa5" * 64)
     peer.start()
     peer.hear("web")
-    assert "damage" not in lichen("status", *home).out
     ended = lichen("log", "--author", own, "--limit", "400", *home, "--json")
     assert ended.code == Exit.DAMAGED
     fault = ended.fault

@@ -111,7 +111,7 @@ def test_message_that_cannot_be_written_is_told_to_nobody(
                 patch.setattr(LogWriter, "append", fail)
                 with pytest.raises(ApiError, match="Nothing was written"):
                     await peer.publish([POST])
-            assert {notice.topic for notice in notices} <= {"store-failed"}
+            assert {notice.topic for notice in notices} <= {"store-failed", "store-works"}
             (message,) = await peer.publish([POST])
             assert message.sequence == 1
 

@@ -92,7 +92,8 @@ def test_settings_and_addresses_last(open_store: OpenStore, author: MakeAuthor) 
     assert store.local.setting("hops") == 3
     store.close()
     local = open_store().local
-    assert local.settings() == {"hops": 3, "odd": {"a": [1, None, "\u00e4"]}}
+    settings = {name: value for name, value in local.settings().items() if name != "origin"}
+    assert settings == {"hops": 3, "odd": {"a": [1, None, "\u00e4"]}}
     assert local.addresses() == [saved]
 
 

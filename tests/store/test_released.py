@@ -14,6 +14,7 @@ import pytest
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage
+from lichen.store import origin
 from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import PublishGuarded
 from lichen.store.keeping.check import Check
@@ -67,6 +68,7 @@ def open_and_tell(home: Path, peers: list[str]) -> dict[str, Any]:
         told: dict[str, Any] = MAKE["tell"](store, peers)
     finally:
         store.close()
+    del told["settings"][origin.SETTING]  # the folder was adopted
     return told
 
 

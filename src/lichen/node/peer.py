@@ -20,6 +20,7 @@ from lichen.node import limits
 from lichen.node.errors import store_faults
 from lichen.node.facts import Facts
 from lichen.node.groups import Groups
+from lichen.node.key_guard import KeyGuard
 from lichen.node.net.further import Further
 from lichen.node.private import PrivateMessages
 from lichen.node.storage import Storage
@@ -248,6 +249,11 @@ class Peer:
     def further(self) -> Further:
         """Return the app's way to keep feeds and blobs beyond the follow graph."""
         return Further(self._service, self._app)
+
+    @property
+    def key_guard(self) -> KeyGuard:
+        """Return what refuses to publish the key of a private file; ``publish`` uses it."""
+        return self._service.key_guard
 
     @property
     def storage(self) -> Storage:

@@ -33,6 +33,7 @@ from lichen.node.home import (
     open_identity,
 )
 from lichen.node.hub import Hub
+from lichen.node.key_guard import KeyGuard
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
 from lichen.node.meeting.friend_links import FriendLinks
@@ -109,6 +110,11 @@ class Service:
         from lichen.node.api.methods import methods_of  # noqa: PLC0415 (not before the first call)
 
         return methods_of(self.apps)
+
+    @cached_property
+    def key_guard(self) -> KeyGuard:
+        """Return what refuses to publish the key of a private file."""
+        return KeyGuard(self.store.local)
 
     def peer_for(self, app: str) -> Peer:
         """Return this peer as an app gets it, always the same."""
@@ -195,7 +201,7 @@ class Service:
 
         Raises ApiError: a content is refused, or publishing waits for the own feed.
         """
-        with self.blobs.key_guard.publishing(contents) as checked:
+        with self.key_guard.publishing(contents) as checked:
             return await self.publish_sealed(await self.groups.seal(checked))
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:

@@ -7,7 +7,7 @@ has to know of this.
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 
-from lichen.node.net.key_guard import KeyRefused
+from lichen.node.key_guard import KeyRefused
 from lichen.node.page import Answer, OwnVisit, Shown
 
 FIELD = "private-link"
@@ -18,7 +18,7 @@ async def answer_form(
     visit: OwnVisit, path: str, handle: Callable[[], Awaitable[Answer]]
 ) -> Answer:
     """Return the answer to a form, or the question. Raises what ``handle`` raises otherwise."""
-    guard = visit.service.blobs.key_guard
+    guard = visit.service.key_guard
     if visit.form.get(FIELD) == INSIST:
         guard.allow()  # not taken back here: a post may be held, and signed later
     if FIELD in visit.form or visit.uploads:  # chosen files cannot be sent again

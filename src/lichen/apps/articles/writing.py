@@ -41,7 +41,7 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
     }
     while mentions and draft_units(encode_compact(content).encode(), 10**9) > TEXT_UNITS_MAX:
         mentions.pop()
-    has_key = peer.blobs.key_guard.check([content, linked.said.text])
+    has_key = peer.key_guard.check([content, linked.said.text])
     if options.get("dryRun"):
         return {"content": content, **linked.describe()}
     async with peer.alone("articles"):
@@ -54,7 +54,7 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
     linked.share(peer)
     _offer_files(peer, linked)
     if has_key:
-        peer.blobs.key_guard.allow(False)
+        peer.key_guard.allow(False)
     return {"id": stored.key, **published(stored if is_new else None)}
 
 

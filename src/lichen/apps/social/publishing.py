@@ -67,7 +67,7 @@ async def publish(
     if is_already:
         return Published(content, is_already=True)
     _check_size(peer, content)
-    peer.blobs.key_guard.check([content])
+    peer.key_guard.check([content])
     if options.get("dryRun"):
         return Published(content)
     (stored,) = await peer.publish([content])

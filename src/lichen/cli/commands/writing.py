@@ -78,7 +78,7 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
 
 async def _check_keys(session: Session, contents: list[JsonValue]) -> None:
     if any(map(reveals_key, contents)) and not await session.call("lichen.allowPrivateLink"):
-        from lichen.node.net.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
+        from lichen.node.key_guard import KeyRefused  # noqa: PLC0415 (slow, and rarely needed)
 
         raise KeyRefused
 

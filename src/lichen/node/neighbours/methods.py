@@ -75,8 +75,8 @@ async def tell_strangers(call: OwnCall) -> JsonValue:
 
 async def allow_private_link(call: OwnCall) -> JsonValue:
     """Return whether the next publication may have a link with a key; true or false sets it."""
-    _switch(call, "lichen.allowPrivateLink", call.service.blobs.key_guard.allow)
-    return call.service.blobs.key_guard.is_allowed
+    _switch(call, "lichen.allowPrivateLink", call.service.key_guard.allow)
+    return call.service.key_guard.is_allowed
 
 
 def _switch(call: OwnCall, method: str, change: Callable[[bool], None]) -> None:

@@ -17,7 +17,6 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.app import finish
 from lichen.node.errors import ApiError, cannot_read, store_faults
-from lichen.node.net.key_guard import KeyGuard
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
@@ -61,7 +60,6 @@ class PeerBlobs:
         """The biggest blob that is added or fetched."""
         self.on_received: Callable[[], None] = lambda: None
         """Called when a blob of another peer has come."""
-        self.key_guard = KeyGuard(store.local)
         self.earlier: frozenset[BlobId] = frozenset()
         """The blobs that were here at the upgrade, until they are sorted."""
         if store.local.setting(SORTED) is None:

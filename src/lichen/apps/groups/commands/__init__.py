@@ -6,7 +6,7 @@ from lichen.cli.words import _
 COMMANDS = Commands(
     {
         _("Write"): {
-            "group": ("group", _("Private groups: start one, invite people, read and write.")),
+            "group": ("group", _("Private groups: start one, invite, read and write.")),
         },
     },
 )
