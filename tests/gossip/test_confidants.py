@@ -175,3 +175,14 @@ def test_a_member_is_hidden_for_as_long_as_nobody_follows_it(make_probe: Any) ->
     assert probe.notes(probe.grow(MEMBER)) == {}
     assert probe.notes(follow(probe, FRIEND, MEMBER))[MEMBER] >= 0
     assert probe.notes(follow(probe, FRIEND, MEMBER, -2)) == {MEMBER: -1}
+
+
+def test_a_former_member_whose_feed_an_app_keeps_privately_is_hidden_too(make_probe: Any) -> None:
+    probe = make_probe(follows=1)
+    rooms = {probe.ids[MEMBER]: 1e9}
+    probe.tell(FeedsKept("market", rooms, 1e9, is_private=True))
+    for number, is_told in ((OTHER, False), (FRIEND, True), (MEMBER, True)):
+        before = len(probe.everything)
+        probe.connect_ebt(number)
+        assert (MEMBER in probe.notes(probe.everything[before:])) == is_told, number
+    assert MEMBER in probe.notes(probe.tell(FeedsKept("mirror", rooms, 1e9)))

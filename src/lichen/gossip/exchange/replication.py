@@ -138,13 +138,14 @@ class Replication:
         self._blockers: dict[FeedId, dict[FeedId, None]] = {}
         """Peer to the authors that block it."""
         self._hidden: dict[FeedId, None] = {}
-        """The part of ``wanted`` that is there only because of ``set_members``."""
+        """The part of ``wanted`` that is there only for a group, or for a private holder."""
         self.graph = FollowGraph()
         self.hops: dict[FeedId, float] = {own: 0}
         """How far away each known feed is; negative: blocked, or followed no longer."""
         self._is_stale = True
         self._members: dict[FeedId, None] = {}
-        self._kept: dict[FeedId, None] = {}
+        self._kept: dict[FeedId, bool] = {}
+        """Further feeds, and whether strangers may know of each."""
         self.further: dict[FeedId, FeedId] = {}
         """The part of ``wanted`` that is there only because of ``set_kept``."""
         self._nearer: dict[FeedId, None] = {}
@@ -161,7 +162,7 @@ class Replication:
         self._members = dict.fromkeys(feeds[:MEMBERS_MAX])
         self._is_stale = True
 
-    def set_kept(self, feeds: dict[FeedId, None]) -> bool:
+    def set_kept(self, feeds: dict[FeedId, bool]) -> bool:
         """Name further feeds; tell whether ``update`` has something to do because of it."""
         if feeds == self._kept:
             return False
@@ -195,6 +196,7 @@ class Replication:
         """
         before = self.blocked_by.pop(peer, {})
         after = self._blockers.get(peer, {}) | (self._hidden if hides else {})
+        after.pop(peer, None)  # its own feed tells it nothing new
         if after:
             self.blocked_by[peer] = after
         refused = tuple((feed, peer) for feed in after if feed not in before)
@@ -254,11 +256,11 @@ class Replication:
         wanted = {feed: feed for distance, feed in sorted(near) if distance <= self.hops_max}
         wanted.setdefault(self.own, self.own)
         members = [feed for feed in self._members if feed not in wanted and self.is_member(feed)]
-        self._hidden = {feed: None for feed in members if feed not in self._kept}
         wanted |= {feed: feed for feed in members}
         self.further = {
             feed: feed for feed in self._kept if feed not in wanted and not self.is_blocked(feed)
         }
+        self._hidden = {f: None for f in (*members, *self.further) if not self._kept.get(f)}
         wanted |= self.further
         return wanted
 

@@ -10,13 +10,15 @@ from lichen.feed.message import BlobId, FeedId
 class FeedsKept(msgspec.Struct, frozen=True):
     """Further feeds to replicate, and by how many bytes each and all may grow in the log.
 
-    ``stopped``: feeds of which no more is fetched, however near they are.
+    ``stopped``: feeds of which no more is fetched, however near they are. ``is_private``: the
+    feeds are hidden from strangers, as members of groups are.
     """
 
     holder: str
     rooms: Mapping[FeedId, float]
     room_bytes: float
     stopped: tuple[FeedId, ...] = ()
+    is_private: bool = False
 
 
 class BlobsSought(msgspec.Struct, frozen=True):

@@ -14,6 +14,7 @@ class _Grant(msgspec.Struct):
     rooms: dict[FeedId, float]
     room_bytes: float
     stopped: tuple[FeedId, ...]
+    is_private: bool
 
 
 class Quotas:
@@ -27,11 +28,15 @@ class Quotas:
     def grant(self, event: FeedsKept, pending_bytes: int) -> None:
         """Replace a holder's room. It could not count what still waits for the store."""
         rooms = {feed: room - pending_bytes for feed, room in event.rooms.items()}
-        self._grants[event.holder] = _Grant(rooms, event.room_bytes - pending_bytes, event.stopped)
+        room_bytes = event.room_bytes - pending_bytes
+        self._grants[event.holder] = _Grant(rooms, room_bytes, event.stopped, event.is_private)
 
-    def feeds(self) -> dict[FeedId, None]:
-        """Return the feeds of all holders."""
-        return {feed: None for grant in self._grants.values() for feed in grant.rooms}
+    def feeds(self) -> dict[FeedId, bool]:
+        """Return the feeds of all holders, and for each whether one of them keeps it openly."""
+        feeds: dict[FeedId, bool] = {}
+        for grant in self._grants.values():
+            feeds |= {feed: feeds.get(feed) or not grant.is_private for feed in grant.rooms}
+        return feeds
 
     def stopped(self) -> dict[FeedId, None]:
         """Return the feeds of which no more is fetched."""

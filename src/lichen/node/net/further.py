@@ -25,13 +25,15 @@ class Further:
         self._service = service
         self._holder = holder
 
-    def keep_feeds(self, rooms: Mapping[FeedId, float], room_bytes: float = inf) -> None:
+    def keep_feeds(
+        self, rooms: Mapping[FeedId, float], room_bytes: float = inf, *, is_private: bool = False
+    ) -> None:
         """Fetch and serve feeds in this run, unless the owner blocks them.
 
         The numbers say by how many bytes each and all may still grow. They do not limit a feed
-        that is replicated anyway.
+        that is replicated anyway. ``is_private``: strangers do not learn of these feeds.
         """
-        self._service.shell.deliver(FeedsKept(self._holder, rooms, room_bytes))
+        self._service.shell.deliver(FeedsKept(self._holder, rooms, room_bytes, (), is_private))
 
     def seek_blobs(
         self, blobs: Mapping[BlobId, FeedId], rooms: Mapping[FeedId, float], room_bytes: float = inf

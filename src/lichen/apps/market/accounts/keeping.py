@@ -21,7 +21,7 @@ async def keep_feeds(peer: Peer) -> set[FeedId] | None:
     with suppress(ApiError), store_faults():
         await reading.folded(peer)
         feeds = await asyncio.to_thread(feeds_to_settle, peer)
-        peer.further.keep_feeds(dict.fromkeys(feeds, inf))
+        peer.further.keep_feeds(dict.fromkeys(feeds, inf), is_private=True)
         return feeds
     return None
 

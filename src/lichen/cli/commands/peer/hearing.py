@@ -30,6 +30,7 @@ WARNINGS = {
     "aside",
     "damaged",
     "limited",
+    "paused",
 }
 """The topics that are told with ``--quiet``."""
 
