@@ -147,6 +147,8 @@ def test_secret_files(run_node: RunNode, modern_modules: Path) -> None:
         except SecretError:
             assert theirs is None, file
             continue
-        assert theirs is not None, file
+        if theirs is None:  # text around the object is passed over here, and not there
+            assert b64encode(identity.secret) in b"".join(file.split()), file
+            continue
         assert theirs["id"] == identity.id, file
         assert theirs["private"] == b64encode(identity.secret).decode() + ".ed25519"
