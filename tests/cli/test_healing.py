@@ -138,16 +138,15 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
     assert peer.end() == Exit.DONE
     log = peer.home / "log.db"
     with log.open("r+b") as file:
-        # A page of messages that a start can do without.
+        # A page of own messages; the peer starts although it cannot read them.
         file.seek(log.read_bytes().index(b"number 20") // PAGE_BYTES * PAGE_BYTES)
         file.write(b"\xa5" * 64)
     peer.start()
-    peer.hear("web")
+    assert peer.hear("damaged")["detail"] == "the database is damaged"
     ended = lichen("log", "--author", own, "--limit", "400", *home, "--json")
     assert ended.code == Exit.DAMAGED
     fault = ended.fault
     assert "lichen fsck --heal" in fault["hint"]
-    assert peer.hear("damaged")["detail"] == "the database is damaged"
     assert lichen("status", *home, "--json").lines[0]["damage"] == "the database is damaged"
     assert "Repair it with: lichen fsck --heal" in lichen("status", *home).out
     (found,) = (each for each in lichen("doctor", *home, "--json").lines if each["check"] == "log")
