@@ -19,6 +19,8 @@ from figures import Row, Usage, cpu_s, medians
 from lichen_peer import LichenPeer
 from peers import JsPeer, Peer
 
+from lichen.store.origin import forget_origin
+
 RUNS = 3
 SYNC_S_MAX = 600
 LOOK_EVERY_S = 0.1
@@ -105,7 +107,9 @@ def _run(
     clock: dict[str, int],
     subjects: Mapping[str, str],
 ) -> dict[str, float]:
-    shutil.copytree(prepared, here / "sender", ignore=shutil.ignore_patterns("*.socket", "origin"))
+    shutil.copytree(prepared, here / "sender", ignore=shutil.ignore_patterns("*.socket"))
+    if (here / "sender" / "local.db").exists():
+        forget_origin(here / "sender" / "local.db")  # or the copy would not publish
     sender = make_peer(pair[0], here / "sender").start()
     receiver = make_peer(pair[1], here / "receiver")
     try:

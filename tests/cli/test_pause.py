@@ -53,6 +53,11 @@ def test_an_import_that_proves_a_fork_says_so(lichen: Lichen, home: str, copy: s
     assert lichen("fsck", "--full", "--home", copy).code == Exit.DONE
 
 
+def test_a_backup_that_is_used_without_restoring_is_a_copy(lichen: Lichen, home: str) -> None:
+    lichen("backup", f"{home}-backup", "--with-secret", "--home", home)
+    assert "is a copy" in lichen("post", "hello", "--home", f"{home}-backup").err
+
+
 def test_an_unfinished_restore_gets_no_new_identity(
     lichen: Lichen, home: str, tmp_path: Path
 ) -> None:

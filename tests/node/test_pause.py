@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.gossip import events
-from lichen.node.carrying import once
+from lichen.node.carrying import copies, once
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.service import Service
@@ -72,6 +72,28 @@ def test_a_fork_is_found_whichever_branch_is_longer(
             assert (await client.call("lichen.health"))["status"] == "paused"
             findings = {each["check"]: each for each in await client.call("lichen.doctor")}
             assert findings["publishing"]["verdict"] == "fail"
+
+    asyncio.run(scene())
+
+
+def test_a_receipt_of_an_earlier_version_is_compared_at_the_next_connection(
+    open_peer: Any, tmp_path: Path, link_up: Any, until: Any
+) -> None:
+    async def scene() -> None:
+        async with open_peer("friend") as friend:
+            await copy_of_me(open_peer, tmp_path, friend)
+            async with open_peer("me") as me:
+                await post(me, "there")
+                await sync(me, friend)
+            async with open_peer("copy", listens=False) as copy:
+                await post(copy, "here")
+                copy.store.local.set_setting(copies.SETTING, {friend.keyring.id: 2})
+                copy.store.local.set_setting(copies.COMPARED, None)
+            async with open_peer("copy") as copy:
+                assert copy.peer_for("").copies(2) == 1
+                await link_up(copy, friend)
+                await until(lambda: copy.store.pause)
+                assert copy.peer_for("").copies(2) == 0
 
     asyncio.run(scene())
 

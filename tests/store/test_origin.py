@@ -58,6 +58,12 @@ def test_a_copy_in_the_place_of_the_original_is_a_copy(home: Path, reason: Reope
     assert reason(copy_of(saved, home.name)) == "copy"
 
 
+def test_a_copy_of_the_databases_alone_is_a_copy(home: Path, reason: Reopen) -> None:
+    copy = copy_of(home)
+    (copy / "origin").unlink()
+    assert [reason(copy), reason(copy)] == ["copy", "copy"]
+
+
 def test_a_rename_and_new_permissions_are_no_copy(home: Path, reason: Reopen) -> None:
     moved = home.rename(home.with_name("moved"))
     os.chown(moved / "origin", os.getuid(), os.getgid())

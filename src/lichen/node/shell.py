@@ -278,7 +278,7 @@ class Shell:
                 saved_clock=self.store.local.load_clock(link.peer),
             )
         )
-        self.deliver(events.ReceiptRecalled(connection, self.copies.held_by(link.peer)))
+        self.deliver(events.ReceiptRecalled(connection, self.copies.recall(link.peer)))
         if link.is_client and self.restricted(link.address) is None:  # a person gave the address
             self.deliver(events.IntroductionWanted(link.peer))
 

@@ -10,13 +10,15 @@ changes them. A disk image or a snapshot keeps the inode, and goes unnoticed.
 import fcntl
 import os
 import sys
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 import msgspec
 
+from lichen.store.disk import flush_folder
 from lichen.store.errors import StoreError
-from lichen.store.local import Local
+from lichen.store.local import LOCAL_SCHEMA, Local
+from lichen.store.schema import durable, open_for_writing
 
 ORIGIN_FILE = "origin"
 SETTING = "origin"
@@ -50,12 +52,15 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
     """Tell whether a directory is certainly a copy. ``adopts`` one that remembers no origin."""
     try:
         saved = msgspec.convert(local.setting(SETTING), Origin)
-        found = _read_origin(directory)
-    except (OSError, msgspec.ValidationError):
+    except msgspec.ValidationError:
         if adopts:
             with suppress(OSError, StoreError):  # on a full disk, the next start does it
                 adopt(directory, local)
         return False
+    try:
+        found = _read_origin(directory)
+    except OSError as error:  # a backup has no such file, nor has a copy of the databases alone
+        return isinstance(error, FileNotFoundError)
     if found == msgspec.structs.replace(saved, is_fat=False):
         return False
     kind = _file_system(directory)
@@ -66,14 +71,20 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
 
 def adopt(directory: Path, local: Local) -> None:
     """Take a directory for the original from now on. Raises ``OSError`` or ``StoreError``."""
-    if local.setting(SETTING) is not None:
-        # First, so that a crash cannot leave the old record beside a new file.
-        local.set_setting(SETTING, None).result()
-    kind = _file_system(directory)
+    kind, record = _file_system(directory), None
     if kind in _STABLE | _FAT:
         os.close(os.open(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT, 0o600))
+        flush_folder(directory)
         origin = msgspec.structs.replace(_read_origin(directory), is_fat=kind in _FAT)
-        local.set_setting(SETTING, msgspec.to_builtins(origin)).result()
+        record = msgspec.to_builtins(origin)
+    if record or local.setting(SETTING):
+        local.set_setting(SETTING, record).result()
+
+
+def forget_origin(path: Path) -> None:
+    """Have the directory of a ``local.db`` adopted when it is opened: it is being restored."""
+    with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
+        db.execute("DELETE FROM settings WHERE name = ?", (SETTING,))
 
 
 def _read_origin(directory: Path) -> Origin:

@@ -47,6 +47,7 @@ from turns import Turns  # noqa: E402
 from lichen.feed.message import FeedState, RawMessage  # noqa: E402
 from lichen.node.home import network_key_default  # noqa: E402
 from lichen.store.log import Stored  # noqa: E402
+from lichen.store.origin import forget_origin  # noqa: E402
 from lichen.store.store import Binding, Store  # noqa: E402
 
 KILLS_PER_STORY = 12
@@ -227,7 +228,9 @@ def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None 
     """Tell one story; what is wrong names its seed."""
     folder = made.parent / "story"
     shutil.rmtree(folder, ignore_errors=True)
-    shutil.copytree(made, folder, ignore=shutil.ignore_patterns("origin"))
+    shutil.copytree(made, folder)
+    for local in folder.rglob("local.db"):
+        forget_origin(local)
     story = Story(folder, seed, None if bug is None else BUGS[bug])
     try:
         tell(story, tally, kills)

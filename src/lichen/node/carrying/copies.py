@@ -6,6 +6,8 @@ from lichen.feed.message import FeedId
 from lichen.store.store import Store
 
 SETTING = "receipts"
+COMPARED = "receipts-compared"
+"""The peers whose receipts compared messages. Earlier versions went by sequence alone."""
 PEERS_MAX = 256
 """Peers that are remembered, twice as many as can be connected. Who has least is forgotten."""
 
@@ -13,18 +15,26 @@ PEERS_MAX = 256
 class Copies:
     """The receipts of one peer. Reading may be done from any thread."""
 
-    __slots__ = ("_held", "_store", "on_change")
+    __slots__ = ("_compared", "_held", "_store", "on_change")
 
     def __init__(self, store: Store) -> None:
         self._store = store
         saved = store.local.setting(SETTING)
         pairs = saved.items() if isinstance(saved, dict) else ()
         self._held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
+        compared = store.local.setting(COMPARED)
+        self._compared = {str(peer) for peer in compared} if isinstance(compared, list) else set()
         self.on_change: Callable[[], None] = lambda: None
 
     def held_by(self, peer: FeedId) -> int:
         """Return up to which message a peer has the own feed, 0 if nothing is known."""
         return self._held.get(peer, 0)
+
+    def recall(self, peer: FeedId) -> int:
+        """Return the same for a peer that has connected; a receipt by sequence alone is dropped."""
+        if self.held_by(peer) and peer not in self._compared:
+            self.save(peer, 0)
+        return self.held_by(peer)
 
     def count(self, sequence: int) -> int:
         """Return how many peers have an own message."""
@@ -37,4 +47,7 @@ class Copies:
             del held[min(held, key=held.__getitem__)]
         self._held = held
         self._store.local.set_setting(SETTING, {**held})
+        if peer not in self._compared:
+            self._compared = {*self._compared, peer} & held.keys()
+            self._store.local.set_setting(COMPARED, [*sorted(self._compared)])
         self.on_change()

@@ -30,6 +30,7 @@ from lichen.store.keeping.manifest import (
 )
 from lichen.store.keeping.report import Progress
 from lichen.store.lock import HEALER_FILE, LOCK_FILE, DirectoryLock
+from lichen.store.origin import forget_origin
 from lichen.store.schema import delete_database
 from lichen.words import N_
 
@@ -150,6 +151,7 @@ class Restore:
         if name == LOCAL_FILE:
             # Guarded before it has its name: there is no moment at which this log may publish.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
+            forget_origin(scratch)
         scratch.replace(self._directory / name)
         flush_folder(self._directory)
 
