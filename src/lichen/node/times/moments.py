@@ -13,9 +13,15 @@ from lichen.words import N_
 
 DAYS = (dt.date(1970, 1, 2), dt.date(2999, 12, 30))
 """The first and the last day on which something can take place."""
-RANGE_HOUR_MIN = 7
+RANGE_HOUR_MIN = 3
 """Before this hour, 01:30-05:00 rather tells which time is meant when the clocks go back."""
+LATE_END = [2, 30]
+"""Up to here, 22:00-02:00 is rather the end of an evening: few people live in these offsets."""
 
+_RANGE = (
+    r"(?:^| )(\d\d?)(?=[:.h]| ?[apu])(?:[:.h](\d\d))? ?([ap]\.?m\.?|h|uhr)?"
+    r" ?- ?(\d\d?)(?:[:.h](\d\d))? ?(?:[ap]\.?m\.?|h|uhr)?$"
+)
 _CLOCK = (
     r"(?:(?P<day>.*?)(?:,? (?:at |um |a las? |as |a |- )?|(?<=\d)[t_,]))??"
     r"(?P<hour>\d\d?)(?:[:.h](?P<minute>\d\d)(?::(?P<second>\d\d(?:\.\d+)?))?)?"
@@ -93,9 +99,12 @@ def parse_past(text: str, now: dt.datetime) -> dt.datetime | None:
 
 def _is_range(text: str) -> bool:
     """Tell whether a text ends like 9:00-11:00, which ISO 8601 would read as a time in UTC-11."""
-    found = re.search(r"(?:^| )(\d\d?)[:.](\d\d) ?- ?(\d\d?)[:.](\d\d)$", plain(text))
-    numbers = [*map(int, found.groups())] if found else []
-    return [RANGE_HOUR_MIN] < numbers[:2] < numbers[2:]
+    found = re.search(_RANGE, plain(text))
+    if found is None:
+        return False
+    start, end = ([int(found[n]), int(found[n + 1] or 0)] for n in (1, 4))
+    is_like_offset = len(found[4]) == 2 and found[2] and not found[3] and end > LATE_END
+    return not is_like_offset or [RANGE_HOUR_MIN] < start < end
 
 
 def _read(text: str, today: dt.date, direction: int) -> _Typed | None:
