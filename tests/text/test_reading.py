@@ -34,7 +34,7 @@ def test_where_the_readers_differ_is_known() -> None:
         assert mentioned(case["text"]) == case["mentions"] != case["ssb-mentions"], case["why"]
 
 
-@pytest.mark.parametrize("ending", ":;…—–。、،؛؟！？，：।։።”»」）’")  # noqa: RUF001
+@pytest.mark.parametrize("ending", ":;…—–。、،؛؟！？，：।։።”»」）")  # noqa: RUF001
 def test_punctuation_ends_a_tag_in_any_script(ending: str) -> None:
     assert mentioned(f"#bread{ending}") == mentioned(f"#bread{ending}then") == [["#bread", ""]]
     assert channels_meant(f"Bread{ending}", [f"#Rye{ending}then"])[-2:] == ["bread", "rye"]
@@ -46,6 +46,12 @@ def test_punctuation_ends_a_tag_in_any_script(ending: str) -> None:
 def test_signs_within_words_stay_in_a_tag(tag: str) -> None:
     assert mentioned(f"{tag}: so") == [[tag, ""]]
     assert channels_meant(None, [tag]) == [tag[1:].lower()]
+
+
+@pytest.mark.parametrize("tag", ["#l\u2019été", "#пам\u2019ять", "#rock\u2019n\u2019roll"])
+def test_an_apostrophe_between_letters_stays_in_a_tag(tag: str) -> None:
+    assert mentioned(f"\u2018{tag}\u2019 {tag}\u2013 so") == [[tag, ""]]
+    assert channels_meant(None, [f"{tag}\u2019"]) == [tag[1:].lower()]
 
 
 def test_a_tag_needs_no_space_after_punctuation_that_has_none() -> None:

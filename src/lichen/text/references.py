@@ -13,7 +13,6 @@ import re
 import unicodedata
 from collections.abc import Iterable, Iterator
 from functools import cache
-from itertools import takewhile
 from typing import Protocol
 from urllib.parse import unquote
 
@@ -52,6 +51,8 @@ _IN_WORDS = (
     "\uff06\uff0f\uff3f"  # & / _ in full width
 )
 """Punctuation beyond ASCII that stands within words, and so ends no tag."""
+_JOINING = r"(?<=\w)\u2019(?=[^\W\d_])"
+"""A typographic apostrophe between letters ends no tag either."""
 _PUNCTUATION_END = 0x1F000
 """Unicode has no punctuation from here on."""
 _match_key = re.compile(KEY_PATTERN).fullmatch
@@ -142,20 +143,29 @@ def without_references(text: str) -> str:
     return _ID.sub(" ", text) if "=." in text or "%" in text or "ssb:" in text else text
 
 
+def channel_meant(text: str) -> str | None:
+    """Return a normalized channel without punctuation at its end; None if it cannot be one."""
+    name = normalize_channel(text)
+    return name and (name.rstrip(_endings(name.isascii())) or name)
+
+
 def channels_meant(channel: str | None, tags: Iterable[str]) -> list[str]:
     """Return the normalized channels of a message that names a channel and mentions tags.
 
     Other programs sign a tag with the punctuation behind it: ``#bread:`` means ``bread``.
     """
-    named = normalize_channel(channel or "") or ""
-    found = [named, named.rstrip(_endings(named.isascii()))]
+    found = [normalize_channel(channel), channel_meant(channel)] if channel else []
     found += map(_before_ending, filter(None, map(normalize_channel, tags)))
     return list(dict.fromkeys(filter(None, found)))
 
 
 def _before_ending(name: str) -> str:
-    endings = _endings(name.isascii())
-    return "".join(takewhile(lambda sign: sign not in endings, name))
+    return _ending(name.isascii()).split(name, 1)[0]
+
+
+@cache
+def _ending(is_ascii: bool) -> re.Pattern[str]:
+    return re.compile(f"(?!{_JOINING})[{re.escape(_endings(is_ascii))}]")
 
 
 @cache
@@ -178,7 +188,7 @@ def _references(is_ascii: bool) -> re.Pattern[str]:
         rf"|{URI}"
         # A name has two UTF-16 units at least, and begins with no digit: "#1" counts something.
         rf"|(?<![^{SPACE}(\[\"'<>{endings.removeprefix(_ASCII_ENDINGS)}])#(?![0-9])"
-        rf"(?:[^{SPACE}{re.escape(endings)}]{{2,}}|[\U00010000-\U0010ffff])"
+        rf"(?:(?:[^{SPACE}{re.escape(endings)}]|{_JOINING}){{2,}}|[\U00010000-\U0010ffff])"
     )
 
 

@@ -30,8 +30,8 @@ def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> Non
         near = bert.write(type="post", text="Two steps")
         tagged = carl.write(type="post", text="Rye", channel="Bread")
         await house.receive(anna, bert, carl)
-        for _ in range(2):
-            await house.post("/channels", {"channel": "#Bread"})
+        for typed in ("#Bread:", "#Bread"):
+            await house.post("/channels", {"channel": typed})
         subscription = {"type": "channel", "channel": "bread", "subscribed": True}
         assert house.own_messages()[1:] == [subscription]
         for show, keys, said in (

@@ -11,12 +11,12 @@ from lichen.apps.social.reading import cards, channels, timeline
 from lichen.apps.social.reading.entries import Entry
 from lichen.apps.social.reading.reasons import ALL, FILTERS
 from lichen.feed.canonical import JsonValue, parse_json
-from lichen.feed.refs import normalize_channel
 from lichen.node.app import Call, Method, answer, to_json
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.people.circle import circle_of
+from lichen.text.references import channel_meant
 from lichen.words import N_
 
 LIMIT_DEFAULT = 12
@@ -87,7 +87,7 @@ async def list_channels(call: Call) -> JsonValue:
 async def subscribe(peer: Peer, options: Options) -> Published:
     """Subscribe to a channel in public, or no longer: ``{channel, subscribed, dryRun}``."""
     typed, is_wanted = options.get("channel"), bool(options.get("subscribed", True))
-    name = normalize_channel(typed) if isinstance(typed, str) else None
+    name = channel_meant(typed) if isinstance(typed, str) else None
     if name is None:
         raise ApiError("usage", N_("This cannot be the name of a channel."))
     content: dict[str, JsonValue] = {"type": "channel", "channel": name, "subscribed": is_wanted}

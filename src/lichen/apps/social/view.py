@@ -23,11 +23,11 @@ from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.feed.refs import normalize_channel
 from lichen.feed.revisions import DELETION
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.views import FoldRow
+from lichen.text.references import channel_meant
 from lichen.words import N_
 
 BEGINS, ANSWERS, BESIDE = 0, 1, 2
@@ -188,7 +188,7 @@ class VotesView:
 
 def _fold_subscription(db: apsw.Connection, row: FoldRow) -> None:
     match row.content:
-        case {"channel": str(text), "subscribed": bool(is_on)} if name := normalize_channel(text):
+        case {"channel": str(text), "subscribed": bool(is_on)} if name := channel_meant(text):
             db.execute(_SET_SUBSCRIPTION, (feed_mark(row.feed), name, row.sequence, is_on))
 
 

@@ -13,7 +13,6 @@ from uuid import NAMESPACE_URL, uuid5
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.feed.refs import normalize_channel
 from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
@@ -24,6 +23,7 @@ from lichen.people.faces import faces
 from lichen.store.log import Stored
 from lichen.store.log.values import Revised
 from lichen.text.lines import clean_line
+from lichen.text.references import channel_meant
 from lichen.web.rendering import short_id
 from lichen.web.text.links import PATHS
 from lichen.web.text.markdown import plain, render
@@ -101,7 +101,7 @@ def _read_subject(visit: OwnVisit) -> _Subject:
         title = title_of(read_entry(root)) if root and root.feed not in circle.hidden else ""
         posts = _newest(visit, key)
         return _Subject(PATHS.message(key), title or short_id(key), posts)
-    name = normalize_channel(visit.path["channel"])
+    name = channel_meant(visit.path["channel"])
     if name is None:
         raise ApiError("not-found", N_("This address is incomplete or mistyped."))
     posts = _newest(visit, f"#{name}")

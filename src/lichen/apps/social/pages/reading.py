@@ -17,12 +17,13 @@ from lichen.apps.social.reading.reactions import reactions
 from lichen.apps.social.reading.reasons import ALL, FILTERS
 from lichen.feed.canonical import JsonValue, encode_indented, parse_json
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id, normalize_channel
+from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
 from lichen.node.posts.entries import read_entry
 from lichen.people.circle import Circle, circle_of
+from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"
 UNCHECKED_ASKED_MAX = 300
@@ -197,7 +198,7 @@ async def show_missing(visit: Visit, key: MsgId) -> Answer:
 
 async def show_channel(visit: Visit) -> Answer:
     """Show the threads with posts in a channel."""
-    name = normalize_channel(visit.path["channel"])
+    name = channel_meant(visit.path["channel"])
     if name is None:
         raise ApiError("not-found", visit.words.gettext("This cannot be the name of a channel."))
     await folded(visit)

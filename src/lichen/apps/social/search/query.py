@@ -19,6 +19,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.node.errors import ApiError
 from lichen.node.times import parse_past, span_s
+from lichen.text.references import channel_meant
 from lichen.words import N_, Phrase
 
 QUERY_CHARACTERS_MAX = 500
@@ -263,7 +264,7 @@ def _read_person(kind: str) -> Callable[[_Reading, str, bool], None]:
 
 
 def _read_channel(reading: _Reading, value: str, is_excluded: bool) -> None:
-    channel = normalize_channel(value)
+    channel = channel_meant(value)
     if channel is None:
         raise _Unclear(N_("{name} is not a valid channel name.", name=value), EXAMPLES["channel"])
     reading.add(Facet("channel", channel), is_excluded=is_excluded)
