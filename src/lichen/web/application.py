@@ -45,7 +45,7 @@ from lichen.web.guard import Guard
 from lichen.web.insisting import answer_form
 from lichen.web.live import Live
 from lichen.web.rendering import Renderer
-from lichen.words import N_
+from lichen.words import N_, Words
 
 COOKIE_AGE_S = limits.SESSION_DAYS * 86_400
 FOREVER = "max-age=31536000, immutable"
@@ -275,7 +275,7 @@ class Application:
             ),
             413: (
                 words.gettext("The form contains too much data."),
-                words.gettext("Go back: your browser still has what you typed. Make it shorter."),
+                _advice_on_size(request, words),
             ),
             507: (
                 words.gettext("There is not enough disk space for this file."),
@@ -379,6 +379,15 @@ def _download(answer: Download, request: Request | None) -> Response:
     }
     pieces = () if request is not None and request.method == "HEAD" else answer.pieces
     return StreamingResponse(pieces, headers=headers, media_type=answer.media_type)
+
+
+def _advice_on_size(request: Request, words: Words) -> str:
+    """Return what to do about a form that is too large."""
+    length = request.headers.get("content-length", "")
+    if length.isdecimal() and int(length) > limits.UPLOAD_BYTES_MAX:
+        hint = words.gettext("Go back, and choose files of at most {size} in all.")
+        return hint.format(size=words.size(limits.UPLOAD_BYTES_MAX))
+    return words.gettext("Go back: your browser still has what you typed. Make it shorter.")
 
 
 async def _take_form(page: Page, visit: Visit) -> Answer:

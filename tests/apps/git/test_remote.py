@@ -116,6 +116,13 @@ def test_clones_start_on_the_branch_of_the_pusher(work: Work) -> None:
     assert json.loads(lichen(work, "default-branch", "--json"))["branch"] == "bugfix"
 
 
+def test_another_branch_at_the_same_commit_is_not_the_pushers(work: Work) -> None:
+    work.git("branch", "main")
+    work.commit("Fix", {"fix": "it"})
+    work.git("branch", "bugfix")
+    assert b"Clones start on main" in work.run("git", "push", "ssb", "main", "bugfix").stderr
+
+
 def test_lfs_and_submodules_are_explained(work: Work) -> None:
     url = work.git("remote", "get-url", "ssb")
     modules = f'[submodule "lib"]\npath = lib\nurl = {url}\n'

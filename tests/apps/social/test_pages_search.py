@@ -67,13 +67,13 @@ def test_nothing_is_said_to_be_all_while_much_is_not_sorted_in(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        assert "No message that you have" in await page_of(house, "unheard")
+        assert "No post that you have" in await page_of(house, "unheard")
         behind = ViewProgress(SearchView.name, 7, 12_345)
         views = house.service.store.views.__class__
         monkeypatch.setattr(views, "progress", lambda _views: [behind])
         page = await page_of(house, "unheard")
         assert "No results so far" in page
-        assert "No message that you have" not in page
+        assert "No post that you have" not in page
         watched = re.search(r'data-watch="(web.folding[^"]*)">', page)
         assert watched is not None
         assert "7 of 12,345 messages are indexed." in page
@@ -213,13 +213,13 @@ def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> 
         await house.call("publish", {"type": "post", "text": "marzipan pig", "recps": [house.own]})
         await house.call("publish", {"type": "post", "text": "rye"})
         page = await page_of(house, "marzipan")
-        assert "No message that you have" not in page
+        assert "No post that you have" not in page
         assert "There are results in your private messages." in page
         assert "pig" not in page
         link = re.search(r'href="([^"]*)">(?:<svg.*?</svg>)?Show private results', page)
         assert link is not None
         assert " pig" in (await house.get(link[1])).text
-        assert "None of your private messages" in await page_of(house, "rye is:private")
+        assert "No private post or issue" in await page_of(house, "rye is:private")
         for query, has_private in (("marzipan", True), ("rye", False), ("marzipan -pig", False)):
             answer = await house.call("social.search", {"query": query})
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)

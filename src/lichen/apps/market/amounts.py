@@ -34,7 +34,8 @@ _FRACTION = re.compile(r"(?:(\d+) )?(\d+)/([1-9]\d*)")
 _CLOCK = re.compile(r"(\d+):([0-5]\d) ?(\D*)")
 _AND = "(?:and|und|et|y|e|و)"
 _TWO_PARTS = re.compile(rf"(\d+) ?([^\W\d]+)\.?,? ?(?:{_AND} ?)?(\d+) ?(\D*)", re.IGNORECASE)
-_RATE = re.compile(r"(?i)(.*?) ?(?:/|\b(?:per|pro|je|par|por|an?|each|apiece|لكل)\b) ?(.*)")
+_PER = r"per|pro|je|par|por|an?(?!\$)|die|each|apiece|لكل"
+_RATE = re.compile(rf"(?i)(.*?) ?(?:/|\b(?:{_PER})\b) ?(.*)")
 _METRES = {"ar": "متر", "de": "Meter", "es": "metros", "fr": "mètres", "pt": "metros"}
 _SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
@@ -312,7 +313,8 @@ def _plain(text: str) -> str:
     text = re.sub(r"(?<=\d)[^\x00-\x7f]", _set_apart, text)
     text = unicodedata.normalize("NFKC", text).translate(_SIGNS)
     text = "".join(str(unicodedata.decimal(c, c)) for c in text if unicodedata.category(c) != "Cf")
-    return " ".join(text.split()).strip("\"'“”„")
+    # Only quotes around the whole: in 4' the sign is a unit.
+    return re.sub("^[\"'“”„]+(.*?)[\"'“”„]*$", r"\1", " ".join(text.split()))
 
 
 def _set_apart(found: re.Match[str]) -> str:

@@ -24,15 +24,24 @@ class Unit(Struct, frozen=True):
     """What people type for it, in the languages of Lichen. A final ``s`` may be added."""
 
 
+_KILOGRAMS = (
+    "kilo kilogram kilogramm kilogramme kilogramo quilo quilograma كغ كيلو كيلوغرام كيلوجرام"
+)
 UNITS = {
     "one": Unit("one", "count", 1, "one", "x \xd7 pc piece stück stk st pièce pieza peça قطعة قطع"),
     "min": Unit("minute", "time", 1, "minute-Time", "mn minute minuten minuto دقيقة دقائق"),
     "h": Unit("hour", "time", 60, "hour", "hr hour std stunde stunden heure hora ساعة ساعات"),
     # A day of work is not 24 hours, so days are not converted.
     "d": Unit("day", "days", 1, "day", "day tag tage jour día dia يوم أيام"),
-    "g": Unit("gram", "mass", 1, "gram", "gr gram gramm gramme gramo grama غرام"),
-    "kg": Unit("kilogram", "mass", 1000, "kilogram", "kilo kilogram kilogramm quilo كغ كيلو"),
-    "ml": Unit("millilitre", "volume", 1, "millilitre", "مل"),
+    "g": Unit("gram", "mass", 1, "gram", "gr gram gramm gramme gramo grama غرام جرام"),
+    "kg": Unit(
+        "kilogram",
+        "mass",
+        1000,
+        "kilogram",
+        "kilo kilogram kilogramm kilogramme kilogramo quilo quilograma كغ كيلو كيلوغرام كيلوجرام",
+    ),
+    "ml": Unit("millilitre", "volume", 1, "millilitre", "millilitre milliliter mililitro مل"),
     "l": Unit("litre", "volume", 1000, "litre", "lt ltr litre liter litro لتر"),
     "m": Unit("metre", "length", 1, "metre", "metre meter mètre metro متر"),
     "m2": Unit("square metre", "area", 1, "squareMetre", "qm sqm"),
@@ -47,6 +56,7 @@ _NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
 }
 _NAMES |= {"€": "EUR", "euro": "EUR", "يورو": "EUR", "£": "GBP", "r$": "BRL", "us$": "USD"}
+_NAMES |= {"a$": "AUD", "au$": "AUD", "ca$": "CAD", "nz$": "NZD", "hk$": "HKD", "₹": "INR"}
 _MULTIPLES = {
     "dozen dutzend douzaine docena dúzia": ("12", "one"),
     "mg": ("0.001", "g"),
@@ -64,7 +74,7 @@ _UNCLEAR = {
     "lb": [_POUND],
     "oz ounce": [("28.349523125", "g")],
     "pound": [_POUND, ("1", "GBP")],
-    "pfund livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
+    "pfund pfd livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
 }
 """Names with several meanings, or with one that no message can hold exactly."""
 _SHARED = {
@@ -78,6 +88,7 @@ _SHARED = {
 """Names that several currencies have."""
 _OTHER_MEASURES = re.compile(
     r"(cup|pint|quart|gallon|ton|inch|inche|foot|feet|yard|mile|acre|hectare|cent|sec|second"
+    r"|gal|sq|sqft|tsp|tbsp|(kilo|quilo|mill?i|[cz]ent[ií]|d[eé][cz]i)(gram|lit|m[eè]t)\w*"
     r"|week|woche|wochen|semaine|semana|month|monat|monate|mois|mes|meses|mês|year|jahr|jahre)s?"
 )
 """Words that measure something, so their number is no count of pieces."""

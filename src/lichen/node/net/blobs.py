@@ -81,7 +81,12 @@ class PeerBlobs:
 
     async def add_file(self, path: Path) -> BlobId:
         """Do the same with what is in a file. Raises ApiError, also if it cannot be read."""
-        return await self.add(await read_file(path, self.bytes_max + 1))
+        data = await read_file(path, self.bytes_max + 1)
+        if len(data) > self.bytes_max:
+            with suppress(OSError):
+                size = (await asyncio.to_thread(path.stat)).st_size
+                raise _too_big(max(len(data), size), self.bytes_max)
+        return await self.add(data)
 
     async def _add(self, data: bytes, *, is_shared: bool) -> BlobId:
         blobs = self._store.blobs

@@ -44,6 +44,9 @@ def amount(text: str) -> Amount:
         ("fr", "3 pots de miel", "3 one"),
         ("en", "2 dozen eggs", "24 one"),
         ("en", "500 gr", "500 g"),
+        ("es", "2 kilogramos", "2 kg"),
+        ("en", "500 millilitres", "500 ml"),
+        ("en", "A$5", "5 AUD"),
         ("en", "2 kg apples", "2 kg"),
         ("fr", "75 cl", "750 ml"),
         ("en", "£.50", "0.5 GBP"),
@@ -97,6 +100,12 @@ def test_a_refusal_names_its_cause(texts: list[str], cause: str) -> None:
         found = parse_amount(text, "en")
         assert isinstance(found, Unreadable), text
         assert cause in found.reason, text
+
+
+@pytest.mark.parametrize("text", ["2 sq m", "2 gal", "3 Pfd.", "5 centímetros", "4'"])
+def test_an_unknown_measure_is_no_count_of_pieces(text: str) -> None:
+    assert not isinstance(parse_amount(text, "en"), Amount)
+    assert not isinstance(parse_amount(text, "en", "min", bare="h"), Amount)
 
 
 def test_an_expected_unit_is_assumed_converted_or_named() -> None:

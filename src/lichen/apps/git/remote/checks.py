@@ -38,7 +38,9 @@ def current_branch(commands: Sequence[Sequence[str]]) -> str:
     """Return the ref to which the checked-out branch is pushed; else that branch, or nothing."""
     sha, _, name = ask_git("rev-parse", "HEAD", "--symbolic-full-name", "HEAD").partition("\n")
     at_head = [ref for _old, new, ref in commands if new == sha and ref.startswith("refs/heads/")]
-    return name if name in at_head or not at_head else at_head[0]
+    local = ask_git("for-each-ref", "--format=%(refname)", "refs/heads").splitlines()
+    renamed = [ref for ref in at_head if ref not in local]  # the others are branches of their own
+    return name if name in at_head or not renamed else renamed[0]
 
 
 def is_cloning() -> bool:
@@ -59,8 +61,8 @@ def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> I
         ask_git("config", "lfs.url") or has("url *=", ":(top).lfsconfig")
     ):
         yield N_(
-            "This repository uses Git LFS, which does not work over ssb://. Only pointers to the "
-            "large files are transferred. See lichen git --help."
+            "This repository uses Git LFS, which does not work over ssb://: pushing its large "
+            "files fails, and a clone gets only pointers to them. See lichen git --help."
         )
 
 

@@ -116,9 +116,12 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
             raise ApiError("refused", N_("This entry cannot be corrected. Write a new one."))
         change, note = amount - rules.corrected_amount(first, later), _line(note) or first.note
         for each in await asyncio.to_thread(_standing, peer, [e for e in later if e.is_open]):
+            is_same = each.change_for(first.payee) == change
             if each.author == peer.id:
-                raise ApiError("refused", N_("Withdraw your own correction of this entry first."))
-            if each.change_for(first.payee) == change:
+                waits = N_("You have entered this correction. It waits for the other person.")
+                other = N_("Withdraw your own correction of this entry first.")
+                raise ApiError("refused", waits if is_same and each.state == "claimed" else other)
+            if is_same:
                 await _confirm(peer, account, each, "")
                 return each.id
         if not change:
