@@ -44,7 +44,8 @@ def test_fault_of_ours_is_told_without_its_details(
 
     asyncio.run(run())
     said = capsys.readouterr()
-    assert "private detail" in said.out + said.err
+    assert "in broken\nKeyError" in said.out + said.err
+    assert "private detail" not in said.out + said.err
 
 
 def test_a_fault_of_ours_is_told_even_if_it_cannot_be_logged(

@@ -140,7 +140,7 @@ def _tell(item: JsonValue, names: Naming) -> str:
         try:
             said = cast("Line", place.load())(content, text_member(item, "value", "author"), names)
         except Exception as error:  # noqa: BLE001 (no stranger's message may hide all others)
-            _note_fault(place.app, repr(error))
+            _note_fault(place.app, type(error).__name__)
     return said or clean_line(type_name, 40) or _("message")
 
 

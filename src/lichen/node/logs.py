@@ -6,6 +6,8 @@ from collections.abc import Callable
 from functools import cache, partial
 from typing import TextIO
 
+from lichen.feed.boxes.hidden import traceback_of
+
 
 class _Log:
     def __init__(self) -> None:
@@ -34,6 +36,10 @@ class _Log:
     def _write(self, level: str, event: str, /, **values: object) -> None:
         if level in {"debug", "info"} and not self._is_verbose:
             return
+        if level == "exception":
+            level, values = "error", {"exc_info": True, **values}
+        if fault := values.pop("exc_info", None):
+            values["exception"] = _traceback(fault)
         try:
             import structlog  # noqa: PLC0415 (a tenth of the time that a peer takes to start)
         except OSError:  # no file descriptor is left
@@ -44,11 +50,16 @@ class _Log:
             if self._is_embedded and not structlog.is_configured():  # it would use standard output
                 import logging  # noqa: PLC0415
 
-                steps = structlog.processors
                 logger = structlog.wrap_logger(
-                    logging.getLogger("lichen"), [steps.format_exc_info, steps.LogfmtRenderer()]
+                    logging.getLogger("lichen"), [structlog.processors.LogfmtRenderer()]
                 )
             getattr(logger, level)(event, **values)
+
+
+def _traceback(exc_info: object) -> str:
+    """Return the traceback for an entry, without texts: they may quote a private message."""
+    fault = exc_info if isinstance(exc_info, BaseException) else sys.exception()
+    return "" if fault is None else "\n".join(traceback_of(fault))
 
 
 def _escape_controls(_logger: object, _level: str, line: object) -> str:
@@ -63,7 +74,6 @@ def _configure(level: str, file: TextIO, *, is_json: bool) -> None:
         processors=[
             structlog.processors.add_log_level,
             structlog.processors.TimeStamper(fmt="iso"),
-            structlog.processors.format_exc_info,
             structlog.processors.JSONRenderer()
             if is_json
             else structlog.processors.LogfmtRenderer(key_order=["timestamp", "level", "event"]),

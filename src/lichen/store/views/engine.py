@@ -9,7 +9,6 @@ Its traceback is told without the text of the fault, which may quote a private m
 """
 
 import time
-import traceback
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import contextmanager, nullcontext
@@ -18,6 +17,7 @@ from pathlib import Path
 import apsw
 import msgspec
 
+from lichen.feed.boxes.hidden import traceback_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import msg_key_bytes
 from lichen.store.errors import StoreError, reason_of
@@ -48,8 +48,6 @@ _FAULTS_OF_A_FOLD = (
     apsw.RangeError,
     apsw.BindingsError,
 )
-FRAMES_MAX = 30
-"""Innermost frames of a traceback that are logged: a recursion has a thousand."""
 RETRY_S = 5.0
 """How long to wait after a slice could not be read or written."""
 _FORGET_FAULTS = "DELETE FROM view_faults WHERE view = ? AND received_no BETWEEN ? AND ?"
@@ -398,7 +396,7 @@ class FoldEngine:
             "INSERT OR REPLACE INTO view_faults VALUES(?,?,?)",
             (view.name, row.received_no, type(fault).__name__),
         )
-        lines = _traceback_of(fault)
+        lines = traceback_of(fault)
         # Once for each place in the code, however many messages fail there.
         if (place := (view.name, *lines[-2:])) not in self._told_faulty:
             self._told_faulty.add(place)
@@ -409,24 +407,6 @@ class FoldEngine:
         """Return the keys of ends of intervals; an empty one where no message is."""
         found = {one.received_no: one.key for one in self._log.at_numbers(ends)}
         return {number: msg_key_bytes(found[number]) if number in found else b"" for number in ends}
-
-
-def _traceback_of(fault: BaseException) -> list[str]:
-    """Return where a fault and its causes were raised, without their texts and notes."""
-    chain: list[BaseException] = []
-    cause: BaseException | None = fault
-    while cause is not None and cause not in chain:
-        chain.append(cause)
-        cause = cause.__cause__ or cause.__context__
-    lines = []
-    for each in reversed(chain):
-        frames = traceback.extract_tb(each.__traceback__, -FRAMES_MAX)
-        lines += [
-            "Traceback (most recent call last):",
-            *(f'  File "{at.filename}", line {at.lineno}, in {at.name}' for at in frames),
-            type(each).__name__,
-        ]
-    return lines
 
 
 def _connect(path: Path) -> apsw.Connection:
