@@ -1,4 +1,4 @@
-"""Tells the brain which blobs are not only for confidants (``gossip/exchange/disclosure.py``).
+"""Tells the core which blobs are not only for confidants (``gossip/exchange/disclosure.py``).
 
 These are the blobs that own messages name, those that programs added, and those that apps hold.
 The own feed is read for them at each start, so imported and restored messages count as well.
