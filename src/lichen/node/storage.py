@@ -14,7 +14,7 @@ from lichen.gossip import events
 from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.net.further import held_blobs
 from lichen.node.ties import Tie, ties_of
-from lichen.store.compacting import disk_bytes
+from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE

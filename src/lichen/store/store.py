@@ -34,7 +34,7 @@ from lichen.store.binding import (
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
 from lichen.store.checking.chainer import Chainer
 from lichen.store.checking.signatures import SignatureThreads
-from lichen.store.compacting import compact
+from lichen.store.compaction import compact
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
     DAMAGED,

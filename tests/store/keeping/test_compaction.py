@@ -10,7 +10,7 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.store import compacting
+from lichen.store import compaction
 from lichen.store.errors import StoreWriteFailed, Unreadable
 from lichen.store.keeping.backup import Backup
 from lichen.store.keeping.restore import Restore
@@ -19,7 +19,7 @@ KILLED = """
 import os, sys
 from pathlib import Path
 import apsw
-from lichen.store import compacting
+from lichen.store import compaction
 
 class File(apsw.VFSFile):
     def xWrite(self, data, offset):
@@ -36,7 +36,7 @@ class Dying(apsw.VFS):
         return file
 
 left, vfs = 10, Dying("dying", "unix", makedefault=True)
-compacting.compact(Path(sys.argv[1]))
+compaction.compact(Path(sys.argv[1]))
 """
 
 
@@ -61,7 +61,7 @@ def test_numbers_are_kept_and_not_given_again(peer: Any, kept: list[Any]) -> Non
     before, store = peer.log.stat().st_size, peer.open()
     last_no = store.log.last_no
     store.compact().result(30)
-    assert compacting.disk_bytes(peer.directory) < before / 2
+    assert compaction.disk_bytes(peer.directory) < before / 2
     assert rows(store) == kept
     store.close()
     store = peer.open()
@@ -116,7 +116,7 @@ def test_a_small_log_may_have_high_numbers_up_to_its_last_cut(peer: Any) -> None
 
 
 def test_a_compacted_log_is_repaired_without_its_first_page(peer: Any) -> None:
-    compacting.compact(peer.directory)
+    compaction.compact(peer.directory)
     peer.overwrite_page(1)
     healed = peer.heal()
     assert (healed.messages, healed.unread, len(peer.open().log.forked())) == (181, 0, 1)
