@@ -25,7 +25,7 @@ import networkx as nx
 import numpy as np
 
 from lichen.gossip.events import Address
-from lichen.lab.world.eager import EagerBrain
+from lichen.lab.world.eager import EagerCore
 from lichen.lab.world.garbage import rare_collections
 from lichen.lab.world.network import Uniform
 from lichen.lab.world.peers import LabPeer
@@ -217,14 +217,14 @@ def flood_as_events(
 
 
 def flood_among_peers(graph: Graph) -> float:
-    """Flood among brains that do nothing else, over links with frames; return how long it took.
+    """Flood among cores that do nothing else, over links with frames; return how long it took.
 
     Once the links are up, which is not part of the model.
     """
     lab = World(1, latency=Uniform(1.0, 2.0))
     lab.jitter = 0.0
     lab.ingest_s = (0.0, 0.0)
-    peers = [LabPeer(lab, number, make_brain=EagerBrain) for number in range(graph.peers)]
+    peers = [LabPeer(lab, number, make_core=EagerCore) for number in range(graph.peers)]
     for first, second in zip(graph.first.tolist(), graph.second.tolist(), strict=True):
         address = peers[first].address
         peers[second].addresses[address] = Address(address, peers[first].id)
@@ -263,7 +263,7 @@ def pair(name: str, seconds: float, told: dict[str, Any]) -> list[figures.Row]:
 
 
 def world() -> list[figures.Row]:
-    """Run the deployed brains in virtual time, as a person would; events for each CPU second."""
+    """Run the deployed cores in virtual time, as a person would; events for each CPU second."""
     rows = []
     for peers in WORLD_PEERS:
         command = [sys.executable, "-m", "lichen", "lab", "run", "gossip", "--json", "--peers"]

@@ -1,4 +1,4 @@
-"""What a brain was told, recorded in the same way in a process and in the lab.
+"""What a core was told, recorded in the same way in a process and in the lab.
 
     python records.py FILE start --home ...
 

@@ -1,4 +1,4 @@
-"""Fixtures of the gossip tests: a single brain to be told things, and the vector files."""
+"""Fixtures of the gossip tests: a single core to be told things, and the vector files."""
 
 import json
 import random
@@ -49,7 +49,7 @@ def load_cases() -> Callable[[str], list[dict[str, Any]]]:
 
 
 class Probe:
-    """One brain, its log, and the effects of the last event."""
+    """One core, its log, and the effects of the last event."""
 
     def __init__(
         self,

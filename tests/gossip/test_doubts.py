@@ -62,7 +62,7 @@ def test_who_sends_or_takes_much_may_answer_later(make_probe: Any) -> None:
 
 @pytest.mark.parametrize("asks_for_life", [True, False])
 def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, asks_for_life: bool) -> None:
-    """Rounding must not have a brain wake itself for ever at one moment."""
+    """Rounding must not have a core wake itself for ever at one moment."""
     for step in range(200):
         probe = make_probe()
         probe.now += step / 7 + 0.001

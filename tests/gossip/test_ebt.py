@@ -1,4 +1,4 @@
-"""EBT between one brain and peers that say what the test wants them to say."""
+"""EBT between one core and peers that say what the test wants them to say."""
 
 from typing import Any
 
@@ -165,7 +165,7 @@ def test_a_silent_source_is_replaced_after_three_seconds(make_probe: Any) -> Non
     assert asked == [second]
 
 
-def test_only_a_feed_that_is_behind_has_the_brain_woken_to_look_over_it(make_probe: Any) -> None:
+def test_only_a_feed_that_is_behind_has_the_core_woken_to_look_over_it(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     peer = probe.connect_ebt(2, {1: 4})
     probe.give(peer, probe.message(1, 1))

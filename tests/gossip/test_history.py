@@ -267,11 +267,11 @@ def test_more_feeds_than_streams_are_gone_round(make_probe: Any) -> None:
 
 
 class OldPeer(LabPeer):
-    """A peer whose brain does not know ebt.replicate."""
+    """A peer whose core does not know ebt.replicate."""
 
     def start(self) -> None:
         super().start()
-        brain, handle = self.node, self.node.handle
+        core, handle = self.node, self.node.handle
 
         class NoEbt:
             def handle(self, event: Any, now: float) -> Any:
@@ -282,9 +282,9 @@ class OldPeer(LabPeer):
                     event = events.FromPeer(event.connection, inner)
                 return handle(event, now)
 
-            may_connect = staticmethod(brain.may_connect)
+            may_connect = staticmethod(core.may_connect)
 
-        self.brain = NoEbt()
+        self.core = NoEbt()
 
 
 @pytest.mark.parametrize("old_dials", [True, False])

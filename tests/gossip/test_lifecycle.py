@@ -153,7 +153,7 @@ def test_a_newer_connection_takes_over_what_is_known_of_the_peer(make_probe: Any
     assert 1 not in probe.notes(call=-1)
 
 
-def test_simultaneous_dials_of_two_brains_leave_one_connection() -> None:
+def test_simultaneous_dials_of_two_cores_leave_one_connection() -> None:
     for seed in range(50):
         world = World(seed)
         first, second = world.add_peer(), world.add_peer()

@@ -1,4 +1,4 @@
-"""Whom one brain dials, keeps and gives up, among peers that answer as the test says."""
+"""Whom one core dials, keeps and gives up, among peers that answer as the test says."""
 
 import random
 from collections import Counter
@@ -101,7 +101,7 @@ class Scene:
         self.tell(*[events.Disconnected(self.links.pop(each), "reset") for each in numbers])
 
     def run(self, seconds: float) -> list[int]:
-        """Wake the brain only when it asks for it; return whom it dialled."""
+        """Wake the core only when it asks for it; return whom it dialled."""
         end, before = self.now + seconds, len(self.dials)
         while self.wake_at <= end:
             self.now, self.wake_at = max(self.now, self.wake_at), inf

@@ -11,26 +11,26 @@ from lichen.wire.events import CallKind, EndCall, OpenCall
 
 
 @pytest.fixture
-def brain(make_probe: Any) -> Any:
+def core(make_probe: Any) -> Any:
     probe = make_probe()
     probe.hold(0, 3)
     return probe
 
 
-def meet(brain: Any, notes: dict[int, int], saved: int = 0) -> Any:
-    connection = brain.connect_ebt(1, notes)
-    brain.tell(events.ReceiptRecalled(connection, saved))
-    brain.wait(1)
+def meet(core: Any, notes: dict[int, int], saved: int = 0) -> Any:
+    connection = core.connect_ebt(1, notes)
+    core.tell(events.ReceiptRecalled(connection, saved))
+    core.wait(1)
     return connection
 
 
-def questions(brain: Any) -> list[Any]:
-    calls = brain.commands(OpenCall, brain.everything)
+def questions(core: Any) -> list[Any]:
+    calls = core.commands(OpenCall, core.everything)
     return [each for each in calls if each.name == ("createHistoryStream",)]
 
 
-def receipts(brain: Any) -> list[int]:
-    return [each.sequence for each in brain.of(effects.SaveReceipt, brain.everything)]
+def receipts(core: Any) -> list[int]:
+    return [each.sequence for each in core.of(effects.SaveReceipt, core.everything)]
 
 
 def has(sequence: int) -> dict[int, int]:
@@ -38,94 +38,94 @@ def has(sequence: int) -> dict[int, int]:
     return {0: sequence * 2 + 1}
 
 
-def answer(brain: Any, connection: Any, sequence: int, **options: Any) -> None:
+def answer(core: Any, connection: Any, sequence: int, **options: Any) -> None:
     """Answer the last question with an own message, and have the store compare it."""
-    call = questions(brain)[-1].call
-    brain.give(connection, brain.message(0, sequence, **options), call=call)
-    brain.ingest()
-    brain.end(connection, call)
+    call = questions(core)[-1].call
+    core.give(connection, core.message(0, sequence, **options), call=call)
+    core.ingest()
+    core.end(connection, call)
 
 
-def asked(brain: Any) -> list[int]:
-    return [orjson.loads(each.args)[0]["seq"] for each in questions(brain)]
+def asked(core: Any) -> list[int]:
+    return [orjson.loads(each.args)[0]["seq"] for each in questions(core)]
 
 
 @pytest.mark.parametrize(
     ("notes", "saved", "told"),
     [(has(3), 3, []), (has(900), 3, []), ({0: -1}, 0, []), ({}, 3, [])],
 )
-def test_nobody_is_asked_without_need(brain: Any, notes: Any, saved: int, told: Any) -> None:
-    meet(brain, notes, saved)
-    brain.wait(60)
-    assert (questions(brain), receipts(brain)) == ([], told)
+def test_nobody_is_asked_without_need(core: Any, notes: Any, saved: int, told: Any) -> None:
+    meet(core, notes, saved)
+    core.wait(60)
+    assert (questions(core), receipts(core)) == ([], told)
 
 
-def test_a_peer_is_asked_until_it_gives_the_newest_message(brain: Any) -> None:
-    connection = meet(brain, has(1))
-    (first,) = questions(brain)
-    assert orjson.loads(first.args) == [{"id": brain.own, "seq": 3, "limit": 1, "keys": False}]
-    brain.end(connection, first.call)
-    answer(brain, connection, 1)
-    brain.wait(1)
-    brain.end(connection, questions(brain)[-1].call)
-    brain.wait(1)
-    answer(brain, connection, 3)
-    brain.wait(60)
-    assert (asked(brain), receipts(brain)) == ([3, 1, 3, 3], [1, 3])
+def test_a_peer_is_asked_until_it_gives_the_newest_message(core: Any) -> None:
+    connection = meet(core, has(1))
+    (first,) = questions(core)
+    assert orjson.loads(first.args) == [{"id": core.own, "seq": 3, "limit": 1, "keys": False}]
+    core.end(connection, first.call)
+    answer(core, connection, 1)
+    core.wait(1)
+    core.end(connection, questions(core)[-1].call)
+    core.wait(1)
+    answer(core, connection, 3)
+    core.wait(60)
+    assert (asked(core), receipts(core)) == ([3, 1, 3, 3], [1, 3])
 
 
 @pytest.mark.parametrize(("claim", "sequences"), [(2, [3, 2]), (3, [3]), (900, [3])])
 def test_another_message_at_the_lower_sequence_proves_a_fork(
-    brain: Any, claim: int, sequences: list[int]
+    core: Any, claim: int, sequences: list[int]
 ) -> None:
-    connection = meet(brain, has(claim), saved=1)
+    connection = meet(core, has(claim), saved=1)
     if claim < 3:
-        brain.end(connection, questions(brain)[0].call)
-    answer(brain, connection, sequences[-1], branch=1)
-    brain.wait(60)
-    (exchange,) = brain.node.exchanges()
-    assert (asked(brain), receipts(brain), exchange.is_other_branch) == (sequences, [0], True)
-    assert brain.log.is_forked(brain.own)
+        core.end(connection, questions(core)[0].call)
+    answer(core, connection, sequences[-1], branch=1)
+    core.wait(60)
+    (exchange,) = core.node.exchanges()
+    assert (asked(core), receipts(core), exchange.is_other_branch) == (sequences, [0], True)
+    assert core.log.is_forked(core.own)
 
 
-def test_a_forged_answer_is_neither_a_receipt_nor_a_fork(brain: Any) -> None:
-    answer(brain, meet(brain, has(3)), 3, branch=1, valid=False)
-    brain.wait(60)
-    (exchange,) = brain.node.exchanges()
-    assert (receipts(brain), exchange.is_other_branch) == ([], False)
-    assert not brain.log.is_forked(brain.own)
+def test_a_forged_answer_is_neither_a_receipt_nor_a_fork(core: Any) -> None:
+    answer(core, meet(core, has(3)), 3, branch=1, valid=False)
+    core.wait(60)
+    (exchange,) = core.node.exchanges()
+    assert (receipts(core), exchange.is_other_branch) == ([], False)
+    assert not core.log.is_forked(core.own)
 
 
 @pytest.mark.parametrize("error", [None, "method not allowed", "silence"])
-def test_a_peer_that_cannot_answer_counts_by_sequence(brain: Any, error: str | None) -> None:
-    connection = meet(brain, has(900))
-    assert not receipts(brain)
+def test_a_peer_that_cannot_answer_counts_by_sequence(core: Any, error: str | None) -> None:
+    connection = meet(core, has(900))
+    assert not receipts(core)
     if error != "silence":
-        brain.end(connection, questions(brain)[0].call, error)
-    brain.wait(60)
-    assert (asked(brain), receipts(brain)) == ([3], [3])
+        core.end(connection, questions(core)[0].call, error)
+    core.wait(60)
+    assert (asked(core), receipts(core)) == ([3], [3])
 
 
-def test_wrong_answers_count_for_nothing_and_an_endless_one_is_ended(brain: Any) -> None:
-    connection = meet(brain, has(0))
-    call = questions(brain)[0].call
-    for item in (b"true", b"\xff", brain.message(2, 3)):
-        brain.give(connection, item, call=call)
-    assert EndCall(call) in brain.commands(EndCall, brain.wait(ANSWER_S_MAX))
-    assert not receipts(brain)
-    assert not brain.of(effects.Ingest, brain.everything)
+def test_wrong_answers_count_for_nothing_and_an_endless_one_is_ended(core: Any) -> None:
+    connection = meet(core, has(0))
+    call = questions(core)[0].call
+    for item in (b"true", b"\xff", core.message(2, 3)):
+        core.give(connection, item, call=call)
+    assert EndCall(call) in core.commands(EndCall, core.wait(ANSWER_S_MAX))
+    assert not receipts(core)
+    assert not core.of(effects.Ingest, core.everything)
 
 
 @pytest.mark.parametrize(("error", "told"), [(None, [0]), ("too many streams", [])])
-def test_a_peer_that_lost_the_feed_counts_no_longer(brain: Any, error: Any, told: Any) -> None:
-    connection = meet(brain, {}, saved=3)
-    brain.tell(events.ReceiptsWanted(is_urgent=True))
-    brain.end(connection, questions(brain)[0].call, error)
-    assert receipts(brain) == told
+def test_a_peer_that_lost_the_feed_counts_no_longer(core: Any, error: Any, told: Any) -> None:
+    connection = meet(core, {}, saved=3)
+    core.tell(events.ReceiptsWanted(is_urgent=True))
+    core.end(connection, questions(core)[0].call, error)
+    assert receipts(core) == told
 
 
-def test_a_peer_that_asks_back_is_not_sent_a_feed_twice(brain: Any) -> None:
-    connection = meet(brain, has(1))
-    args = orjson.dumps([{"id": brain.own, "seq": 2, "live": True}])
-    brain.call(connection, "createHistoryStream", args=args, kind=CallKind.SOURCE)
-    assert (brain.commands(EndCall), brain.of(effects.SendMessages)) == ([EndCall(-1)], [])
+def test_a_peer_that_asks_back_is_not_sent_a_feed_twice(core: Any) -> None:
+    connection = meet(core, has(1))
+    args = orjson.dumps([{"id": core.own, "seq": 2, "live": True}])
+    core.call(connection, "createHistoryStream", args=args, kind=CallKind.SOURCE)
+    assert (core.commands(EndCall), core.of(effects.SendMessages)) == ([EndCall(-1)], [])

@@ -1,4 +1,4 @@
-"""The brain in a room: whom it dials and admits, and what a room that lies can cause."""
+"""The core in a room: whom it dials and admits, and what a room that lies can cause."""
 
 from typing import Any
 

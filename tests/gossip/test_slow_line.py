@@ -1,4 +1,4 @@
-"""A first sync over a slow line: two brains and their connections, in virtual time."""
+"""A first sync over a slow line: two cores and their connections, in virtual time."""
 
 from typing import Any
 
@@ -22,7 +22,7 @@ HISTORY = ("createHistoryStream",)
 
 
 class End:
-    """One brain with its connection, and the bytes that wait for the line."""
+    """One core with its connection, and the bytes that wait for the line."""
 
     def __init__(self, probe: Any, *, is_client: bool) -> None:
         self.probe, self.is_client = probe, is_client

@@ -207,8 +207,8 @@ def test_peers_that_say_nothing_or_read_nothing_cost_little_and_are_dropped() ->
     for _ in range(20_000):
         peers[0].publish({"type": "post", "text": "y" * 600})
     ids = [peer.id for peer in peers]
-    mute = world.add_peer(make_brain=lambda _: Mute())
-    asker = world.add_peer(make_brain=lambda _: Asker(ids))
+    mute = world.add_peer(make_core=lambda _: Mute())
+    asker = world.add_peer(make_core=lambda _: Asker(ids))
     for bad in (mute, asker):
         world.connect(peers[0], bad)
     world.run(1.0)
@@ -231,7 +231,7 @@ def test_a_million_feeds_leave_other_peers_alone() -> None:
     peers = [world.add_peer() for _ in range(2)]
     befriend(peers)
     flood = world.add_peer(
-        make_brain=lambda _: Asker([f"@{number:043d}=.ed25519" for number in range(40_000)])
+        make_core=lambda _: Asker([f"@{number:043d}=.ed25519" for number in range(40_000)])
     )
     world.connect(peers[0], flood)
     world.connect(*peers)

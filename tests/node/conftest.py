@@ -103,7 +103,7 @@ def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
         client = OfflineClient(one)
         assert other.doors is not None
         await client.call("conn.connect", other.doors.addresses()[0])
-        await until(lambda: one.keyring.id in {p.peer for p in other.shell.brain.snapshot().peers})
+        await until(lambda: one.keyring.id in {p.peer for p in other.shell.core.snapshot().peers})
 
     return connect
 

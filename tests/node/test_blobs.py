@@ -109,7 +109,7 @@ def test_a_stranger_gets_what_a_program_added_and_makes_nobody_fetch(
             stranger.blobs.want(lacking)
             await stranger.blobs.wait(held)
             assert mia.blobs.size(lacking) is None
-            assert mia.shell.brain.snapshot().blobs_wanted == 0
+            assert mia.shell.core.snapshot().blobs_wanted == 0
 
     asyncio.run(run())
 
@@ -177,7 +177,7 @@ def test_a_full_disk_is_waited_for_and_leaves_nothing(
                 assert caught.value.slug == "limit"
             await bert.blobs.wait(blob)
             assert list((bert.home.directory / "blobs" / "tmp").iterdir()) == []
-            assert bert.shell.brain.snapshot().blob_faults == 0
+            assert bert.shell.core.snapshot().blob_faults == 0
 
     asyncio.run(run())
 

@@ -66,7 +66,7 @@ def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> No
                     await OfflineClient(own).call("lichen.metered", "yes")
             own = Service(own.home, Settings(), ())
             await own.open(is_online=True)
-            choices = own.shell.brain.choices(0)
+            choices = own.shell.core.choices(0)
             await own.close()
             assert choices.dialled_max == 4
             assert [(each.carries, each.is_estimate) for each in choices.candidates] == [(3, False)]
@@ -82,7 +82,7 @@ def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
             shell = house.service.shell
             address = events.Address(friend.doors.addresses()[0], friend.keyring.id)
             shell.deliver(events.AddressAdded(address))
-            await until(lambda: [each.brought for each in shell.brain.choices(0).links] == [3])
+            await until(lambda: [each.brought for each in shell.core.choices(0).links] == [3])
             page = (await house.get("/network")).text
             assert "You asked for this connection." in page
             assert 'data-word="New messages">3<' in page

@@ -1,6 +1,6 @@
 """One list of events, one list of effects: what real peers lived through is played again.
 
-Peers run on loopback with a brain that writes everything down. A fresh brain must go the same way,
+Peers run on loopback with a core that writes everything down. A fresh core must go the same way,
 and so must a peer of the lab, whose links, log, blobs and pipes report what the real ones did.
 """
 
@@ -49,8 +49,8 @@ def follow(feed: str) -> dict[str, Any]:
 
 @pytest.fixture
 def recorded(monkeypatch: pytest.MonkeyPatch) -> list[Recorder]:
-    """Give every peer that is opened a brain that writes down; return these brains."""
-    brains: list[Recorder] = []
+    """Give every peer that is opened a core that writes down; return these cores."""
+    cores: list[Recorder] = []
     stores: list[Store] = []
     open_store = Store.open
 
@@ -72,12 +72,12 @@ def recorded(monkeypatch: pytest.MonkeyPatch) -> list[Recorder]:
                 return (store.blobs.read(event.blob, 0, event.size),)
             return ()
 
-        brains.append(Recorder(*ports, texts=texts))
-        return brains[-1]
+        cores.append(Recorder(*ports, texts=texts))
+        return cores[-1]
 
     monkeypatch.setattr(Store, "open", open_and_note)
     monkeypatch.setattr(service_module, "Node", make)
-    return brains
+    return cores
 
 
 class Stranger:
@@ -132,11 +132,11 @@ class Stranger:
         self._writer.transport.abort()
 
 
-def check(brains: list[Recorder]) -> list[Compared]:
-    """Play every recording again, written down and read back, in a bare brain and in the lab."""
+def check(cores: list[Recorder]) -> list[Compared]:
+    """Play every recording again, written down and read back, in a bare core and in the lab."""
     compared = []
-    for brain in brains:
-        recording = brain.recording()
+    for core in cores:
+        recording = core.recording()
         assert decode(encode(recording)) == recording
         effects = replay(recording)
         compared.append(replay_in_lab(recording))
@@ -144,9 +144,9 @@ def check(brains: list[Recorder]) -> list[Compared]:
     return compared
 
 
-def kinds(brain: Recorder) -> Counter[str]:
+def kinds(core: Recorder) -> Counter[str]:
     """Return how often each kind of event and effect stands in a recording."""
-    steps = brain.recording().steps
+    steps = core.recording().steps
     told = Counter(str(step.event["is"]) for step in steps)
     return told + Counter(str(effect["is"]) for step in steps for effect in step.effects)
 
@@ -174,8 +174,8 @@ def test_exchange_over_ebt_with_blobs_and_a_block(
             own = bert.keyring.id
             await until(lambda: anna.store.log.received(own) == 302)
             await anna.publish([{"type": "contact", "contact": own, "blocking": True}])
-            await until(lambda: not anna.shell.brain.snapshot().peers)
-            await until(lambda: not bert.shell.brain.snapshot().peers)
+            await until(lambda: not anna.shell.core.snapshot().peers)
+            await until(lambda: not bert.shell.core.snapshot().peers)
 
     asyncio.run(run())
     anna, bert = check(recorded)
@@ -185,7 +185,7 @@ def test_exchange_over_ebt_with_blobs_and_a_block(
     assert anna.reports["MessagesSent"] >= 3
     assert anna.said >= 5
     assert kinds(recorded[0])["Close"] == 1
-    assert all(kinds(brain)["Audited"] for brain in recorded)
+    assert all(kinds(core)["Audited"] for core in recorded)
 
 
 def test_history_from_a_peer_without_ebt(
@@ -223,7 +223,7 @@ def test_history_from_a_peer_without_ebt(
             await old.until(lambda: b'"sequence":22,' in repr(old.heard).encode())
             await old.say(EndCall(2))
             old.hang_up()
-            await until(lambda: not anna.shell.brain.snapshot().peers)
+            await until(lambda: not anna.shell.core.snapshot().peers)
 
     asyncio.run(run())
     (anna,) = check(recorded)
@@ -252,7 +252,7 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
     async def run() -> None:
         async with open_peer("anna") as anna:
             await anna.publish([follow(alice.id), follow(bob.id)])
-            await until(lambda: anna.shell.brain.snapshot().feeds_wanted == 3)
+            await until(lambda: anna.shell.core.snapshot().feeds_wanted == 3)
             for texts, is_taken in (
                 (spoilt, lambda: has_told("rejected")),
                 ([m.data for m in bob.messages], lambda: anna.store.log.received(bob.id) == 10),
@@ -273,7 +273,7 @@ def test_a_hostile_peer_with_forgeries_nonsense_and_a_fork(
                 await until(is_taken)
                 await liar.say(SendItems(1, BodyType.JSON, [b'{"author":', b"[[[]"]))
                 liar.hang_up()
-                await until(lambda: not anna.shell.brain.snapshot().peers)
+                await until(lambda: not anna.shell.core.snapshot().peers)
 
     asyncio.run(run())
     (anna,) = check(recorded)
@@ -293,7 +293,7 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
     async def run() -> None:
         async with open_peer("anna") as anna:
             await anna.publish([follow(each.id) for each in (alice, crook, friend)])
-            await until(lambda: anna.shell.brain.snapshot().feeds_wanted == 4)
+            await until(lambda: anna.shell.core.snapshot().feeds_wanted == 4)
             for sender, texts in ((crook, lowered), (friend, honest)):
                 peer = await Stranger(anna, sender.identity).connect()
                 args = b'[{"version":3,"format":"classic"}]'
@@ -307,11 +307,11 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
                 for held in (anna.store.log.received, anna.store.log.audited):
                     await until(lambda held=held, whole=whole: held(alice.id) == whole)
                 peer.hang_up()
-                await until(lambda: not anna.shell.brain.snapshot().peers)
+                await until(lambda: not anna.shell.core.snapshot().peers)
             held = anna.store.log.run_texts(alice.id, 1, 50, 1 << 30)
             assert [data for _, data in held] == honest
         async with open_peer("anna") as anna:
-            assert anna.shell.brain.snapshot().distrusted == (crook.id,)
+            assert anna.shell.core.snapshot().distrusted == (crook.id,)
 
     asyncio.run(run())
     anna, _again = check(recorded)
@@ -320,7 +320,7 @@ def test_letters_changed_on_the_way_are_found_by_the_audit(
     assert told["Audited"] >= 2
 
 
-def test_a_brain_that_thinks_otherwise_is_found_out(
+def test_a_core_that_thinks_otherwise_is_found_out(
     recorded: list[Recorder],
     open_peer: OpenPeer,
     link_up: LinkUp,

@@ -84,7 +84,7 @@ def test_any_part_of_an_address_may_be_the_one_that_works(
                     "peer": key,
                     "address": address,
                 }
-            (peer,) = ada.shell.brain.snapshot().peers
+            (peer,) = ada.shell.core.snapshot().peers
             assert peer.address == address
             assert ada.shell.link_count == 1, "the others are closed"
             assert bob.shell.link_count == 1
@@ -193,11 +193,11 @@ def test_what_cannot_be_dialled_is_told_and_asked_of_no_server(
             monkeypatch.setattr(places.socket, "getaddrinfo", lambda *more, **_: asked.append(more))
             with pytest.raises(ApiError):
                 await calls.call("conn.connect", address)
-            assert ada.shell.brain.snapshot().addresses == (), "nothing is remembered"
+            assert ada.shell.core.snapshot().addresses == (), "nothing is remembered"
             # An address book may hold such an address all the same.
             peer = parse_addresses(address)[0].key
             ada.shell.deliver(events.AddressAdded(events.Address(address, peer)))
-            await until(lambda: ada.shell.brain.snapshot().addresses[0].last_error == reason)
+            await until(lambda: ada.shell.core.snapshot().addresses[0].last_error == reason)
 
     live(run())
     assert asked == []
@@ -215,10 +215,10 @@ def test_a_connected_peer_that_is_asked_for_is_tested_first(
     async def run() -> None:
         async with open_peer("ada") as ada, open_peer("bob") as bob, open_calls("ada") as calls:
             await link_up(ada, bob)
-            (before,) = ada.shell.brain.snapshot().peers
+            (before,) = ada.shell.core.snapshot().peers
             await calls.call("conn.connect", bob.doors.addresses()[0])
-            assert ada.shell.brain.is_reached(bob.keyring.id)
-            (after,) = ada.shell.brain.snapshot().peers
+            assert ada.shell.core.is_reached(bob.keyring.id)
+            (after,) = ada.shell.core.snapshot().peers
             assert after.since_s == before.since_s, "it is the same connection"
 
     live(run())

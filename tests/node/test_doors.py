@@ -79,7 +79,7 @@ def test_own_key_over_the_port_is_given_everything(open_peer: OpenPeer) -> None:
             assert [type(answer) for answer in answers[:3]] == [AnswerReceived] * 3
             assert answers[3] == CallEnded(4, None)
             assert peer.store.log.received(peer.keyring.id) == 1
-            assert peer.shell.brain.snapshot().peers == ()
+            assert peer.shell.core.snapshot().peers == ()
 
     asyncio.run(run())
 
@@ -120,7 +120,7 @@ def test_blocked_peer_is_not_answered(open_peer: OpenPeer, until: Until) -> None
         async with open_peer() as peer:
             enemy = generate_identity(b"\3" * 32)
             await peer.publish([{"type": "contact", "contact": enemy.id, "blocking": True}])
-            await until(lambda: not peer.shell.brain.may_connect(enemy.id))
+            await until(lambda: not peer.shell.core.may_connect(enemy.id))
             reader, writer = await asyncio.open_connection("127.0.0.1", peer.doors.port)
             connection = connect(peer, enemy)
             writer.write(connection.data_to_send())

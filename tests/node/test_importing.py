@@ -369,7 +369,7 @@ def test_file_that_is_not_there(open_calls: OpenCalls, tmp_path: Path) -> None:
     asyncio.run(run())
 
 
-def test_import_that_its_program_leaves_is_known_to_the_brain(
+def test_import_that_its_program_leaves_is_known_to_the_core(
     open_peer: OpenPeer, open_calls: OpenCalls, author: MakeAuthor, tmp_path: Path, until: Until
 ) -> None:
     alice, carol = author(7), author(8)
@@ -394,7 +394,7 @@ def test_import_that_its_program_leaves_is_known_to_the_brain(
                 return before == received >= 2000
 
             await until(is_still)
-            graph = peer.shell.brain.graph
+            graph = peer.shell.core.graph
             await until(lambda: graph.edges(alice.id).get(carol.id) == 1)
 
     asyncio.run(run())

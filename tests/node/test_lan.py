@@ -88,7 +88,7 @@ def test_who_announces_themselves_is_told_and_not_connected(
                 say(ports.signed, encode_signed(PLACE, ANNA, network_key_default()))
             else:
                 say(ports.plain, encode_plain(PLACE))
-            await until(lambda: service.shell.brain.snapshot().staged)
+            await until(lambda: service.shell.core.snapshot().staged)
             (found,) = await client.call("lichen.nearby")
             assert (found["peer"], found["address"]) == (ANNA.id, PLACE)
             assert found["is_verified"] is is_signed
@@ -120,7 +120,7 @@ def test_a_port_that_cannot_be_had_is_told_in_words(
                         (each["check"], each["verdict"], each["words"]) for each in findings
                     }
                     say(ports.signed, encode_signed(PLACE, ANNA, network_key_default()))
-                    await until(lambda: service.shell.brain.snapshot().staged)
+                    await until(lambda: service.shell.core.snapshot().staged)
 
     asyncio.run(run())
 
@@ -285,7 +285,7 @@ def test_a_person_lets_go_of_a_peer_and_of_an_address(
             assert caller["source"] == "called-us"
 
             assert await client.call("conn.disconnect", address) == {"peer": two.keyring.id}
-            await until(lambda: not two.shell.brain.snapshot().peers)
+            await until(lambda: not two.shell.core.snapshot().peers)
             (known,) = await client.call("conn.addresses")
             assert known["next_in_s"] is None
             assert known["last_error_words"] == "you disconnected it"

@@ -89,7 +89,7 @@ def test_quotas_hold_until_they_are_raised(open_peer: Any, link_up: Any, until: 
             await until(lambda: shows(mirror, messages=22, blobs=2, state="kept"))
             await call(mirror, "remove", ids=[feed])
             await set_quota(mirror, 1)
-            assert (mirror.blobs.size(small), feed in mirror.shell.brain.wanted()) == (None, False)
+            assert (mirror.blobs.size(small), feed in mirror.shell.core.wanted()) == (None, False)
 
     asyncio.run(scene())
 
@@ -134,7 +134,7 @@ def test_a_full_mirror_still_gets_its_lists(
             await link_up(author, mirror)
             await until(lambda: shows(mirror, id=feed, state="full"))
             await lister.publish([{"type": "mirror", "feeds": {feed: None}}])
-            await until(lambda: feed not in mirror.shell.brain.wanted())
+            await until(lambda: feed not in mirror.shell.core.wanted())
 
     monkeypatch.setattr(keeper, "LISTS_SHARE", 0.5)
     asyncio.run(scene())

@@ -368,7 +368,7 @@ async def test_a_secret_block_counts_here_and_is_told_to_nobody(
     delete_database(service.home.directory / PRIVATE_FILE)
     async with open_letters() as service:
         assert service.peer_for("letters").relation(blocked) == -1
-        assert not service.shell.brain.may_connect(blocked)
+        assert not service.shell.core.may_connect(blocked)
         await asyncio.wrap_future(service.store.wait_folded())
         known = {contact.target: contact.value for contact in service.store.views.contacts()}
         assert known == {blocked: 1}

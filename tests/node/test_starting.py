@@ -416,7 +416,7 @@ def test_a_sudden_end_of_the_very_first_start_does_not_close_publishing(
 
 
 @pytest.mark.usefixtures("paused_audit")
-def test_who_sent_what_fails_its_audit_before_the_brain_is_there_is_distrusted(
+def test_who_sent_what_fails_its_audit_before_the_core_is_there_is_distrusted(
     open_peer: OpenPeer, author: Callable[[int], Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     alice, crook = author(1), author(2)
@@ -436,6 +436,6 @@ def test_who_sent_what_fails_its_audit_before_the_brain_is_there_is_distrusted(
         monkeypatch.setattr(Store, "contacts", after_the_audit)
         async with open_peer(listens=False) as peer:
             assert peer.store.log.received(alice.id) == 0
-            assert peer.shell.brain.snapshot().distrusted == (crook.id,)
+            assert peer.shell.core.snapshot().distrusted == (crook.id,)
 
     asyncio.run(run())

@@ -76,7 +76,7 @@ def test_a_removed_feed_comes_again_after_an_unblock(
             await call(peer, "moderation.remove", {"id": feed, "private": True})
             assert peer.store.log.received(feed) == 0
             await call(peer, "moderation.unblock", {"id": feed})
-            await until(lambda: feed in peer.shell.brain.wanted())
+            await until(lambda: feed in peer.shell.core.wanted())
             await link_up(peer, author)
             await until(lambda: peer.store.log.received(feed) == 3)
 

@@ -15,7 +15,7 @@ def test_both_ends_of_a_link_limit_what_the_kernel_queues(
         async with open_peer("one") as one, open_peer("other") as other:
             await link_up(one, other)
             for peer in (one, other):
-                (exchange,) = peer.shell.brain.exchanges()
+                (exchange,) = peer.shell.core.exchanges()
                 end = peer.shell.link_of(exchange.connection).transport.get_extra_info("socket")
                 limit = end.getsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT)
                 assert limit == UNSENT_BYTES_MAX

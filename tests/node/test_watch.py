@@ -145,7 +145,7 @@ def test_a_clock_that_is_set_changes_no_time_of_a_running_peer(
             monkeypatch.setattr(watch.time, "time", lambda: now() + 1e6)
             peer._watch.look()
             assert peer.started_at == pytest.approx(started_at + 1e6, abs=1.0)
-            clock_ms = peer.shell.brain._parts.clock_ms
+            clock_ms = peer.shell.core._parts.clock_ms
             told_s = clock_ms / 1000 + asyncio.get_running_loop().time()
             assert told_s == pytest.approx(time.time(), abs=1.0)
 

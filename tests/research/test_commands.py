@@ -197,7 +197,7 @@ def test_lives_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> N
 def test_a_checker_that_objects_is_said_and_its_life_made_small(
     lichen: Lichen, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    def forget(_brain: Any, _event: Any, _now: float) -> list[Any]:
+    def forget(_core: Any, _event: Any, _now: float) -> list[Any]:
         raise RuntimeError("planted")
 
     monkeypatch.setattr("lichen.gossip.node.Node._on_messages_sent", forget)

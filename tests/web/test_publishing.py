@@ -41,7 +41,7 @@ def test_the_way_out_takes_the_words_of_the_terminal(visit: Visit) -> None:
 
     async def scene(house: Any) -> None:
         assert "You can publish" in (await house.get("/publishing")).text
-        house.service.shell.brain._parts.own_feed.raise_guard(0.0)
+        house.service.shell.core._parts.own_feed.raise_guard(0.0)
         house.service.shell.is_guarded = True
         page = (await house.get("/publishing")).text
         assert OVERRIDE_WORDS in page
@@ -60,7 +60,7 @@ def test_the_way_out_takes_the_words_of_the_terminal(visit: Visit) -> None:
     visit(scene)
 
 
-def test_pages_count_as_the_brain_does() -> None:
+def test_pages_count_as_the_core_does() -> None:
     assert PEERS_ASKED_MIN == GUARD_PEERS_MIN
 
 

@@ -18,6 +18,8 @@ import time
 from collections import deque
 from collections.abc import Sequence
 
+from msgspec import Struct, json
+
 from lichen.cli.exits import Exit
 from lichen.cli.terminal import clean_block, clean_line, escape_controls, text_width
 from lichen.cli.words import WORDS, _
@@ -76,14 +78,14 @@ class Output:
         self._progress_at = now + (PROGRESS_S_TERMINAL if self.is_error_tty else PROGRESS_S_PLAIN)
         return True
 
-    def value(self, value: JsonValue, text: str) -> None:
+    def value(self, value: JsonValue | Struct, text: str) -> None:
         """Say a result: the value with ``--json``, else its text."""
         if self.is_json:
             self.line_of_json(value)
         else:
             self.text(text)
 
-    def line_of_json(self, value: JsonValue) -> None:
+    def line_of_json(self, value: JsonValue | Struct) -> None:
         """Write one value as one line of JSON."""
         self._write(json_line(value))
 
@@ -176,8 +178,10 @@ class Output:
             raise OutputClosed(error) from error
 
 
-def json_line(value: JsonValue) -> bytes:
+def json_line(value: JsonValue | Struct) -> bytes:
     """Return one value as JavaScript would write it on one line, but with all controls escaped."""
+    if isinstance(value, Struct):
+        return json_line(json.decode(json.encode(value, enc_hook=str)))
     return (escape_controls(encode_compact(value)) + "\n").encode("utf-8", "replace")
 
 

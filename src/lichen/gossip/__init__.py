@@ -1,1 +1,1 @@
-"""The brain: what peers decide to exchange. It is told events and answers with effects."""
+"""The core: what peers decide to exchange. It is told events and answers with effects."""

@@ -1,4 +1,4 @@
-"""What the brain wants done. Effects are imperatives; whoever performs one reports back an event.
+"""What the core wants done. Effects are imperatives; whoever performs one reports back an event.
 
 =================  ==========================================================================
 effect             comes back as

@@ -1,4 +1,4 @@
-"""What the brain is told. Events are facts, in the past tense; each is a frozen value."""
+"""What the core is told. Events are facts, in the past tense; each is a frozen value."""
 
 from collections.abc import Mapping
 from typing import NewType

@@ -1,4 +1,4 @@
-"""The bounds of the brain: each has a unit in its name and one sentence why it is what it is.
+"""The bounds of the core: each has a unit in its name and one sentence why it is what it is.
 
 The wire room has limits of its own for frames and calls; these are about what peers agree on.
 """
@@ -201,7 +201,7 @@ STEADY_S = 10.0
 """A connection that lasted so long was a success, and the failures before it are forgotten."""
 
 ADDRESSES_MAX = 10_000
-"""Addresses kept; further ones are not remembered by the brain."""
+"""Addresses kept; further ones are not remembered by the core."""
 
 # Neighbours.
 

@@ -1,4 +1,4 @@
-"""The brain: it is told what happened and answers with what is to be done.
+"""The core: it is told what happened and answers with what is to be done.
 
 ``Node.handle(event, now)`` is the only entrance, a pure function of the node's state: no clock, no
 socket, no chance of its own. Everything about time is one deadline: ``WakeAt`` names the next, and
@@ -39,7 +39,7 @@ from lichen.gossip.status import NodeStatus
 
 
 class Node:
-    """One peer's brain."""
+    """One peer's core."""
 
     __slots__ = (
         "_armed_at",

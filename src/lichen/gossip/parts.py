@@ -1,4 +1,4 @@
-"""What the parts of the brain share, and the steps that more than one of them takes.
+"""What the parts of the core share, and the steps that more than one of them takes.
 
 ``Parts`` belongs to one ``Node``; effects collect in ``out`` while one event is handled.
 """
@@ -24,7 +24,7 @@ Parse = Callable[[bytes], RawMessage | Rejected]
 
 
 class Parts:
-    """The shared state of one brain."""
+    """The shared state of one core."""
 
     __slots__ = (
         "blobs",

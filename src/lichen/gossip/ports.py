@@ -1,4 +1,4 @@
-"""What the brain may look at: clock and blob sizes, in memory, and chance. Nothing else."""
+"""What the core may look at: clock and blob sizes, in memory, and chance. Nothing else."""
 
 from typing import Protocol
 
@@ -6,7 +6,7 @@ from lichen.feed.message import BlobId, FeedId
 
 
 class Log(Protocol):
-    """The log as the brain sees it."""
+    """The log as the core sees it."""
 
     def received(self, feed: FeedId) -> int:
         """Return the sequence of the last message held of a feed, 0 for none. Never blocks."""
@@ -22,7 +22,7 @@ class Log(Protocol):
 
 
 class Blobs(Protocol):
-    """The blobs as the brain sees them."""
+    """The blobs as the core sees them."""
 
     def size(self, blob: BlobId) -> int | None:
         """Return the size of a blob, None if it is not here. Never blocks."""
@@ -30,7 +30,7 @@ class Blobs(Protocol):
 
 
 class Random(Protocol):
-    """The part of ``random.Random`` the brain draws from; the lab seeds one per peer."""
+    """The part of ``random.Random`` the core draws from; the lab seeds one per peer."""
 
     def random(self) -> float:
         """Return a number in [0, 1)."""

@@ -1,4 +1,4 @@
-"""What a node tells people about itself: the whole brain at one moment, as values."""
+"""What a node tells people about itself: the whole core at one moment, as values."""
 
 import msgspec
 
@@ -9,7 +9,7 @@ from lichen.gossip.connections.staging import StagedPeer
 
 
 class NodeStatus(msgspec.Struct, frozen=True):
-    """The whole brain at one moment."""
+    """The whole core at one moment."""
 
     peers: tuple[PeerStatus, ...]
     staged: tuple[StagedPeer, ...]

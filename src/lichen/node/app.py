@@ -145,6 +145,8 @@ class Method(msgspec.Struct, frozen=True):
     kind: str
     run: Callable[[Any], AsyncGenerator[Item, None]]
     reads: Reads = "never"
+    request: type | None = None
+    """The class of its request, if it is typed."""
 
     def only_reads(self, args: Sequence[JsonValue]) -> bool:
         """Tell whether a call changes nothing."""
@@ -152,17 +154,22 @@ class Method(msgspec.Struct, frozen=True):
 
 
 def answer(
-    handler: Callable[[AnyCall], Awaitable[Item]], *, reads: Reads = "never", alone: str = ""
+    handler: Callable[[AnyCall], Awaitable[Item]],
+    *,
+    reads: Reads = "never",
+    lock: str = "",
+    alone: str = "",
 ) -> Method:
     """Make a method of a function that returns its answer.
 
-    Of those with the same ``alone`` one runs at a time: they look first and then publish. The
-    answer waits until the notes and settings that were changed are saved. A read mark fails only
+    Methods with the same ``lock`` run one at a time; ``alone`` is its released name. The answer
+    waits until changed notes and settings are saved. A read mark that cannot be saved fails only
     a call that has no other answer.
     """
+    lock = lock or alone
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
-        async with call.peer.alone(alone) if alone else nullcontext():
+        async with call.peer.lock(lock) if lock else nullcontext():
             with saving() as writes:
                 answered = await handler(call)
             with store_faults():

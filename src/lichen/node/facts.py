@@ -121,7 +121,7 @@ class Facts:
                 N_("A kind or name has at most {most} characters.", most=NAME_CHARACTERS_MAX),
             )
         private = self._service.peer_for("").private
-        async with self._service.alone("facts"):
+        async with self._service.lock("facts"):
             await private.folded(FactsView.name)
             if self._read(kind, name) == _encode(value):
                 return False

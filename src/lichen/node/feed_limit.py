@@ -158,9 +158,9 @@ class FeedLimit:
 
     def _is_subject(self, feed: FeedId) -> bool:
         """Tell whether the limit concerns a feed, unless a tie exempts it."""
-        brain, own = self._service.shell.brain, self._service.keyring.id
-        is_chosen = feed == own or brain.graph.value(own, feed) in (FOLLOW, BLOCK)
-        return not (is_chosen or brain.is_member(feed))
+        core, own = self._service.shell.core, self._service.keyring.id
+        is_chosen = feed == own or core.graph.value(own, feed) in (FOLLOW, BLOCK)
+        return not (is_chosen or core.is_member(feed))
 
     async def _is_tied(self, feed: FeedId) -> bool:
         is_tied, until = self._tied.get(feed, (False, -inf))

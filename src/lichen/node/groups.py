@@ -210,7 +210,7 @@ class Groups:
         membership = self.memberships.joined().get(GroupId(group))
         if membership is None:
             return N_("You are not in this group.")
-        own, graph = self._service.keyring.id, self._service.shell.brain.graph
+        own, graph = self._service.keyring.id, self._service.shell.core.graph
         if self.memberships.is_left(GroupId(group)):
             return N_("You are no longer in this group.")
         if feed == membership.creator:
@@ -229,7 +229,7 @@ class Groups:
 
     def why_not_invite_to_new(self, feed: FeedId) -> Phrase | None:
         """Return why somebody cannot be invited to any group, not even to a new one."""
-        own, graph = self._service.keyring.id, self._service.shell.brain.graph
+        own, graph = self._service.keyring.id, self._service.shell.core.graph
         if feed == own:
             return N_("This person is in the group already.")
         if graph.value(own, feed) == BLOCK:
@@ -246,7 +246,7 @@ class Groups:
         tells how far it is.
         """
         await self.folded()
-        async with self._service.alone(_ALONE):
+        async with self._service.lock(_ALONE):
             found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
             if found is not None:
                 await self._own_group(group)
@@ -263,7 +263,7 @@ class Groups:
     async def decline(self, group: str) -> None:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
         await self.folded()
-        async with self._service.alone(_ALONE):
+        async with self._service.lock(_ALONE):
             if GroupId(group) in await asyncio.to_thread(self.memberships.joined):
                 raise ApiError("refused", N_("You are in this group."), N_("Leave it instead."))
             await self._offer(group)
@@ -290,7 +290,7 @@ class Groups:
         What was read so far stays readable. The other members are told.
         """
         await self.folded()
-        async with self._service.alone(_ALONE):
+        async with self._service.lock(_ALONE):
             found, own = await self._own_group(group), self._service.keyring.id
             content = encode_exclude_member(found, [own], await self._tips(found))
             await self._send(content, found)
@@ -371,7 +371,7 @@ class Groups:
 
     def _offers(self) -> list[tuple[Offer, bool]]:
         """Return invitations of people who are not blocked, and which are declined; those last."""
-        graph, own = self._service.shell.brain.graph, self._service.keyring.id
+        graph, own = self._service.shell.core.graph, self._service.keyring.id
         found = [
             (offer, self.memberships.is_declined(offer))
             for offer in self.memberships.offers(OFFERS_MAX)

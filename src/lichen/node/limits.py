@@ -10,8 +10,8 @@ CLOCK_ERROR_S = 1.0  # a wall clock that is off by less was not set, but correct
 CLOSE_S_MAX = 2.0  # a peer that does not read its last words is cut off
 HANDSHAKES_MAX = 64  # half-open connections of strangers at once; more are turned away
 CONNECTIONS_MAX = 256  # open connections of any kind at once
-WRITE_BYTES_HIGH = 128 * 1024  # a pipe with more waiting is full: never above the brain's own mark,
-# or the brain would wait for a Drained that does not come
+WRITE_BYTES_HIGH = 128 * 1024  # a pipe with more waiting is full: never above the core's own mark,
+# or the core would wait for a Drained that does not come
 WRITE_BYTES_LOW = 64 * 1024  # and has room again from here down
 UNSENT_BYTES_MAX = 64 * 1024  # in the kernel: news wait behind them, and no note takes them back
 QUEUED_BYTES_MAX = 16 << 20  # a peer that asks for more without reading is cut off

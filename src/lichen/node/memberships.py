@@ -2,7 +2,7 @@
 
 Only the owner's own messages say it: what began a group, and answers to invitations. They open with
 nothing but the secret, so groups are there again as soon as the own feed is. The keyring gets the
-keys, old messages are read again with them, and the brain is told whose feeds to fetch.
+keys, old messages are read again with them, and the core is told whose feeds to fetch.
 """
 
 import asyncio

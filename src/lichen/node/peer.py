@@ -111,7 +111,7 @@ class Peer:
 
     def relations(self) -> Mapping[FeedId, int]:
         """Return what the owner last said of others, also in secret; see ``relation``."""
-        relations: Mapping[FeedId, int] = self._service.shell.brain.graph.edges(self.id)
+        relations: Mapping[FeedId, int] = self._service.shell.core.graph.edges(self.id)
         return relations
 
     def known_facts(self) -> Facts:
@@ -167,9 +167,9 @@ class Peer:
 
         return await has_copy(self._service.shell, feed, blobs, sequence)
 
-    def alone(self, kind: str) -> asyncio.Lock:
+    def lock(self, kind: str) -> asyncio.Lock:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""
-        return self._service.alone(kind)
+        return self._service.lock(kind)
 
     @property
     def private(self) -> PrivateMessages:
@@ -188,7 +188,7 @@ class Peer:
 
         1: follows, -1: blocks, -2: neither any more, None: nothing was ever said.
         """
-        relation: int | None = self._service.shell.brain.graph.edges(self.id).get(feed)
+        relation: int | None = self._service.shell.core.graph.edges(self.id).get(feed)
         return relation
 
     def real_relation(self, feed: FeedId) -> int | None:
@@ -200,13 +200,13 @@ class Peer:
 
         It keeps its own, those within the steps that are set, and members of the owner's groups.
         """
-        brain = self._service.shell.brain
-        is_near = 0 <= brain.hops().get(feed, -1) <= self._service.hops_max
-        return feed == self.id or is_near or brain.is_member(feed)
+        core = self._service.shell.core
+        is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max
+        return feed == self.id or is_near or core.is_member(feed)
 
     def neighbours(self) -> list[FeedId]:
         """Return who is connected now, in the order in which they came; rooms are left out."""
-        peers = self._service.shell.brain.snapshot().peers
+        peers = self._service.shell.core.snapshot().peers
         return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
 
     def private_names(self) -> Mapping[str, str]:
@@ -215,7 +215,7 @@ class Peer:
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
-        return self._service.shell.brain.introductions()
+        return self._service.shell.core.introductions()
 
     def introductions_version(self) -> list[tuple[str, bool]]:
         """Return what changes when the name or picture of such a stranger arrives."""
@@ -299,13 +299,13 @@ class Peer:
     def standing(self) -> Standing:
         """Return how the peer is placed."""
         service = self._service
-        brain, is_paused = service.shell.brain.snapshot(), service.store.pause is not None
+        core, is_paused = service.shell.core.snapshot(), service.store.pause is not None
         return Standing(
             is_guarded=service.shell.is_guarded or is_paused,
             is_paused=is_paused,
             addresses=tuple(service.doors.addresses()) if service.doors else (),
             lan_mode=service.lan.mode,
-            nearby=tuple((each.peer, each.address) for each in brain.staged),
+            nearby=tuple((each.peer, each.address) for each in core.staged),
             has_proxy=service.route.proxy is not None,
             has_met=service.store.local.has_clocks(),
             rooms=tuple((id_, one.name or one.host) for id_, one in service.rooms.joined.items()),

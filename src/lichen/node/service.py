@@ -1,4 +1,4 @@
-"""A running peer: the data directory opened, the brain fed, the doors open, and all of it closed.
+"""A running peer: the data directory opened, the core fed, the doors open, and all of it closed.
 
 ``Service`` without ``listen`` is the same peer without a network: the command line uses it on a
 data directory that no other process holds.
@@ -98,7 +98,7 @@ class Service:
         self._pace = Pace()
         self._audit_pace = Pace()
         self._stopped = asyncio.Event()
-        self._alone: dict[str, asyncio.Lock] = {}
+        self._locks: dict[str, asyncio.Lock] = {}
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
         self.groups = Groups(self)
@@ -131,7 +131,7 @@ class Service:
         return self.shell.blobs
 
     async def open(self, *, is_online: bool = False) -> None:
-        """Open the data directory and start the brain; ``is_online`` lets it dial.
+        """Open the data directory and start the core; ``is_online`` lets it dial.
 
         Raises ApiError in words: locked by another process, wrong network key, damaged secret,
         unreadable or newer data.
@@ -192,9 +192,9 @@ class Service:
         """Wait for ``stop``."""
         await self._stopped.wait()
 
-    def alone(self, kind: str) -> asyncio.Lock:
+    def lock(self, kind: str) -> asyncio.Lock:
         """Return the lock of a kind of step: what looks first and then publishes holds it."""
-        return self._alone.setdefault(kind, asyncio.Lock())
+        return self._locks.setdefault(kind, asyncio.Lock())
 
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
@@ -262,7 +262,7 @@ class Service:
 
     def catching_up(self) -> CatchingUp | None:
         """Return how far behind the connected peers this one is; None when it is not."""
-        behind = self.shell.brain.snapshot().messages_behind
+        behind = self.shell.core.snapshot().messages_behind
         return self._pace.measure(self.store.log.last_no, behind)
 
     def auditing(self) -> CatchingUp | None:
@@ -319,7 +319,7 @@ class Service:
         return store
 
     def _hear_change(self, event: events.Event) -> None:
-        """Tell the brain what happened to this machine; the time of our start stays right."""
+        """Tell the core what happened to this machine; the time of our start stays right."""
         if isinstance(event, events.ClockSet):
             now = read_clocks()
             self.started_at = now.wall - (now.boot - self._clocks.boot)
@@ -335,21 +335,21 @@ class Service:
         if self.settings.lan is not None:
             await self.set_lan(self.settings.lan)
         await load_proxy(self)
-        await self._start_brain(is_online)
+        await self._start_core(is_online)
         self.feed_limit = FeedLimit(self)
         self.rooms, self.friend_links = Rooms(self), FriendLinks(self)
         self.shell.guests = Guests(self.friend_links)
         if is_online:
             await self.feed_limit.start()
 
-    async def _start_brain(self, is_online: bool) -> None:
+    async def _start_core(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (chance for back-off, not for keys)
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
         guard = self.store.local.guard()
-        brain = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
+        core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
-        self.shell = Shell(self.store, self.keyring, brain, self.hub)
+        self.shell = Shell(self.store, self.keyring, core, self.hub)
         self.shell.blobs.bytes_max = blob_limit - 1
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded

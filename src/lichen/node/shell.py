@@ -1,8 +1,8 @@
-"""The shell around the brain: it tells it what happens and performs what it wants.
+"""The shell around the core: it tells it what happens and performs what it wants.
 
 There is one inbox. An event is handled to its end before the next one, effects are performed in
 the order given, and everything that the sockets got to send is flushed once the inbox is empty.
-No protocol is decided here: retry, back-off, time-outs and the choice of peers are the brain's.
+No protocol is decided here: retry, back-off, time-outs and the choice of peers are the core's.
 """
 
 import asyncio
@@ -51,12 +51,12 @@ OWN_AT_ONCE = 10
 
 
 class Shell:
-    """Joins one brain, one store and many sockets."""
+    """Joins one core, one store and many sockets."""
 
-    def __init__(self, store: Store, keyring: Keyring, brain: Node, hub: Hub) -> None:
+    def __init__(self, store: Store, keyring: Keyring, core: Node, hub: Hub) -> None:
         self.store = store
         self.keyring = keyring
-        self.brain = brain
+        self.core = core
         self.hub = hub
         self.accept_local: Callable[[Link], None] | None = None
         self.guests: Guests | None = None
@@ -90,7 +90,7 @@ class Shell:
         self.on_own_contacts: Callable[[], None] = lambda: None
 
     def deliver(self, event: Event) -> None:
-        """Tell the brain; perform what it answers. Safe to call from within an effect."""
+        """Tell the core; perform what it answers. Safe to call from within an effect."""
         if self._is_stopped:
             return
         self._inbox.append(event)
@@ -99,7 +99,7 @@ class Shell:
         self._is_handling = True
         try:
             while self._inbox:
-                for effect in self.brain.handle(self._inbox.popleft(), self._loop.time()):
+                for effect in self.core.handle(self._inbox.popleft(), self._loop.time()):
                     self._perform(effect)
         finally:
             self._is_handling = False
@@ -114,7 +114,7 @@ class Shell:
     def ingested(
         self, result: IngestResult, connection: ConnectionId | None, *, is_public: bool = False
     ) -> None:
-        """Tell brain and listeners what a batch came to; ``is_public``: it has nothing to open."""
+        """Tell core and listeners what a batch came to; ``is_public``: it has nothing to open."""
         if self._is_stopped:
             return
         self.deliver(
@@ -157,7 +157,7 @@ class Shell:
         )
 
     def _learn(self, read: Callable[[], list[Contact]]) -> None:
-        """Tell the brain of contacts that are in no view."""
+        """Tell the core of contacts that are in no view."""
         try:
             contacts = read()
         except StoreError as error:
@@ -168,7 +168,7 @@ class Shell:
             self.on_own_contacts()
 
     def audited(self, news: AuditNews) -> None:
-        """Tell the brain what became of messages whose signatures were left for later."""
+        """Tell the core what became of messages whose signatures were left for later."""
         if isinstance(news, Audited):
             self.deliver(events.Audited(news.feeds))
         else:
@@ -181,9 +181,9 @@ class Shell:
     async def connected(self, peer: FeedId) -> None:
         """Return once a peer is connected and known to be there; ``ConnectionError`` if it is not.
 
-        The brain has been told before that a person asks for this peer.
+        The core has been told before that a person asks for this peer.
         """
-        if not self.brain.is_reached(peer):
+        if not self.core.is_reached(peer):
             waiter: asyncio.Future[None] = self._loop.create_future()
             self._waiters.setdefault(peer, []).append(waiter)
             await waiter
@@ -194,7 +194,7 @@ class Shell:
         return self._remotes[connection].link
 
     def send_now(self, connection: ConnectionId, command: Command) -> None:
-        """Send on a relayed call, behind what the brain has sent."""
+        """Send on a relayed call, behind what the core has sent."""
         if connection in self._remotes:
             self._sending.send(connection, command)
             self.link_of(connection).flush()
@@ -217,7 +217,7 @@ class Shell:
     def close_reasons(self) -> dict[str, int]:
         """Return how often connections ended for each reason, also during the handshake."""
         return dict(
-            Counter(self.brain.snapshot().close_reasons) + Counter(self.handshakes.close_reasons)
+            Counter(self.core.snapshot().close_reasons) + Counter(self.handshakes.close_reasons)
         )
 
     async def stop(self) -> None:
@@ -242,17 +242,17 @@ class Shell:
     # What links report (LinkOwner)
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask the brain whether this peer may connect; one's own programs always may."""
+        """Ask the core whether this peer may connect; one's own programs always may."""
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
         if self.guests is not None and self.guests.host.expects(peer):
             return self.guests.identified(link, peer)
-        link.allow_calls(self.brain.calls_max(peer))
-        return self.brain.may_connect(peer) and self.relays.admits(link, peer)
+        link.allow_calls(self.core.calls_max(peer))
+        return self.core.may_connect(peer) and self.relays.admits(link, peer)
 
     def ready(self, link: Link) -> None:
-        """Introduce a peer to the brain, or one's own program to the local API."""
+        """Introduce a peer to the core, or one's own program to the local API."""
         assert link.peer is not None, "a handshake ends with a peer"
         self.handshakes.complete(link)
         if link.peer == self.keyring.id:
@@ -289,7 +289,7 @@ class Shell:
             self.deliver(events.FromPeer(connection, event))
 
     def drained(self, link: Link) -> None:
-        """Tell the brain that a pipe has room."""
+        """Tell the core that a pipe has room."""
         connection = self._connections.get(link)
         if connection is not None:
             self.deliver(events.Drained(connection, link.queued_bytes))
@@ -308,7 +308,7 @@ class Shell:
         if self._all_lost is not None and not self.link_count:
             self._all_lost.set()
 
-    # What the brain wants
+    # What the core wants
 
     def _perform(self, effect: Effect) -> None:
         match effect:

@@ -106,7 +106,7 @@ class Storage:
         """Raise ApiError if a feed is replicated."""
         service = self._service
         service.shell.deliver(events.HopsChanged(service.hops_max))  # a block of just now counts
-        if feed in service.shell.brain.wanted():
+        if feed in service.shell.core.wanted():
             raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
 
     async def cut(self, feed: FeedId, sequence: int) -> Space:

@@ -1,4 +1,4 @@
-"""What the threads of the store report, passed on in the event loop to brain and listeners."""
+"""What the threads of the store report, passed on in the event loop to core and listeners."""
 
 import asyncio
 from collections.abc import Callable
@@ -39,7 +39,7 @@ class StoreNews:
             self._service.groups.memberships.written()
 
     def _tell_audit(self, news: AuditNews) -> None:
-        if hasattr(self._service, "shell"):  # before that, the brain will find it in the log
+        if hasattr(self._service, "shell"):  # before that, the core will find it in the log
             self._service.shell.audited(news)
 
     def _tell_damage(self, reason: str) -> None:
@@ -55,7 +55,7 @@ class StoreNews:
             self._retrying = self._loop.call_later(self._retry_s, self._try_writing)
 
     def _try_writing(self) -> None:
-        """Write what waits for room on the disk; the brain asks for messages again by itself."""
+        """Write what waits for room on the disk; the core asks for messages again by itself."""
         self._retrying = None
         if self._is_closing:
             return

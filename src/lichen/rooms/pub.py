@@ -49,7 +49,7 @@ class Pub(Server):
         return self._shell.close_reasons
 
     def expects(self, key: FeedId) -> bool:
-        """Tell whether a key is kept from the brain: it is an invite's, or is not let in."""
+        """Tell whether a key is kept from the core: it is an invite's, or is not let in."""
         return self.book.invites.is_known(key) or not self.book.members.may_connect(key)
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
@@ -58,7 +58,7 @@ class Pub(Server):
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
         """Follow a feed for an invite; return the message that says so, or true if it is old."""
-        async with self._service.alone("pub"):
+        async with self._service.lock("pub"):
             await self.book.write(self.book.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})
         if not published:
@@ -70,20 +70,20 @@ class Pub(Server):
     async def apply_book(self) -> None:
         """Disconnect whom the book keeps out, and publish what has changed."""
         shell, members, policy = self._shell, self.book.members, self.book.settings.policy
-        shell.brain.limit_connections(policy.connections)
+        shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
-        for each in shell.brain.snapshot().peers:
+        for each in shell.core.snapshot().peers:
             if not members.may_connect(each.peer):
                 shell.deliver(PeerDismissed(each.peer))
-        async with self._service.alone("pub"):
-            wanted = dict.fromkeys(shell.brain.graph.edges(self.site.id), _NEITHER)
+        async with self._service.lock("pub"):
+            wanted = dict.fromkeys(shell.core.graph.edges(self.site.id), _NEITHER)
             wanted |= {member.id: _FOLLOWED for member in members.all()}
             wanted |= {ban.id: _BLOCKED for ban in members.bans()}
             await self._publish(wanted)
         await self._describe(self.book.settings.name, policy.description)
 
     async def _publish(self, wanted: Mapping[FeedId, int]) -> list[Message]:
-        graph = self._shell.brain.graph
+        graph = self._shell.core.graph
         contents: list[JsonValue] = [
             {
                 "type": "contact",
@@ -107,7 +107,7 @@ class Pub(Server):
 
 
 class _Door(Guests):
-    """Of the keys that are kept from the brain, lets in those of invites."""
+    """Of the keys that are kept from the core, lets in those of invites."""
 
     def __init__(self, pub: Pub) -> None:
         super().__init__(pub)

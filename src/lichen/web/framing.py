@@ -40,7 +40,7 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 }
 """What can be chosen of each look; the first is the default."""
 PEERS_ASKED_MIN = 2
-"""So many peers are asked for the own feed before anything is published, as the brain has it."""
+"""So many peers are asked for the own feed before anything is published, as the core has it."""
 
 
 class Framing:
@@ -147,7 +147,7 @@ def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if service.store.pause is not None:
         text = words.gettext("Publishing is paused")
         return {"text": text, "mood": "off", "place": "/publishing"}
-    status = service.shell.brain.snapshot()
+    status = service.shell.core.snapshot()
     count = sum(each.peer not in service.rooms.joined for each in status.peers)
     if count == 0:
         text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
@@ -200,7 +200,7 @@ def waiting_state(service: Service, words: Words) -> JsonValue:
     """Return in words how far it is until one can publish; None where one can."""
     if not service.shell.is_guarded:
         return None
-    status = service.shell.brain.snapshot()
+    status = service.shell.core.snapshot()
     asked = min(len(status.asked_peers), PEERS_ASKED_MIN)
     if asked == PEERS_ASKED_MIN:
         text = words.gettext("Both have answered. Your messages are being fetched from them.")

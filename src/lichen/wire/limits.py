@@ -26,7 +26,7 @@ ERROR_DETAILS_BYTES_MAX = 16_384
 
 CALLS_STRANGER_MAX = 8
 """Calls that a stranger may have open at once: a JavaScript peer opens five on connecting. For
-others the brain allows more, through ``Connection.calls_max``: legacy peers open one per feed."""
+others the core allows more, through ``Connection.calls_max``: legacy peers open one per feed."""
 
 CALLS_LOCAL_MAX = 1024
 """Calls that a program of the same user may have open at once."""

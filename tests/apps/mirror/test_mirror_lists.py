@@ -30,7 +30,7 @@ async def states(house: Any) -> dict[str, str]:
     entries: Any = OfflineClient(house.service).source("mirror.list")
     found = {each["id"]: each["state"] async for each in entries}
     kept = {feed for feed, state in found.items() if state not in {"blocked", "no-place"}}
-    assert set(house.service.shell.brain.wanted()) == {house.own, *kept}
+    assert set(house.service.shell.core.wanted()) == {house.own, *kept}
     return found
 
 

@@ -35,7 +35,7 @@ def typed_in(page: str) -> str:
 
 async def wanted(house: Any) -> set[str]:
     await asyncio.sleep(0)  # what a thread has asked for reaches the loop
-    return set(house.service.shell.brain._parts.blobs.wants)
+    return set(house.service.shell.core._parts.blobs.wants)
 
 
 def test_the_form_warns_while_a_film_with_a_location_is_attached(visit: Visit) -> None:

@@ -449,9 +449,9 @@ def test_only_faces_of_people_who_are_kept_are_asked_for(visit: Visit, writer: A
 
 
 async def until_kept(house: Any, feed: str, *, is_kept: bool) -> None:
-    """Wait for the brain, which takes in follows a little later."""
+    """Wait for the core, which takes in follows a little later."""
     for _ in range(1000):
-        if (house.service.shell.brain.hops().get(feed, -1) >= 0) is is_kept:
+        if (house.service.shell.core.hops().get(feed, -1) >= 0) is is_kept:
             return
         await asyncio.sleep(0.02)
     pytest.fail("in vain")

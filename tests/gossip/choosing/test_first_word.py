@@ -1,4 +1,4 @@
-"""Who becomes a feed's source, its successor and its spare, seen in the notes of one brain."""
+"""Who becomes a feed's source, its successor and its spare, seen in the notes of one core."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from lichen.wire.events import SendItems
 
 
 class Scene:
-    """A brain that has message 1 of a feed from neighbour 1. The neighbours count from 1."""
+    """A core that has message 1 of a feed from neighbour 1. The neighbours count from 1."""
 
     def __init__(self, probe: Any, neighbours: int) -> None:
         self.probe, self.feed = probe, probe.ids[1]

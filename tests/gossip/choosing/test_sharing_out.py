@@ -52,7 +52,7 @@ def test_a_long_feed_returns_from_a_slow_neighbour_to_a_quick_one() -> None:
 
 def test_news_come_once_and_about_as_quickly_as_by_flood() -> None:
     ours, flood, tree = (
-        Mesh(1, 24, brain, receipts=False).spread(2) for brain in (None, Flood, Plumtree)
+        Mesh(1, 24, core, receipts=False).spread(2) for core in (None, Flood, Plumtree)
     )
     assert ours.surplus_percent <= 1
     assert tree.surplus_percent < 50

@@ -2,7 +2,7 @@
 
     python counted_peer.py FILE start --home ...
 
-Only counting is added: a peer's sockets and what its brain hears are looked at in passing.
+Only counting is added: a peer's sockets and what its core hears are looked at in passing.
 """
 
 import json

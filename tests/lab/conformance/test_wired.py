@@ -33,7 +33,7 @@ def unsigned(value: object, world: World) -> object:
 
 
 class Trace:
-    """The hash of all that brains are told and answer, but for what a signature makes different."""
+    """The hash of all that cores are told and answer, but for what a signature makes different."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -51,7 +51,7 @@ class Trace:
         """Look at nothing: the world's own trace has it."""
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Look at nothing: the brain is told."""
+        """Look at nothing: the core is told."""
 
     def digest(self) -> str:
         return self._hash.hexdigest()

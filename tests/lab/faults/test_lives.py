@@ -1,4 +1,4 @@
-"""Lives of small worlds, drawn from seeds: the real brain under faults, every checker looking.
+"""Lives of small worlds, drawn from seeds: the real core under faults, every checker looking.
 
 ``LICHEN_LAB_SEEDS`` says how many; ``make campaign-lab`` lives many more.
 """

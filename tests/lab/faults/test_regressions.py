@@ -1,4 +1,4 @@
-"""What the lab has found once: each life failed before the brain was mended, and must end well."""
+"""What the lab has found once: each life failed before the core was mended, and must end well."""
 
 from pathlib import Path
 

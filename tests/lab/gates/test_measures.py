@@ -1,4 +1,4 @@
-"""The gates notice a brain that fails, and the rivals follow their rules."""
+"""The gates notice a core that fails, and the rivals follow their rules."""
 
 import json
 import subprocess
@@ -45,7 +45,7 @@ def test_a_figure_passes_only_within_its_bounds() -> None:
 
 
 @pytest.mark.parametrize("scenario", [community.carriers, community.crash, laptop.friend])
-def test_a_gate_tells_the_deployed_brain_from_one_that_never_dials(scenario: Scenario) -> None:
+def test_a_gate_tells_the_deployed_core_from_one_that_never_dials(scenario: Scenario) -> None:
     assert [figure for figure in scenario(1, 30, None) if not figure.passes] == []
     assert not scenario(1, 30, NeverDials)[0].passes
 

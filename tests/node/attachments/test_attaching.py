@@ -166,7 +166,7 @@ def test_a_public_picture_is_small_plain_and_kept_quiet_until_it_is_shared(
             {"link": made.link, "name": "Our [new] oven", "type": "image/jpeg", "size": len(data)}
         ]
         share_files(peer.blobs, text)
-        assert set(service.shell.brain._parts.blobs.pushes) == {made.link}
+        assert set(service.shell.core._parts.blobs.pushes) == {made.link}
 
     with_peer(open_peer, scene)
 

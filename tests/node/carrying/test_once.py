@@ -67,7 +67,7 @@ def test_a_room_is_no_replica_and_a_dial_after_it_is_waited_for(
     async def scene() -> None:
         monkeypatch.setattr(once, "QUIET_S", 0.3)
         async with open_peer("me") as me, open_peer("room") as room, open_peer("a") as friend:
-            room.shell.brain._calls.methods.clear()
+            room.shell.core._calls.methods.clear()
             await follow(friend, me)
             await me.publish([POST])
             know(me, room)
@@ -109,7 +109,7 @@ def test_what_was_sent_but_not_stored_is_no_replica(
             await me.publish([POST])
             monkeypatch.setattr("lichen.gossip.parts.Parts.ingest", lambda *_arguments: None)
             know(me, friend)
-            await until(lambda: any(each.sent for each in me.shell.brain.exchanges()))
+            await until(lambda: any(each.sent for each in me.shell.core.exchanges()))
             report = await sync(me, timeout=0.5)
         assert states(report, friend) == ["behind"]
         assert (report["outcome"], report["isTimedOut"]) == ("partly-done", True)

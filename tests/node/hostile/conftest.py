@@ -271,7 +271,7 @@ class Siege:
         status = await self.status()
         honest = self.honest.keyring.id
         assert honest in {each["peer"] for each in status["network"]["peers"]}
-        assert len(self.honest.shell.brain.snapshot().close_reasons) == 0
+        assert len(self.honest.shell.core.snapshot().close_reasons) == 0
         assert self.victim.popen.poll() is None
         assert self.victim.err.read_text() == ""
         assert self.growth_bytes <= GROWTH_BYTES_MAX, f"{self.growth_bytes / 2**20:.1f} MiB"

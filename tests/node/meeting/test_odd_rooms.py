@@ -48,6 +48,6 @@ def test_a_room_that_refuses_us_is_not_joined(open_peer: Any) -> None:
             with pytest.raises(ApiError, match="does not let you in"):
                 await peer.rooms.join(PeerAddress(room.doors.addresses()[0], room.keyring.id))
             assert not peer.rooms.joined
-            assert not peer.shell.brain.snapshot().addresses
+            assert not peer.shell.core.snapshot().addresses
 
     asyncio.run(scene())

@@ -135,7 +135,7 @@ def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
             await call(other, "replicate.block", feed, one.keyring.id, True)
             await call(one, "replicate.request", feed)
             await call(one, "gossip.connect", f"127.0.0.1:{other.doors.port}:{feed}")
-            sessions = one.shell.brain.ebt_sessions
+            sessions = one.shell.core.ebt_sessions
             await until(lambda: any(each.claims.get(feed) == -1 for each in sessions()))
             assert log.received(feed) == 0
             await call(other, "replicate.block", feed, one.keyring.id, False)
@@ -156,7 +156,7 @@ def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
             await call(one, "gossip.remove", feed)
             assert not one.store.local.addresses()
             await call(one, "replicate.request", feed, False)
-            assert feed not in one.shell.brain.wanted()
+            assert feed not in one.shell.core.wanted()
 
     asyncio.run(scene())
 

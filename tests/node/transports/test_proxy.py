@@ -41,7 +41,7 @@ def test_every_dial_uses_it_also_after_a_restart(
             async with open_peer(proxy=f"ada:p%40ss@127.0.0.1:{port}") as ada:
                 await OfflineClient(ada).call("conn.connect", place + rest)
             async with open_peer() as ada:
-                await until(lambda: ada.shell.brain.snapshot().peers)
+                await until(lambda: ada.shell.core.snapshot().peers)
                 status = await OfflineClient(ada).call("status")
             assert status["proxy"] == f"socks5://127.0.0.1:{port}"
             assert set(world.dialled) == {("127.0.0.1", port)}
@@ -64,15 +64,15 @@ def test_a_change_ends_direct_connections_and_nothing_falls_back(
                 assert told["problem"] == "proxy-password"
                 assert ada.shell.close_reasons == {"proxy-changed": 1}
                 await calls.call("lichen.proxy", f"127.0.0.1:{port}")
-                await until(lambda: ada.shell.brain.snapshot().peers)
-            await until(lambda: not ada.shell.brain.snapshot().peers)
+                await until(lambda: ada.shell.core.snapshot().peers)
+            await until(lambda: not ada.shell.core.snapshot().peers)
             with pytest.raises(ApiError, match="proxy does not answer"):
                 await calls.call("conn.connect", address)
             finding = (await calls.call("lichen.doctor"))[-1]
             assert (finding["check"], finding["verdict"]) == ("proxy", "fail")
             assert set(world.dialled) == {("127.0.0.1", port)}
             await calls.call("lichen.proxy", "off")
-            await until(lambda: ada.shell.brain.snapshot().peers)
+            await until(lambda: ada.shell.core.snapshot().peers)
 
     asyncio.run(run())
 

@@ -78,7 +78,7 @@ def test_a_name_is_judged_at_every_dial(
             await offered(own, friend)
 
             def errors() -> list[str | None]:
-                return [each.last_error for each in own.shell.brain.choices(0).candidates]
+                return [each.last_error for each in own.shell.core.choices(0).candidates]
 
             await until(lambda: errors() == ["connection-refused"])
             assert set(world.dialled) == {(PUBLIC, port)}
@@ -91,7 +91,7 @@ def test_a_name_is_judged_at_every_dial(
             # A person may still ask for the very same address.
             (address,) = own.candidates.offered
             own.shell.deliver(events.AddressAdded(events.Address(address, pub.keyring.id)))
-            await until(lambda: own.shell.brain.is_reached(pub.keyring.id))
+            await until(lambda: own.shell.core.is_reached(pub.keyring.id))
 
     asyncio.run(scene())
 
@@ -133,7 +133,7 @@ def test_whose_messages_count(tmp_path: Path, author: Any) -> None:
             assert await offered(own, friend, stranger) == [PUBLIC, *latest]
             await own.publish([{"type": "contact", "contact": friend.id, "blocking": True}])
             assert await offered(own) == [PUBLIC]
-            assert own.shell.brain.choices(0).addresses == 1
+            assert own.shell.core.choices(0).addresses == 1
             own.store.local.save_guard(is_guarded=True)
         async with dialling(tmp_path) as own:
             assert await offered(own) == []
@@ -156,11 +156,11 @@ def test_an_announced_pub_brings_messages(
             key = pub.keyring.id
             await pub.publish([{"type": "post", "text": "hello"}])
             await own.publish([encode_follow(key), announce("127.0.0.1", key, pub.doors.port)])
-            await until(lambda: [each.brought for each in own.shell.brain.choices(0).links] == [1])
-            assert own.shell.brain.choices(0).links[0].source == "pub"
+            await until(lambda: [each.brought for each in own.shell.core.choices(0).links] == [1])
+            assert own.shell.core.choices(0).links[0].source == "pub"
             own.candidates.set_pubs(uses_pubs=False)
-            await until(lambda: not own.shell.brain.choices(0).links)
-            assert own.shell.brain.choices(0).addresses == 0
+            await until(lambda: not own.shell.core.choices(0).links)
+            assert own.shell.core.choices(0).addresses == 0
             assert own.store.local.addresses() == []
 
     asyncio.run(scene())

@@ -236,7 +236,7 @@ async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
 
 
 async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
-    lock = peer.alone("activity.hidden" if shows_hidden else "activity")
+    lock = peer.lock("activity.hidden" if shows_hidden else "activity")
     async with lock:
         basis = _Basis(
             peer.views.folded(IndexView.name),

@@ -51,7 +51,7 @@ async def choose(peer: Peer, thread: MsgId, typed: Mapping[str, JsonValue]) -> b
         raise ApiError("usage", N_("This message is private. Activity lists public threads only."))
     if state == MUTED:
         return await set_mute(peer, FACT, thread, parse_terms(typed))
-    async with peer.alone(FACT):
+    async with peer.lock(FACT):
         if await state_of(peer, thread) == state:
             return False
         value: JsonValue = {"state": state, "since": time.time() * 1000}

@@ -44,7 +44,7 @@ async def publish_article(peer: Peer, options: Options) -> dict[str, JsonValue]:
     has_key = peer.key_guard.check([content, linked.said.text])
     if options.get("dryRun"):
         return {"content": content, **linked.describe()}
-    async with peer.alone("articles"):
+    async with peer.lock("articles"):
         await peer.blobs.add(data, is_shared=False)
         await peer.folded("index")
         last = peer.views.by_author(peer.id, Page(1), kind=TYPE)

@@ -26,7 +26,7 @@ async def bookmarks_of(peer: Peer) -> list[MsgId]:
 
 async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
     """Add or remove a bookmark; tell whether that changed anything. Raises ApiError."""
-    async with peer.alone("bookmarks"):
+    async with peer.lock("bookmarks"):
         await peer.private.folded(FactsView.name)
         if is_bookmarked(peer, key) == is_set:
             return False

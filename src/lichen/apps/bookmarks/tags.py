@@ -99,7 +99,7 @@ async def set_tag(peer: Peer, key: MsgId, given: JsonValue, *, is_set: bool) -> 
         raise ApiError(
             "usage", N_("This message is private, and a tag would be public. Use a bookmark.")
         )
-    async with peer.alone("bookmarks.tags"):
+    async with peer.lock("bookmarks.tags"):
         await peer.folded()
         there = await asyncio.to_thread(tags_on, peer, key)
         mine = [each for each in there if each.is_mine]

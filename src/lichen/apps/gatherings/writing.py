@@ -71,7 +71,7 @@ async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> W
 
 async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool = False) -> Written:
     """Change details of a gathering. Raises ApiError."""
-    async with peer.alone(LOCK):
+    async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
         fields = await asyncio.to_thread(_fields, peer, details, old)
         contents = [encode_update(old.id, fields, old.changed_in)] if fields else []
@@ -85,7 +85,7 @@ async def attend(
     peer: Peer, key: object, is_attending: bool, *, is_dry_run: bool = False
 ) -> Written:
     """Say whether the owner attends. Raises ApiError."""
-    async with peer.alone(LOCK):
+    async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
         is_new = old.is_attending != is_attending
         contents = [encode_answer(old.id, peer.id, is_attending)] if is_new else []

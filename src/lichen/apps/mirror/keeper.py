@@ -91,7 +91,7 @@ class Keeper:
     async def publish(self, *, is_dry: bool = False) -> tuple[list[JsonValue], list[Stored]]:
         """Publish what has changed; return the contents and the messages. Raises ApiError."""
         peer = self._peer
-        async with peer.alone("mirror.publish"):
+        async with peer.lock("mirror.publish"):
             last_no = peer.log.last_no
             await peer.folded(ListsView.name)
             if not self._is_folded(last_no):

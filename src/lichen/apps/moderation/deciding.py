@@ -40,7 +40,7 @@ async def unmute(peer: Peer, options: Options) -> bool:
 async def block(peer: Peer, options: Options) -> tuple[list[blocks.Content], list[Stored]]:
     """Block somebody: ``{id, reason, private, dryRun}``. Return the contents and their messages."""
     feed, reason = other_feed(peer, options), parse_reason(options)
-    async with peer.alone(blocks.LOCK):
+    async with peer.lock(blocks.LOCK):
         said = await blocks.to_block(peer, feed, reason, is_private=bool(options.get("private")))
         return said, await peer.publish(said) if said and not options.get("dryRun") else []
 
@@ -57,7 +57,7 @@ async def remove(peer: Peer, options: Options) -> Space:
 
 async def unblock(peer: Peer, options: Options) -> bool:
     """End the block of ``id``: a private one privately, with the follow that came before it."""
-    async with peer.alone(blocks.LOCK):
+    async with peer.lock(blocks.LOCK):
         said = await blocks.to_unblock(peer, other_feed(peer, options))
         return bool(said and await peer.publish(said))
 

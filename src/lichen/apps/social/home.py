@@ -91,7 +91,7 @@ async def subscribe(peer: Peer, options: Options) -> Published:
     if name is None:
         raise ApiError("usage", N_("This cannot be the name of a channel."))
     content: dict[str, JsonValue] = {"type": "channel", "channel": name, "subscribed": is_wanted}
-    async with peer.alone("social.channel"):
+    async with peer.lock("social.channel"):
         await folded(peer)
         is_already = (name in channels.subscriptions_of(peer, peer.id)) == is_wanted
         return await publish(peer, content, options, is_already=is_already)

@@ -39,7 +39,7 @@ class Published(msgspec.Struct, frozen=True):
 Action = Callable[[Peer, Options], Awaitable[Published]]
 
 
-def acting(action: Action, *, alone: str = "") -> Method:
+def acting(action: Action, *, lock: str = "") -> Method:
     """Make a method of an action: it answers as ``apps/social/service.py`` says."""
 
     async def handler(call: Call) -> JsonValue:
@@ -51,7 +51,7 @@ def acting(action: Action, *, alone: str = "") -> Method:
             return {"already": True, "content": made.content}
         return {"content": made.content, **made.more}
 
-    return answer(handler, alone=alone)
+    return answer(handler, lock=lock)
 
 
 async def folded(peer: Peer, *others: str) -> None:

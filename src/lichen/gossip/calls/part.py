@@ -37,7 +37,7 @@ class CallPart:
         self.timers: Mapping[str, Callable[[ConnectionId, float], None]] = {}
         """What is done when a deadline of this name is due; those of a connection end with it."""
         self.events: Mapping[type, Callable[..., None]] = {}
-        """What is done when the brain is told such an event."""
+        """What is done when the core is told such an event."""
 
     def connected(self, session: Session, now: float) -> None:
         """Call a peer that has just connected, if there is something to ask."""

@@ -1,6 +1,6 @@
 """Calls whose content is for the shell: tunnels, and what needs a signature.
 
-The brain numbers these calls and decides who may make them. What comes on them is handed on as
+The core numbers these calls and decides who may make them. What comes on them is handed on as
 ``Relay``. Only a room that the person joined may open a tunnel or ask for a sign-in.
 """
 

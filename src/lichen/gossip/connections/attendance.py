@@ -1,4 +1,4 @@
-"""What the brain knows of a room: what it says of itself, and who is in it.
+"""What the core knows of a room: what it says of itself, and who is in it.
 
 A room may lie about all of this. Its list only decides whom we try to reach; the handshake inside
 the tunnel proves who answers.

@@ -1,7 +1,7 @@
 """While a friend answers, one link is a friend's: strangers must not surround a peer.
 
 A dial takes time, so the checker measures how long the rule was broken. It looks at the links of
-the world, not at what the brain believes.
+the world, not at what the core believes.
 """
 
 from collections.abc import Iterable

@@ -1,6 +1,6 @@
 """What must hold at every step, whatever went wrong before.
 
-Cheap looks are taken at every event of every brain; dear ones, which go over the whole state of a
+Cheap looks are taken at every event of every core; dear ones, which go over the whole state of a
 peer, every ``DEAR_EVENTS`` events.
 """
 
@@ -38,7 +38,7 @@ PENDING_MAX: Final = PENDING_MESSAGES_HIGH + INGEST_BATCH_MAX
 QUEUED_BYTES_MAX: Final = 768 * 1024
 """What may wait in a pipe: room, a run of blob and one of the short messages of a life, notes."""
 TIMERS_MAX: Final = 2_000
-"""Deadlines in the heap of one brain, the overtaken ones among them."""
+"""Deadlines in the heap of one core, the overtaken ones among them."""
 
 CHECKS: Final = (
     "prefix: what was audited is the beginning of what its author wrote",
@@ -106,8 +106,8 @@ class Safety:
                 self._hold("durable", raw.sequence <= written, words)
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Look at one step of a brain."""
-        if peer.number in self._crooks or not isinstance(peer.brain, Node):
+        """Look at one step of a core."""
+        if peer.number in self._crooks or not isinstance(peer.core, Node):
             return
         if type(event) is events.Ingested:
             self._look_at_log(peer, event)

@@ -1,1 +1,1 @@
-"""Recordings of real brains, played again: the same events give the same effects everywhere."""
+"""Recordings of real cores, played again: the same events give the same effects everywhere."""

@@ -1,7 +1,7 @@
-"""A brain that writes down everything it is told, everything it looks at, and what it answers.
+"""A core that writes down everything it is told, everything it looks at, and what it answers.
 
 ``Recorder`` takes the place of a ``Node`` in a running peer; nothing else in the peer changes. What
-it writes down is whole: with it a fresh brain can be brought through the same run again, on another
+it writes down is whole: with it a fresh core can be brought through the same run again, on another
 machine, without network, disk or clock (``lichen.lab.conformance.replay``).
 
 A recording is text, a step in a line: plain JSON, bytes in base64, times to the last digit.
@@ -28,11 +28,11 @@ RECORDING_BYTES_MAX: Final = 100_000_000
 Plain = dict[str, object]
 """A value as JSON holds it, with the name of its type under ``is``."""
 Sight = tuple[str, str, int | float | None]
-"""What a brain looked at, of whom, and what it saw."""
+"""What a core looked at, of whom, and what it saw."""
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One event: when it was told, what the brain looked at, what it answered."""
+    """One event: when it was told, what the core looked at, what it answered."""
 
     now: float
     event: Plain
@@ -43,7 +43,7 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Recording(msgspec.Struct, frozen=True):
-    """A run of one brain, from its start."""
+    """A run of one core, from its start."""
 
     own: FeedId
     has_blobs: bool
@@ -82,7 +82,7 @@ def event_of(made: Plain) -> Event:
 
 
 class _Witness:
-    """Log, blobs and chance of a brain, and what it saw of them while it was thinking."""
+    """Log, blobs and chance of a core, and what it saw of them while it was thinking."""
 
     __slots__ = ("_blobs", "_log", "_rng", "is_thinking", "sights")
 
@@ -119,7 +119,7 @@ class _Witness:
 
 
 class Recorder(Node):
-    """A brain whose life is written down; ``texts`` finds what an event does not hold itself."""
+    """A core whose life is written down; ``texts`` finds what an event does not hold itself."""
 
     __slots__ = ("_has_blobs", "_own", "_steps", "_texts", "_witness")
 

@@ -1,9 +1,9 @@
-"""Playing a recording again: in a bare brain, and in a peer of the lab.
+"""Playing a recording again: in a bare core, and in a peer of the lab.
 
-``replay`` asks a fresh brain event by event; it must look at the same things and answer the same.
+``replay`` asks a fresh core event by event; it must look at the same things and answer the same.
 
 ``replay_in_lab`` gives the same events to a ``LabPeer`` in a ``World``, which performs what the
-brain wants. Here the lab is what is tested: the calls on its links must tell of a peer's words what
+core wants. Here the lab is what is tested: the calls on its links must tell of a peer's words what
 the real session told, and its log, blobs and pipes must report of each effect what the real ones
 reported.
 """
@@ -55,7 +55,7 @@ class Deviates(Exception):  # noqa: N818 (it says what is the matter)
 
 
 class _Memory:
-    """Log, blobs and chance as a recorded brain saw them, in the same order."""
+    """Log, blobs and chance as a recorded core saw them, in the same order."""
 
     __slots__ = ("_rest",)
 
@@ -64,7 +64,7 @@ class _Memory:
 
     def begin(self, step: Step) -> None:
         if self._rest:
-            raise Deviates(f"the brain no longer looks at {self._rest[0][:2]}")
+            raise Deviates(f"the core no longer looks at {self._rest[0][:2]}")
         self._rest.extend(step.sights)
 
     def received(self, feed: FeedId) -> int:
@@ -81,15 +81,15 @@ class _Memory:
 
     def _see(self, question: str, of: str) -> object:
         if not self._rest:
-            raise Deviates(f"the brain looked at {question} {of}, which it did not before")
+            raise Deviates(f"the core looked at {question} {of}, which it did not before")
         known = self._rest.popleft()
         if known[:2] != (question, of):
-            raise Deviates(f"the brain looked at {question} {of}, before at {known[0]} {known[1]}")
+            raise Deviates(f"the core looked at {question} {of}, before at {known[0]} {known[1]}")
         return known[2]
 
 
 class _Replayer:
-    """A fresh brain on the way through a recording."""
+    """A fresh core on the way through a recording."""
 
     __slots__ = ("_memory", "node")
 
@@ -99,7 +99,7 @@ class _Replayer:
         self.node = Node(recording.own, memory, memory, ClassicFormat().parse, blobs)
 
     def handle(self, step: Step, event: Event) -> list[Effect]:
-        """Ask the brain, and compare what it answers. Raises Deviates."""
+        """Ask the core, and compare what it answers. Raises Deviates."""
         self._memory.begin(step)
         answer = self.node.handle(event, step.now)
         _compare(step.effects, tuple(map(plain, answer)))
@@ -115,7 +115,7 @@ def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
 
 
 def replay(recording: Recording) -> int:
-    """Bring a fresh brain through a recording; return how many effects were the same.
+    """Bring a fresh core through a recording; return how many effects were the same.
 
     Raises Deviates at the first event that is answered differently.
     """
@@ -155,10 +155,10 @@ class _LabReplay:
         self.world.audit_s = (_NEVER_S, _NEVER_S)
         self.world.now = recording.steps[0].now
         self.peer = self.world.admit(
-            LabPeer(self.world, 0, own=recording.own, make_brain=lambda _peer: self)
+            LabPeer(self.world, 0, own=recording.own, make_core=lambda _peer: self)
         )
 
-    # The brain of the lab's peer
+    # The core of the lab's peer
 
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Answer what was recorded; keep for comparison what the lab itself reports."""
@@ -189,7 +189,7 @@ class _LabReplay:
             self._expect(event)
         self._effects += len(step.effects)
         self._step = step
-        # While the brain answers, what the lab reports at once would be taken for the recording's.
+        # While the core answers, what the lab reports at once would be taken for the recording's.
         self.world.tell(self.peer, event)
         self._step = None
 

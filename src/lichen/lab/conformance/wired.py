@@ -1,7 +1,7 @@
 """A world whose links are real connections: handshake, boxes and frames at both ends.
 
 Everything else is as in any world. What a link carries are the bytes of two ``wire.Connection``;
-what a brain hears is what they make of these bytes. Each command must come out as the same event
+what a core hears is what they make of these bytes. Each command must come out as the same event
 that the plain links report, and take as many bytes as they count: then both worlds have the same
 trace.
 """

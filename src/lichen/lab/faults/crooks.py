@@ -1,4 +1,4 @@
-"""Byzantine peers: an honest brain whose words are twisted on their way out.
+"""Byzantine peers: an honest core whose words are twisted on their way out.
 
 So they take part in everything, and lie where it hurts. ``Old`` is no crook: it is a peer of the
 days before EBT. ``TwoFaced`` writes its own feed in two versions and shows each to one half of the

@@ -1,6 +1,6 @@
 """Living a plan: a world is made, things go wrong, calm comes, and all is looked at.
 
-``live(plan)`` is the whole of it. Whatever goes wrong, also an exception inside a brain, is the
+``live(plan)`` is the whole of it. Whatever goes wrong, also an exception inside a core, is the
 outcome, in words; nothing is raised.
 """
 
@@ -34,7 +34,7 @@ class Outcome(msgspec.Struct, frozen=True):
     failure: str | None
     """What was wrong, in words; None if all was well."""
     check: str | None
-    """Which checker saw it; ``exception`` if a brain raised one."""
+    """Which checker saw it; ``exception`` if a core raised one."""
 
 
 class Life:
@@ -59,7 +59,7 @@ class Life:
         return self.safety.tally
 
     def live(self) -> None:
-        """Live to the end. Raises ``Broken``, or whatever a brain raises."""
+        """Live to the end. Raises ``Broken``, or whatever a core raises."""
         self._begin()
         for fault in self.plan.faults:
             self.world.run(fault.at_s)
@@ -132,7 +132,7 @@ def live(plan: Plan, tally: Tally | None = None) -> Outcome:
         life.live()
     except Broken as broken:
         failure, check = str(broken), broken.check
-    except Exception as error:  # noqa: BLE001 (whatever a brain raises is a finding)
+    except Exception as error:  # noqa: BLE001 (whatever a core raises is a finding)
         failure, check = f"exception: {type(error).__name__}: {error}", "exception"
     if tally is not None:
         tally.add(life.tally)

@@ -1,1 +1,1 @@
-"""Scenarios that measure the deployed brain against fixed bounds, with rivals in the same run."""
+"""Scenarios that measure the deployed core against fixed bounds, with rivals in the same run."""

@@ -18,7 +18,7 @@ class Figure(msgspec.Struct, frozen=True):
 
     @property
     def passes(self) -> bool:
-        """Tell whether the deployed brain is within the bounds."""
+        """Tell whether the deployed core is within the bounds."""
         is_low_enough = self.at_most is None or self.ours <= self.at_most
         return is_low_enough and (self.at_least is None or self.ours >= self.at_least)
 

@@ -1,6 +1,6 @@
 """How quickly messages spread over given links, and how many come twice.
 
-The deployed brain, flood and Plumtree get the same links, delays, authors and faults. Nobody has
+The deployed core, flood and Plumtree get the same links, delays, authors and faults. Nobody has
 an address to dial, so that the figures show the choice of sources and not that of neighbours.
 """
 
@@ -18,14 +18,14 @@ from lichen.lab.rivals.plumtree import Plumtree
 from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.links import End
-from lichen.lab.world.peers import Brain, LabPeer
+from lichen.lab.world.peers import Core, LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import Command
 
-MakeBrain = Callable[[LabPeer], Brain] | None
-"""None: the deployed brain."""
+MakeCore = Callable[[LabPeer], Core] | None
+"""None: the deployed core."""
 
-BRAINS: Mapping[str, MakeBrain] = {"ours": None, "flood": Flood, "Plumtree": Plumtree}
+CORES: Mapping[str, MakeCore] = {"ours": None, "flood": Flood, "Plumtree": Plumtree}
 LINKS = 8
 AUTHORS = 8
 MEDIAN_DELAY_S = 0.08
@@ -79,26 +79,24 @@ class Outcome(NamedTuple):
     surplus_percent: float
 
 
-def _add_reader(world: World, authors: int, make_brain: MakeBrain) -> LabPeer:
+def _add_reader(world: World, authors: int, make_core: MakeCore) -> LabPeer:
     """Add a peer that follows the first peers of the world."""
     own = lab_identity(len(world.peers), is_sealed=True).id
     feeds = (lab_identity(number, is_sealed=True).id for number in range(authors))
     contacts = tuple(Contact(own, feed, 1, 1) for feed in feeds if feed != own)
-    return world.add_peer(contacts=contacts, make_brain=make_brain)
+    return world.add_peer(contacts=contacts, make_core=make_core)
 
 
 class Mesh:
     """Peers with ``LINKS`` random links each, who all carry the feeds of the first few."""
 
-    def __init__(
-        self, seed: int, size: int, make_brain: MakeBrain, *, receipts: bool = True
-    ) -> None:
+    def __init__(self, seed: int, size: int, make_core: MakeCore, *, receipts: bool = True) -> None:
         world = self.world = World(seed, latency=_SameDelays(seed))
         world.ingest_s = WRITE_S
         self._watch = world.watcher = _Stopwatch()
         self.chance = Chance(seed, "mesh")
         for _ in range(size):
-            _add_reader(world, AUTHORS, make_brain)
+            _add_reader(world, AUTHORS, make_core)
         pairs: set[tuple[int, int]] = set()
         for _ in range(LINKS // 2):
             ring = self.chance.sample(range(size), size)
@@ -106,7 +104,7 @@ class Mesh:
         for client, server in sorted(pairs):
             world.dial(world.peers[client], world.peers[server].address)
         world.run(SETTLE_S)
-        self._asks_receipts = receipts and make_brain is None
+        self._asks_receipts = receipts and make_core is None
         """As a running peer does: each neighbour sends an author its newest message back."""
         if self._asks_receipts:
             for author in world.peers[:AUTHORS]:
@@ -132,16 +130,16 @@ class Mesh:
 
 
 def _figure(name: str, unit: str, values: Mapping[str, float], at_most: float | None) -> Figure:
-    rivals = {brain: value for brain, value in values.items() if brain != "ours"}
+    rivals = {core: value for core, value in values.items() if core != "ours"}
     return Figure(name, unit, values["ours"], at_most=at_most, rivals=rivals)
 
 
 def _compare(
     name: str, outcomes: Mapping[str, Outcome], ratio_max: float, surplus_max: float | None
 ) -> list[Figure]:
-    delays = {brain: 1000 * each.delay_s for brain, each in outcomes.items()}
-    ratios = {brain: delay / delays["flood"] for brain, delay in delays.items()}
-    surplus = {brain: each.surplus_percent for brain, each in outcomes.items()}
+    delays = {core: 1000 * each.delay_s for core, each in outcomes.items()}
+    ratios = {core: delay / delays["flood"] for core, delay in delays.items()}
+    surplus = {core: each.surplus_percent for core, each in outcomes.items()}
     return [
         _figure(f"{name}: surplus copies", "%", surplus, surplus_max),
         _figure(f"{name}: p99 against flood's", "x", ratios, ratio_max),
@@ -152,8 +150,8 @@ def _compare(
 def measure_slowing(seed: int, size: int) -> list[Figure]:
     """Measure a steady mesh, and each feed from its fourth message after 20 % turned slow."""
     steady, slowed = {}, {}
-    for name, make_brain in BRAINS.items():
-        mesh = Mesh(seed, size, make_brain)
+    for name, make_core in CORES.items():
+        mesh = Mesh(seed, size, make_core)
         steady[name] = mesh.spread(3)
         for peer in mesh.chance.sample(mesh.world.peers, size // 5):
             peer.slowness = SLOWNESS
@@ -165,15 +163,15 @@ def measure_slowing(seed: int, size: int) -> list[Figure]:
 def measure_crash(seed: int, size: int) -> list[Figure]:
     """Measure the first message of each feed after 30 % of the peers crashed, authors apart."""
     outcomes = {}
-    for name, make_brain in BRAINS.items():
-        mesh = Mesh(seed, size, make_brain)
+    for name, make_core in CORES.items():
+        mesh = Mesh(seed, size, make_core)
         for peer in mesh.chance.sample(mesh.world.peers[AUTHORS:], size * 3 // 10):
             peer.crash()
         outcomes[name] = mesh.spread(1)
     return _compare("30 % crash", outcomes, 1.3, None)
 
 
-def sync_newcomer(seed: int, size: int, make_brain: MakeBrain) -> Outcome:
+def sync_newcomer(seed: int, size: int, make_core: MakeCore) -> Outcome:
     """Let a newcomer fetch so many messages of about 700 bytes from neighbours that have all."""
     world = World(seed, latency=_SameDelays(seed))
     world.uplink_bytes_per_s = UPLINK_BYTES_PER_S
@@ -182,9 +180,9 @@ def sync_newcomer(seed: int, size: int, make_brain: MakeBrain) -> Outcome:
     lots = [each for each in authors for _ in range(ceil(world.chance.exponential(20)))]
     for _ in range(size):
         world.chance.pick(lots).publish({"type": "post", "text": "x" * 350})
-    newcomer = _add_reader(world, SYNC_FEEDS, make_brain)
+    newcomer = _add_reader(world, SYNC_FEEDS, make_core)
     for _ in range(LINKS):
-        holder = _add_reader(world, SYNC_FEEDS, make_brain)
+        holder = _add_reader(world, SYNC_FEEDS, make_core)
         for author in world.chance.sample(authors, SYNC_FEEDS):
             holder.log.feeds.update({feed: [*held] for feed, held in author.log.feeds.items()})
         world.dial(newcomer, holder.address)
@@ -197,7 +195,7 @@ def sync_newcomer(seed: int, size: int, make_brain: MakeBrain) -> Outcome:
 
 def measure_first_sync(seed: int, size: int) -> list[Figure]:
     """Measure a first sync over eight uplinks of 1 Mbit/s. Plumtree has no rule for a backlog."""
-    outcomes = {name: sync_newcomer(seed, size, BRAINS[name]) for name in ("ours", "flood")}
+    outcomes = {name: sync_newcomer(seed, size, CORES[name]) for name in ("ours", "flood")}
     times = {name: each.delay_s for name, each in outcomes.items()}
     surplus = {name: each.surplus_percent for name, each in outcomes.items()}
     return [

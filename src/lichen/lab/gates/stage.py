@@ -16,7 +16,7 @@ from lichen.lab.rivals.dialling import DIALLERS
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.links import End, frame_bytes
 from lichen.lab.world.network import Lognormal
-from lichen.lab.world.peers import Brain, LabPeer
+from lichen.lab.world.peers import Core, LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import Command
 
@@ -24,14 +24,14 @@ HANDSHAKE_BYTES: Final = 64 + 64 + 112 + 80
 STEP_S: Final = 0.05
 """How exactly a waiting time is measured."""
 
-Rival = Callable[[LabPeer], Brain] | None
-"""None is the deployed brain."""
+Rival = Callable[[LabPeer], Core] | None
+"""None is the deployed core."""
 Scenario = Callable[[int, int, Rival], list[Figure]]
 """Takes a seed, a size and who chooses the neighbours."""
 
 
 def with_rivals(name: str, scenario: Scenario, size: int) -> Gate:
-    """Return a gate that plays a scenario with the deployed brain and again with each rival."""
+    """Return a gate that plays a scenario with the deployed core and again with each rival."""
 
     def measure(seed: int, size: int) -> list[Figure]:
         runs = {who: scenario(seed, size, rival) for who, rival in DIALLERS.items()}
@@ -43,8 +43,8 @@ def with_rivals(name: str, scenario: Scenario, size: int) -> Gate:
     return Gate(name, measure, size)
 
 
-def populate(seed: int, follows: Mapping[int, Collection[int]], brains: Sequence[Rival]) -> World:
-    """Return a world with one peer for each brain, not started. Higher numbers are only feeds.
+def populate(seed: int, follows: Mapping[int, Collection[int]], cores: Sequence[Rival]) -> World:
+    """Return a world with one peer for each core, not started. Higher numbers are only feeds.
 
     Each peer knows whom it follows and whom they follow.
     """
@@ -54,10 +54,10 @@ def populate(seed: int, follows: Mapping[int, Collection[int]], brains: Sequence
         source: [Contact(ids[source], ids[target], FOLLOW, 0) for target in sorted(targets)]
         for source, targets in follows.items()
     }
-    for number, brain in enumerate(brains):
+    for number, core in enumerate(cores):
         near = (number, *sorted(follows.get(number, ())))
         contacts = tuple(contact for source in near for contact in said.get(source, ()))
-        world.peers.append(LabPeer(world, number, make_brain=brain, contacts=contacts))
+        world.peers.append(LabPeer(world, number, make_core=core, contacts=contacts))
     return world
 
 

@@ -1,4 +1,4 @@
-"""Other ways to choose neighbours. The deployed brain replicates, but learns no address."""
+"""Other ways to choose neighbours. The deployed core replicates, but learns no address."""
 
 from collections.abc import Callable, Iterable
 from math import inf
@@ -22,7 +22,7 @@ LINK_S_MAX: Final = 1_800.0
 FRIENDS_MAX: Final = 3
 """ssb-conn dials newly found friends until it has so many."""
 RANDOM_LINKS: Final = 8
-"""As many as the deployed brain dials."""
+"""As many as the deployed core dials."""
 
 
 class _Entry:

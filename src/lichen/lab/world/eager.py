@@ -1,6 +1,6 @@
-"""A brain that floods: whatever is new goes to every neighbour but the one it came from.
+"""A core that floods: whatever is new goes to every neighbour but the one it came from.
 
-It stands beside the real brain to check worlds against the array model of flooding. It asks for
+It stands beside the real core to check worlds against the array model of flooding. It asks for
 nothing, notes nothing and forgets no link.
 """
 
@@ -14,7 +14,7 @@ from lichen.wire.events import CallKind, CallReceived, ItemsReceived, OpenCall
 _CALL = 1
 
 
-class EagerBrain:
+class EagerCore:
     """Floods over all links."""
 
     __slots__ = ("_calls", "_peer", "_senders")

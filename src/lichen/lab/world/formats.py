@@ -5,7 +5,7 @@
 ``is_sealed=False`` they are real ones. What is read once is remembered by its bytes, so that a
 thousand peers that hold a message share one object and one check.
 
-``StandInFormat`` is for tests of a single brain: messages that can be made without the one before.
+``StandInFormat`` is for tests of a single core: messages that can be made without the one before.
 """
 
 from binascii import a2b_base64

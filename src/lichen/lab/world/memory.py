@@ -93,7 +93,7 @@ class MemoryLog:
         self.lost_contacts: list[Contact] = []
         """What was said about feeds in messages that had to go with a wrong one before them."""
 
-    # What the brain and the store's rules look at
+    # What the core and the store's rules look at
 
     def received(self, feed: FeedId) -> int:
         """Return the sequence of the last message held of a feed, 0 for none."""

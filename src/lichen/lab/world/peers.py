@@ -1,4 +1,4 @@
-"""A peer of the lab: a brain, a log in memory, and what it would have on disk."""
+"""A peer of the lab: a core, a log in memory, and what it would have on disk."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ NOTICE_S = 2.0
 """A real peer looks at its clocks this often, so it notices a sleep at most this late."""
 
 
-class Brain(Protocol):
+class Core(Protocol):
     """What a world can run as a peer: a ``Node``, or a script that misbehaves."""
 
     def handle(self, event: Event, now: float) -> list[Effect]:
@@ -43,7 +43,7 @@ class Brain(Protocol):
 
 
 class Crook(Protocol):
-    """What a byzantine peer makes of the words of its honest brain."""
+    """What a byzantine peer makes of the words of its honest core."""
 
     def say(self, end: End, command: Command) -> Command | None:
         """Return what is sent in place of a command, None for nothing."""
@@ -51,7 +51,7 @@ class Crook(Protocol):
 
 
 def lab_feed_id(number: int, seed: str = "") -> FeedId:
-    """Return an id for tests of a single brain, of which nobody has the key."""
+    """Return an id for tests of a single core, of which nobody has the key."""
     return feed_id_from_bytes(sha256(f"{seed} peer {number}".encode()).digest())
 
 
@@ -85,7 +85,7 @@ class LabPeer:
         number: int,
         *,
         hops_max: int = 2,
-        make_brain: Callable[[LabPeer], Brain] | None = None,
+        make_core: Callable[[LabPeer], Core] | None = None,
         own: FeedId | None = None,
         contacts: tuple[Contact, ...] = (),
         address: str | None = None,
@@ -122,17 +122,17 @@ class LabPeer:
         self.audit_chance = Chance(world.seed, "audit", number)
         self.distrusted: dict[FeedId, None] = {}
         self.untold = 0
-        """Batches and audits that have changed the log, of which the brain does not know yet."""
+        """Batches and audits that have changed the log, of which the core does not know yet."""
         self.uplink_bytes_per_s = world.uplink_bytes_per_s
         self.uplink_free_at = 0.0
         self.slowness = 1.0
         """Factor on the delay of its links, both ways, from now on. The slower end counts."""
         self.clock_offset_s = 0.0
-        """How far the clock of its brain is behind that of the world."""
+        """How far the clock of its core is behind that of the world."""
         self.crook: Crook | None = None
         self.speaks_ebt = True
-        self.brain: Brain
-        self._make_brain = make_brain
+        self.core: Core
+        self._make_core = make_core
         self._contacts = contacts
         self._clean_end = True
         world.register(self)
@@ -143,7 +143,7 @@ class LabPeer:
         self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
         self.addresses: dict[str, Address] = {}
         self.offered: dict[str, Address] = {}
-        """Addresses that nobody asked for: the brain chooses among them."""
+        """Addresses that nobody asked for: the core chooses among them."""
         self.dials_all = False
         """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
         self.is_guarded = False
@@ -151,9 +151,9 @@ class LabPeer:
 
     @property
     def node(self) -> Node:
-        """Return the brain, if it is a real one."""
-        assert isinstance(self.brain, Node), "a script has no such state"
-        return self.brain
+        """Return the core, if it is a real one."""
+        assert isinstance(self.core, Node), "a script has no such state"
+        return self.core
 
     @property
     def is_disk_full(self) -> bool:
@@ -175,11 +175,11 @@ class LabPeer:
         if not self._clean_end:
             self.distrust_clocks()
         self._clean_end = False
-        if self._make_brain is None:
+        if self._make_core is None:
             parse = self.world.feed_format.parse
-            self.brain = Node(self.id, self.log, self.chance, parse, self.blobs)
+            self.core = Node(self.id, self.log, self.chance, parse, self.blobs)
         else:
-            self.brain = self._make_brain(self)
+            self.core = self._make_core(self)
         if self.dials_all:
             self.world.tell(self, events.LinksChanged(dials_all=True))
         for other, clock in self.saved_clocks.items():
@@ -215,7 +215,7 @@ class LabPeer:
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
 
     def sleep(self, for_s: float, *, is_reset: bool = False) -> None:
-        """Vanish for a while, with the clock of the brain stopped.
+        """Vanish for a while, with the clock of the core stopped.
 
         ``is_reset``: the old links report their end after the sleep, instead of staying silent.
         """
@@ -238,7 +238,7 @@ class LabPeer:
             self.world.tell(self, events.Disconnected(end.connection, "reset"))
 
     def jump_clock(self, by_s: float) -> None:
-        """Put the clock of the brain forward, or back; the brain sets its alarm again."""
+        """Put the clock of the core forward, or back; the core sets its alarm again."""
         self.clock_offset_s -= by_s
         self.world.tell(self, events.Woke())
 
@@ -308,7 +308,7 @@ class LabPeer:
     def answers(self, caller: LabPeer) -> bool:
         """Tell whether a dial of another peer would succeed now."""
         is_reached = self.is_up and not self.world.is_cut(caller, self)
-        return is_reached and self.brain.may_connect(caller.id)
+        return is_reached and self.core.may_connect(caller.id)
 
     def open_end(self, connection: ConnectionId) -> End | None:
         """Return the end of a link that has come up and is not gone."""
@@ -353,5 +353,5 @@ class LabPeer:
         return self.log.received(feed.id)
 
     def wants(self, feed: FeedId) -> bool:
-        """Tell whether a feed is to be replicated, by the state of the brain."""
+        """Tell whether a feed is to be replicated, by the state of the core."""
         return self.node.hops().get(feed, -1) >= 0

@@ -1,4 +1,4 @@
-"""Doing what a brain wants done, in virtual time: the part that sockets and files have in life."""
+"""Doing what a core wants done, in virtual time: the part that sockets and files have in life."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Performer:
-    """Performs effects of brains: each comes back as the event that ``gossip.effects`` names."""
+    """Performs effects of cores: each comes back as the event that ``gossip.effects`` names."""
 
     __slots__ = ("_world", "handlers")
 
@@ -138,7 +138,7 @@ class Performer:
     def _wake_at(self, peer: LabPeer, effect: effects.WakeAt) -> None:
         """Arm the alarm; only an earlier one than all that are set costs a step of the world."""
         at = effect.at + peer.clock_offset_s
-        # A sum that was rounded down wakes the brain too early, and it asks for that time again.
+        # A sum that was rounded down wakes the core too early, and it asks for that time again.
         while at - peer.clock_offset_s < effect.at:
             at = nextafter(at, inf)
         at = peer.wake_at = max(at, self._world.now)

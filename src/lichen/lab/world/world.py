@@ -1,6 +1,6 @@
-"""A world of peers under a virtual clock: the same brains as in a running peer, in one heap.
+"""A world of peers under a virtual clock: the same cores as in a running peer, in one heap.
 
-``World`` performs every effect of every brain: it delivers messages with delay and bandwidth,
+``World`` performs every effect of every core: it delivers messages with delay and bandwidth,
 ingests them after a while into a log in memory, dials, closes, crashes and restarts peers. Nothing
 depends on anything but the seed: each peer draws from a stream of its own, steps at the same time
 go by their number, and the hash of all that was delivered (``trace_hash``) proves it.
@@ -48,7 +48,7 @@ class Watcher(Protocol):
     """Somebody who is told of every step, and raises what is wrong with it."""
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Look at what a brain was told and answered; nothing of it is performed yet."""
+        """Look at what a core was told and answered; nothing of it is performed yet."""
         ...
 
     def delivered(self, end: End, command: Command) -> None:
@@ -161,11 +161,11 @@ class World:
         self.by_id[peer.id] = peer
 
     def tell(self, peer: LabPeer, event: Event) -> None:
-        """Give an event to a peer's brain and perform what it answers."""
+        """Give an event to a peer's core and perform what it answers."""
         if not peer.is_up:
             return
         self.event_count += 1
-        answer = peer.brain.handle(event, self.now - peer.clock_offset_s)
+        answer = peer.core.handle(event, self.now - peer.clock_offset_s)
         if self.watcher is not None:
             self.watcher.handled(peer, event, answer)
         perform = self._perform

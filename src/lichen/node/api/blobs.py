@@ -1,6 +1,6 @@
 """The calls about blobs, with the names of ssb-blobs where they do what it does.
 
-``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the brain
+``ssb_server/blobs.py`` has the others of ssb-blobs. Peers of the network are served by the core
 and never reach these.
 """
 

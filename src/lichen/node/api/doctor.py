@@ -47,7 +47,7 @@ class Finding(msgspec.Struct, frozen=True):
 
 
 async def examine(service: "Service", *, is_thorough: bool = True) -> list[Finding]:
-    """Examine everything. What takes long is done in a thread; the brain is asked in the loop.
+    """Examine everything. What takes long is done in a thread; the core is asked in the loop.
 
     ``is_thorough``: read the whole log, which takes some seconds for each million messages.
     """
@@ -252,9 +252,9 @@ def _trust(service: "Service") -> Iterator[Finding]:
 
 def distrusted_peers(service: "Service") -> tuple[FeedId, ...]:
     """Return the peers that once passed on what was not signed, but for those blocked since."""
-    brain = service.shell.brain
-    said = brain.graph.edges(service.keyring.id)
-    return tuple(peer for peer in brain.snapshot().distrusted if said.get(peer) != -1)
+    core = service.shell.core
+    said = core.graph.edges(service.keyring.id)
+    return tuple(peer for peer in core.snapshot().distrusted if said.get(peer) != -1)
 
 
 def _views(service: "Service") -> Iterator[Finding]:
@@ -306,7 +306,7 @@ def _network(service: "Service") -> Iterator[Finding]:
     if service.doors is None:
         yield Finding("network", "warn", N_("No peer is running."), N_("Start it: lichen start"))
         return
-    count = len(service.shell.brain.snapshot().peers)
+    count = len(service.shell.core.snapshot().peers)
     addresses = ", ".join(service.doors.addresses())
     if count:
         words = N_many(

@@ -238,7 +238,7 @@ def _look_at_audit(service: "Service", tally: Tally, cuts: int) -> None:
 
 
 async def _ingest(service: "Service", batch: Batch, verifies_all: bool) -> IngestResult:
-    """Have a batch decided and the brain told of it."""
+    """Have a batch decided and the core told of it."""
     future = service.store.ingest(batch.messages, verifies_all=verifies_all)
     result = await asyncio.wrap_future(future)
     service.shell.ingested(result, None)

@@ -153,8 +153,8 @@ async def resolve(call: OwnCall) -> JsonValue:
 async def status(call: OwnCall) -> JsonValue:
     """Return how the peer is: identity, log, views, connections, guard."""
     service = call.service
-    brain, closed = service.shell.brain.snapshot(), service.shell.close_reasons
-    peers = tuple(people.with_dates(brain.peers))
+    core, closed = service.shell.core.snapshot(), service.shell.close_reasons
+    peers = tuple(people.with_dates(core.peers))
     return {
         "version": __version__,
         "id": service.keyring.id,
@@ -184,7 +184,7 @@ async def status(call: OwnCall) -> JsonValue:
         "proxy": service.route.shown,
         "views": to_json(service.store.views.progress()),
         "folding": to_json(service.store.views.behind()),
-        "network": to_json(msgspec.structs.replace(brain, close_reasons=closed, peers=peers)),
+        "network": to_json(msgspec.structs.replace(core, close_reasons=closed, peers=peers)),
         **status_members(service),
     }
 

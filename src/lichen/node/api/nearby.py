@@ -17,7 +17,7 @@ from lichen.words import N_
 
 async def nearby(call: OwnCall) -> JsonValue:
     """Return the peers seen on the local network that are not connected, the last seen first."""
-    staged = call.service.shell.brain.snapshot().staged
+    staged = call.service.shell.core.snapshot().staged
     now = asyncio.get_running_loop().time()
     return [
         {
@@ -67,7 +67,7 @@ async def proxy(call: OwnCall) -> JsonValue:
 async def addresses(call: OwnCall) -> JsonValue:
     """Return the known addresses: whose, how met, how it went, when they are tried next."""
     service = call.service
-    found = service.shell.brain.snapshot().addresses
+    found = service.shell.core.snapshot().addresses
     if service.doors is None:
         found = tuple(
             AddressStatus(
@@ -107,7 +107,7 @@ async def disconnect(call: OwnCall) -> JsonValue:
     cleaned = clean_pasted(text) if isinstance(text, str) else text
     peer = cleaned if is_feed_id(cleaned) else parse_peer_address(text)[1]
     service = call.service
-    before = service.shell.brain.snapshot()
+    before = service.shell.core.snapshot()
     known = {each.peer for each in before.peers} | {each.peer for each in before.addresses}
     if peer not in known:
         raise ApiError("not-found", N_("Not connected to {peer}.", peer=peer))
@@ -120,7 +120,7 @@ async def forget(call: OwnCall) -> JsonValue:
     text = call.args[0] if call.args else None
     service = call.service
     known = {each.address: each.peer for each in service.store.local.addresses()}
-    known |= {each.address: each.peer for each in service.shell.brain.snapshot().addresses}
+    known |= {each.address: each.peer for each in service.shell.core.snapshot().addresses}
     known |= service.candidates.offered
     named = (text.strip(), clean_pasted(text)) if isinstance(text, str) else ()
     address = next((each for each in named if each in known), None)

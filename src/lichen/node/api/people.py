@@ -49,13 +49,13 @@ def _edge(call: OwnCall) -> int | None:
         return None
     if not isinstance(source, str) or not isinstance(target, str):
         raise ApiError("usage", N_("{names} must be feed ids.", names="source, dest"))
-    edges = call.service.shell.brain.graph.edges(FeedId(clean_pasted(source)))
+    edges = call.service.shell.core.graph.edges(FeedId(clean_pasted(source)))
     return edges.get(FeedId(clean_pasted(target)))
 
 
 async def hops(call: OwnCall) -> JsonValue:
     """Return feed to hops; negative: blocked or no longer followed."""
-    return {str(feed): far for feed, far in call.service.shell.brain.hops().items()}
+    return {str(feed): far for feed, far in call.service.shell.core.hops().items()}
 
 
 async def graph(call: OwnCall) -> JsonValue:
@@ -111,7 +111,7 @@ def require_running(service: "Service") -> None:
 
 def refuse_blocked(service: "Service", peer: FeedId) -> None:
     """Raise ApiError if the owner blocks a peer."""
-    if service.shell.brain.graph.value(service.keyring.id, peer) == BLOCKS:
+    if service.shell.core.graph.value(service.keyring.id, peer) == BLOCKS:
         hint = N_("Unblock it first: lichen unfollow {peer}", peer=peer)
         raise ApiError("refused", N_("You block this peer."), hint)
 
@@ -121,7 +121,7 @@ def check_peer(service: "Service", peer: FeedId) -> None:
     if peer == service.keyring.id:
         raise ApiError("usage", N_("That is your own address."))
     refuse_blocked(service, peer)
-    if not service.shell.brain.may_connect(peer):
+    if not service.shell.core.may_connect(peer):
         raise ApiError(
             "limit",
             N_("There are too many open connections."),
@@ -144,7 +144,7 @@ async def trust(call: OwnCall) -> JsonValue:
     peer = call.args[0] if call.args else None
     peer = clean_pasted(peer) if isinstance(peer, str) else peer
     service = call.service
-    if not is_feed_id(peer) or peer not in service.shell.brain.snapshot().distrusted:
+    if not is_feed_id(peer) or peer not in service.shell.core.snapshot().distrusted:
         raise ApiError(
             "not-found",
             N_("{peer} is not distrusted.", peer=repr(peer)),
@@ -290,11 +290,11 @@ def next_step(reason: str, address: str) -> str:
 
 async def peers(call: OwnCall) -> JsonValue:
     """Return the connected peers: who, where, since when, how much was exchanged."""
-    return to_json(with_dates(call.service.shell.brain.snapshot().peers))
+    return to_json(with_dates(call.service.shell.core.snapshot().peers))
 
 
 def with_dates(peers: Sequence[PeerStatus]) -> list[PeerStatus]:
-    """Return peers with ``since_s`` in seconds since 1970: the brain's clock means nothing outside.
+    """Return peers with ``since_s`` in seconds since 1970: the core's clock means nothing outside.
 
     To be called in the event loop, whose clock it is.
     """

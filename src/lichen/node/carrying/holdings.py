@@ -38,7 +38,7 @@ async def kept_feeds(service: "Service") -> list[FeedId]:
     await memberships.caught_up()
     # New contacts count only after a moment, unless the limit is set.
     service.shell.deliver(events.HopsChanged(service.hops_max))
-    return service.shell.brain.wanted()
+    return service.shell.core.wanted()
 
 
 def missing_blobs(service: "Service", feeds: frozenset[FeedId]) -> Iterator[BlobId]:

@@ -1,6 +1,6 @@
 """One exchange with everybody who can be reached, and who has the own feed afterwards.
 
-The brain dials and replicates as always; this watches it. The protocol has no end, so the exchange
+The core dials and replicates as always; this watches it. The protocol has no end, so the exchange
 counts as over when nothing is under way, every peer has then answered one more question, and
 nothing has happened for a moment after that. The answer shows that the peer has read all that was
 sent before, however slow the link is.
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from lichen.node.service import Service
 
 LOOK_S = 0.1
-"""How often the brain is looked at."""
+"""How often the core is looked at."""
 QUIET_S = 1.0
 """Time for what follows by itself: feeds of new contacts, dials to the people in a room."""
 STRAGGLERS_S_MAX = 5.0
@@ -88,7 +88,7 @@ class Once:
         self._sequence = service.store.log.received(service.keyring.id)
         self._others_before = self._count_others()
         self._named = dict(map(self._parse_peer, goal.peers))
-        self._before = {each.connection: each for each in service.shell.brain.exchanges()}
+        self._before = {each.connection: each for each in service.shell.core.exchanges()}
         self._seen: dict[FeedId, dict[events.ConnectionId, Exchange]] = {}
         self._open: list[Exchange] = []
         self._reasons: dict[FeedId, str] = {}
@@ -147,10 +147,10 @@ class Once:
     def _dial(self) -> None:
         """Have connections tested, and everybody dialled who waits for the next attempt."""
         shell = self._service.shell
-        status = shell.brain.snapshot()
+        status = shell.core.snapshot()
         if status.peers or any((each.next_at or 0) > self._now() for each in status.addresses):
             shell.deliver(events.Resumed())
-        known = shell.brain.snapshot().addresses
+        known = shell.core.snapshot().addresses
         asked = [events.Address(address, peer) for peer, address in self._named.items() if address]
         asked += [
             events.Address(each.address, each.peer, each.autoconnect, each.source)
@@ -164,11 +164,11 @@ class Once:
 
     def _look(self) -> None:
         shell = self._service.shell
-        status = shell.brain.snapshot()
+        status = shell.core.snapshot()
         self._broken_off |= {
             each.peer for each in self._awaited() if each.keeps_feeds and each.is_busy
         }
-        self._open, self._behind = shell.brain.exchanges(), status.messages_behind
+        self._open, self._behind = shell.core.exchanges(), status.messages_behind
         for each in self._open:
             self._seen.setdefault(each.peer, {})[each.connection] = each
             self._broken_off.discard(each.peer)

@@ -49,7 +49,7 @@ class Packing:
         self._service = service
         self._path = path
         self._friend = friend
-        graph = service.shell.brain.graph
+        graph = service.shell.core.graph
         self._shared = [feed for feed in kept if graph.value(feed, friend.id) != BLOCK]
         self._blobs: dict[BlobId, None] = {}
         self._packed = Packed(str(path), friend.id)

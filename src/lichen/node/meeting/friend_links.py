@@ -137,7 +137,7 @@ class FriendLinks:
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
         """Follow whoever uses a link first. They may ask again, as the answer can get lost."""
         service = self._service
-        async with service.alone(SETTING):
+        async with service.lock(SETTING):
             given, relation = self.find(key), service.peer_for("").relation(feed)
             state = given.state(time.time())
             is_again = given.used_by == feed and relation in (None, FOLLOWS)

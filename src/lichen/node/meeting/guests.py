@@ -1,6 +1,6 @@
 """Guests: connections made with the key of an invite. They may call ``invite.use``, nothing else.
 
-Rules: ssb-invite. A guest never reaches the brain, so it learns no feed and no clock.
+Rules: ssb-invite. A guest never reaches the core, so it learns no feed and no clock.
 """
 
 import asyncio

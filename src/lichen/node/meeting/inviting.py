@@ -101,7 +101,7 @@ async def _enter_as_attendant(service: "Service", room: JoinedRoom) -> None:
 
 
 def _can_be_reached(service: "Service", room: JoinedRoom) -> bool:
-    status = service.shell.brain.room(room.id)
+    status = service.shell.core.room(room.id)
     is_open = "room1" in (status.metadata.features or ())
     return status.presence is Presence.PRESENT and (status.metadata.membership or is_open)
 
@@ -110,7 +110,7 @@ def best_rooms(service: "Service") -> list[JoinedRoom]:
     """Return the joined rooms, first those in which a newcomer can reach this peer now."""
 
     def rank(room: JoinedRoom) -> tuple[bool, bool]:
-        features = service.shell.brain.room(room.id).metadata.features or ()
+        features = service.shell.core.room(room.id).metadata.features or ()
         return not _can_be_reached(service, room), _ADMITTING_FEATURES.isdisjoint(features)
 
     return sorted(service.rooms.joined.values(), key=rank)

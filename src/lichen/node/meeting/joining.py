@@ -119,7 +119,7 @@ async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
 async def _join_room_of(service: "Service", room: PeerAddress, invite_link: str) -> None:
     """Join a friend's room: as a member if its invite works, otherwise as a guest."""
     await _check_pasted(service, room)
-    if invite_link and not service.shell.brain.room(room.peer).metadata.membership:
+    if invite_link and not service.shell.core.room(room.peer).metadata.membership:
         with suppress(ApiError):
             invite = await websites.look_up(service.outward, invite_link)
             if isinstance(invite, invites.RoomInvite):
@@ -145,7 +145,7 @@ async def _follow_back(
 ) -> Joined:
     """Follow whoever has just followed us, and stay connected."""
     try:
-        async with service.alone("join"):
+        async with service.lock("join"):
             if service.peer_for("").relation(host.peer) != FOLLOWS:
                 if service.shell.is_guarded:  # this very peer may bring the own feed back
                     return msgspec.structs.replace(joined, kind="followed")

@@ -49,7 +49,7 @@ class Attendant(msgspec.Struct, frozen=True):
 
 def room_state(service: "Service", room: JoinedRoom) -> RoomState:
     """Describe a room."""
-    status = service.shell.brain.room(room.id)
+    status = service.shell.core.room(room.id)
     return RoomState(
         **{**msgspec.structs.asdict(room), "name": room.name or room.host},
         presence=status.presence.value,
@@ -61,8 +61,8 @@ def room_state(service: "Service", room: JoinedRoom) -> RoomState:
 
 def attendants_of(service: "Service", room: FeedId) -> list[Attendant]:
     """Return who is in a room or tried to connect through it, except blocked people."""
-    brain, peer = service.shell.brain, service.peer_for("")
-    status, hops, relations = brain.room(room), brain.hops(), peer.relations()
+    core, peer = service.shell.core, service.peer_for("")
+    status, hops, relations = core.room(room), core.hops(), peer.relations()
     connected, refused = set(peer.neighbours()), set(status.refused)
 
     def reason(feed: FeedId) -> str:

@@ -1,6 +1,6 @@
 """The rooms that the person has joined, and what they can ask of one: aliases, invites, sign-in.
 
-The list is a setting in ``local.db``. Staying connected is left to the brain.
+The list is a setting in ``local.db``. Staying connected is left to the core.
 """
 
 import asyncio
@@ -74,7 +74,7 @@ class Rooms:
         with suppress(msgspec.ValidationError):  # never set
             saved = msgspec.convert(service.store.local.setting(SETTING), list[JoinedRoom])
             self.joined = {room.id: room for room in saved}
-            self._tell_brain()
+            self._notify_core()
 
     def find(self, text: str) -> JoinedRoom:
         """Return a room by name, host or the beginning of its id; by no text, the only one."""
@@ -111,7 +111,7 @@ class Rooms:
                 self._forget(room.peer)
                 self._service.shell.deliver(events.AddressForgotten(room.address))
             raise
-        name = self._service.shell.brain.room(room.peer).metadata.name
+        name = self._service.shell.core.room(room.peer).metadata.name
         return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
 
     async def enter(self, room: JoinedRoom) -> None:
@@ -143,7 +143,7 @@ class Rooms:
             raise ApiError("refused", N_("The room does not let you in."), hint) from error
 
     def _presence(self, room: FeedId) -> Presence:
-        return self._service.shell.brain.room(room).presence
+        return self._service.shell.core.room(room).presence
 
     async def leave(self, room: JoinedRoom) -> None:
         """Disconnect from a room and forget it. Aliases are revoked if it is connected."""
@@ -180,7 +180,7 @@ class Rooms:
 
     async def new_invite(self, room: JoinedRoom) -> str:
         """Return a link that makes somebody a member; empty if the room gives us none."""
-        features = self._service.shell.brain.room(room.id).metadata.features or ()
+        features = self._service.shell.core.room(room.id).metadata.features or ()
         with suppress(ApiError), asking_room(""):
             if "createInvite" in features:
                 return websites.link_in(await self._relays.ask(room.id, ("room", "createInvite")))
@@ -228,7 +228,7 @@ class Rooms:
 
     async def _require(self, room: JoinedRoom, feature: str) -> None:
         await self.enter(room)
-        if feature not in (self._service.shell.brain.room(room.id).metadata.features or ()):
+        if feature not in (self._service.shell.core.room(room.id).metadata.features or ()):
             raise ApiError("refused", N_("The room does not offer this."), _MEMBERS_ONLY)
 
     def _change(self, room: FeedId, **changes: object) -> JoinedRoom:
@@ -242,10 +242,10 @@ class Rooms:
 
     def _save(self) -> None:
         self._service.store.local.set_setting(SETTING, to_json([*self.joined.values()]))
-        self._tell_brain()
+        self._notify_core()
         self._service.hub.tell("room")
 
-    def _tell_brain(self) -> None:
+    def _notify_core(self) -> None:
         with_alias = tuple(room.id for room in self.joined.values() if room.aliases)
         self._service.shell.deliver(events.RoomsChanged(tuple(self.joined), with_alias))
 

@@ -48,7 +48,7 @@ def terms_of(mute: Mute | None) -> dict[str, str]:
 
 async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
     """Keep a mute as a fact of a kind, None to end it; tell whether that changed anything."""
-    async with peer.alone(kind):
+    async with peer.lock(kind):
         await peer.private.folded(FactsView.name)
         facts, now_ms = peer.private.facts, time.time() * 1000
         if parse_mute(facts.get(kind, name), now_ms) == mute:

@@ -53,7 +53,7 @@ class Move:
 
     async def run(self) -> AsyncGenerator[None, None]:
         """Do it; yields whenever the report has grown. Raises ApiError or ``StoreError``."""
-        async with self._service.alone(SETTING):
+        async with self._service.lock(SETTING):
             with without_server(self._path):
                 is_folder = self._path.is_dir()
                 steps = self._folder() if is_folder else self._reading.read([self._path])

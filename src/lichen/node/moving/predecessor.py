@@ -120,7 +120,7 @@ async def catch_up(service: "Service") -> None:
 
 async def _catch_up(service: "Service", before: Predecessor) -> None:
     folder, own = Path(before.folder), service.keyring.id
-    async with service.alone(SETTING):
+    async with service.lock(SETTING):
         stamps, owner = log_stamps(folder), owner_of(folder)
         is_closed = owner is None and not any(stamps.values())
         if not stamps or is_closed or owner not in (own, None):

@@ -1,1 +1,1 @@
-"""What the brain needs to choose neighbours, and its choices in words."""
+"""What the core needs to choose neighbours, and its choices in words."""

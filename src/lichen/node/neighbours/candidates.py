@@ -1,4 +1,4 @@
-"""Tells the brain whom it could dial: saved clocks, addresses of pubs, and the settings for it."""
+"""Tells the core whom it could dial: saved clocks, addresses of pubs, and the settings for it."""
 
 import asyncio
 from collections.abc import Sequence
@@ -80,7 +80,7 @@ class Candidates:
         """Dial the addresses in ``pub`` messages or not, now and in later runs."""
         self._local.set_setting(PUBS, uses_pubs)
         shell = self._service.shell
-        for link in [shell.link_of(each.connection) for each in shell.brain.exchanges()]:
+        for link in [shell.link_of(each.connection) for each in shell.core.exchanges()]:
             if not uses_pubs and self.restricted(link.address) is not None:
                 link.close("dismissed")
         self._offer()
@@ -102,11 +102,11 @@ class Candidates:
         return None
 
     def _known_otherwise(self) -> set[str]:
-        known = self._service.shell.brain.snapshot().addresses
+        known = self._service.shell.core.snapshot().addresses
         return {each.address for each in known if each.source != events.FROM_PUB}
 
     def prepare(self, is_online: bool) -> None:
-        """Tell the brain what its first choice depends on, before it starts."""
+        """Tell the core what its first choice depends on, before it starts."""
         settings = self._service.settings
         for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
@@ -145,7 +145,7 @@ class Candidates:
         """Recall further clocks. One that is void after a crash still tells what a peer carries."""
         while self._clocks_left and bytes_max > 0:
             found = None
-            with suppress(StoreError):  # the brain then estimates
+            with suppress(StoreError):  # the core then estimates
                 found = self._local.clock_before(self._clock_row)
             if found is None:
                 self._clocks_left = 0
@@ -182,7 +182,7 @@ class Candidates:
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._service.keyring.id, *self._forgotten()}
             best = self._pubs.best(
-                shell.brain.wanted(),
+                shell.core.wanted(),
                 lambda place: place.key not in unwanted and self._route.reaches(place),
             )
         if best == self.offered:

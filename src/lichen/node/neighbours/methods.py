@@ -20,9 +20,9 @@ from lichen.words import N_
 
 async def why(call: OwnCall) -> JsonValue:
     """Return each link and the best candidates with their reasons, and a sentence of advice."""
-    brain, now = call.service.shell.brain, asyncio.get_running_loop().time()
-    choices = brain.choices(now)
-    advised = advice_for(brain, choices)
+    core, now = call.service.shell.core, asyncio.get_running_loop().time()
+    choices = core.choices(now)
+    advised = advice_for(core, choices)
     return {
         **_members(choices),
         "links": [_describe(each, now, is_connected=True) for each in choices.links],
@@ -40,7 +40,7 @@ def _members(value: object) -> dict[str, JsonValue]:
 
 def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
     members, due = _members(choice), choice.next_at
-    del members["next_at"]  # the brain's clock means nothing outside
+    del members["next_at"]  # the core's clock means nothing outside
     sentences = [REASONS[choice.why], *carried_words(choice)]
     return {
         **members,
@@ -57,7 +57,7 @@ def _describe(choice: Choice, now: float, *, is_connected: bool) -> JsonValue:
 async def metered(call: OwnCall) -> JsonValue:
     """Return whether the connection counts as metered; with true or false set it."""
     _switch(call, "lichen.metered", call.service.candidates.set_metered)
-    choices = call.service.shell.brain.choices(asyncio.get_running_loop().time())
+    choices = call.service.shell.core.choices(asyncio.get_running_loop().time())
     return {"is_metered": choices.is_metered, "dialled_max": choices.dialled_max}
 
 

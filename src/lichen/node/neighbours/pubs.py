@@ -1,4 +1,4 @@
-"""The addresses that ``pub`` messages name, and which of them are worth offering to the brain."""
+"""The addresses that ``pub`` messages name, and which of them are worth offering to the core."""
 
 from collections import Counter
 from collections.abc import Callable, Iterable
@@ -10,7 +10,7 @@ from lichen.node.hub import content_of
 from lichen.store.log import Stored
 
 PER_AUTHOR_MAX = 8  # pubs of one author, the latest: nobody fills the list alone
-PER_PUB_MAX = 4  # addresses of one pub, as many as the brain keeps
+PER_PUB_MAX = 4  # addresses of one pub, as many as the core keeps
 OFFERED_MAX = 500  # addresses in all: most pubs in an old log are gone, and each costs dials
 
 

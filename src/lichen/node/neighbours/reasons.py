@@ -1,4 +1,4 @@
-"""The brain's choices in words, the same for page and terminal."""
+"""The core's choices in words, the same for page and terminal."""
 
 from collections.abc import Mapping
 
@@ -82,10 +82,10 @@ def places_words(choices: Choices) -> str:
     )
 
 
-def advice_for(brain: Node, choices: Choices) -> str:
+def advice_for(core: Node, choices: Choices) -> str:
     """Return the advice for a peer as it is now."""
-    is_heard = any(each.wants_own or not each.has_begun for each in brain.exchanges())
-    return advice(choices, has_nearby=bool(brain.snapshot().staged), is_heard=is_heard)
+    is_heard = any(each.wants_own or not each.has_begun for each in core.exchanges())
+    return advice(choices, has_nearby=bool(core.snapshot().staged), is_heard=is_heard)
 
 
 def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:

@@ -70,7 +70,7 @@ async def make_room(service: "Service") -> int:
 
     While messages are still being indexed nobody knows whose they are, and all stay for now.
     """
-    async with service.alone("blobs.room"):
+    async with service.lock("blobs.room"):
         if not await sort_earlier_blobs(service):
             return 0
         quota, total = quota_of(service), service.store.blobs.total_bytes
@@ -167,8 +167,8 @@ def survey(service: "Service") -> list[Room]:
     own, private = _own_numbers(service), _private(service)
     looked_at = {number for each in linking.values() for number in each[:LINKS_LOOKED_AT_MAX]}
     looked_at.update(number for mark in marks.values() for number in private.get(mark, ()))
-    hops, feeds = service.shell.brain.hops(), dict(_feeds(service, sorted(looked_at)))
-    relations = service.shell.brain.graph.edges(service.keyring.id) | {service.keyring.id: FOLLOW}
+    hops, feeds = service.shell.core.hops(), dict(_feeds(service, sorted(looked_at)))
+    relations = service.shell.core.graph.edges(service.keyring.id) | {service.keyring.id: FOLLOW}
     held, rooms = held_blobs(service), []
     for blob, (size, arrived_s) in arrivals.items():
         mark = service.blobs.mark(blob)

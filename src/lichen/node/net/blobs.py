@@ -1,7 +1,7 @@
 """Blobs of a running peer: what its apps and programs ask for, and what comes from other peers.
 
 Files are touched in threads only. What a peer sends is written by one thread, in the order in
-which it came; the brain bounds how much of it can wait there.
+which it came; the core bounds how much of it can wait there.
 """
 
 import asyncio
@@ -202,10 +202,10 @@ class PeerBlobs:
         self._deliver(events.BlobRemoved(blob))
         return was_here
 
-    # What the brain wants
+    # What the core wants
 
     def perform(self, effect: BlobEffect) -> None:
-        """Do what the brain wants with a blob."""
+        """Do what the core wants with a blob."""
         if isinstance(effect, SavePush):
             if effect.peers is None:
                 self._store.local.forget_push(effect.blob)
@@ -220,7 +220,7 @@ class PeerBlobs:
             self._loop.call_soon_threadsafe(self.report, event)
 
     def report(self, event: events.BlobStored | events.BlobFailed) -> None:
-        """Tell the brain, and whoever waits, what became of a blob."""
+        """Tell the core, and whoever waits, what became of a blob."""
         self._deliver(event)
         if isinstance(event, events.BlobStored):
             if event.connection is not None:

@@ -191,7 +191,7 @@ class Dialling:
 
         ``only``: the transports for this dial, in place of the usual ones.
         """
-        if self._is_stopped:  # the brain looks for successors of the links that are being closed
+        if self._is_stopped:  # the core looks for successors of the links that are being closed
             return
         self._give_up(address)
         dial = self._dials[address] = Dial(address, peer, self)

@@ -58,7 +58,7 @@ class Further:
 
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Tell whether somebody is known to block the owner."""
-        return self._service.shell.brain.graph.value(feed, self._service.keyring.id) == BLOCK
+        return self._service.shell.core.graph.value(feed, self._service.keyring.id) == BLOCK
 
 
 def held_blobs(service: "Service") -> set[str]:

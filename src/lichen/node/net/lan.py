@@ -2,7 +2,7 @@
 
 Quiet by default: a peer that was never told otherwise listens and sends nothing. Two kinds of
 announcement are in use (``wire.discovery``), each on a UDP port that several peers of one machine
-share. What is heard goes to the brain, which decides; a port that cannot be had is reported,
+share. What is heard goes to the core, which decides; a port that cannot be had is reported,
 and the peer runs without it. While a proxy is set, nothing is announced.
 """
 

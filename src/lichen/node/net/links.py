@@ -278,7 +278,7 @@ class Handshakes:
         return len(self._links)
 
     def begin(self, link: Link) -> None:
-        """Watch over a link. Those that we dialled are not counted: the brain limits its dials."""
+        """Watch over a link. Those that we dialled are not counted: the core limits its dials."""
         strangers = [] if link.is_client else [each for each in self._links if not each.is_client]
         if len(strangers) >= self.strangers_max:
             self.fail(strangers[0], "too-many-handshakes")

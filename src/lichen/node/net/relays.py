@@ -1,4 +1,4 @@
-"""The shell's end of the calls that the brain hands on: tunnels, and questions to and of rooms."""
+"""The shell's end of the calls that the core hands on: tunnels, and questions to and of rooms."""
 
 import asyncio
 from collections.abc import Callable
@@ -112,7 +112,7 @@ class Relays:
         self, peer: FeedId, name: tuple[str, ...], kind: CallKind, *args: JsonValue
     ) -> RelayedCall:
         """Open a call to a peer. Raises ``ConnectionError`` if it is not connected."""
-        # This runs in a task, never within an effect, so the brain has answered on return.
+        # This runs in a task, never within an effect, so the core has answered on return.
         self._shell.deliver(events.CallRequested(peer, name, orjson.dumps(args), kind))
         if not self._opened:
             raise ConnectionError(ROOM_AWAY)
@@ -124,14 +124,14 @@ class Relays:
         if room is None or link.is_client:
             return True
         link.address = tunnel_address(room, peer)
-        is_admitted = self._shell.brain.may_tunnel(room, peer)
+        is_admitted = self._shell.core.may_tunnel(room, peer)
         if not is_admitted:
             self._shell.deliver(events.TunnelRefused(room, peer))
             link.abort("stranger")
         return is_admitted
 
     def perform(self, effect: effects.CallOpened | effects.Relay) -> None:
-        """Take what the brain hands on."""
+        """Take what the core hands on."""
         if isinstance(effect, effects.CallOpened):
             self._opened.append(RelayedCall(self._shell, effect.connection, effect.call))
         elif isinstance(effect.event, CallReceived):

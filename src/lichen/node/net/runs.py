@@ -37,7 +37,7 @@ def read_run(store: Store, run: Run) -> SendItems:
 
 
 def report_run(run: Run, sent: SendItems, queued_bytes: int) -> events.Event:
-    """Return what to tell the brain of a run that was sent, as far as it was found."""
+    """Return what to tell the core of a run that was sent, as far as it was found."""
     if isinstance(run, ReadBlob):
         end = run.start + sum(map(len, sent.items))
         return events.BlobRead(run.connection, run.call, run.blob, end, queued_bytes)

@@ -1,4 +1,4 @@
-"""Sending to connected peers in the order the brain gave, while runs are read in a thread."""
+"""Sending to connected peers in the order the core gave, while runs are read in a thread."""
 
 import asyncio
 from collections import deque
@@ -15,14 +15,14 @@ from lichen.store.errors import StoreError
 from lichen.wire.events import BodyType, Command, SendItems
 
 Outgoing = Command | Run | effects.AwaitRoom
-"""What is done for one peer in the order the brain gave."""
+"""What is done for one peer in the order the core gave."""
 
 
 class Remote:
     """A connected peer as the shell sees it.
 
     While a run of messages is being read for it, later commands wait in ``commands``, so that
-    everything leaves in the order the brain gave.
+    everything leaves in the order the core gave.
     """
 
     __slots__ = ("commands", "connection", "is_sending_run", "link")
@@ -35,7 +35,7 @@ class Remote:
 
 
 class Sending:
-    """Gives commands and runs to links, and tells the brain what was sent."""
+    """Gives commands and runs to links, and tells the core what was sent."""
 
     def __init__(
         self,

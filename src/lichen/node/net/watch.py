@@ -1,7 +1,7 @@
 """Notices what no socket tells: that this machine slept, or has another network than before.
 
 Every two seconds the clocks are compared, and the system is asked from which own address it would
-reach the world and each connected peer. Nothing is sent for that. The brain is told what has
+reach the world and each connected peer. Nothing is sent for that. The core is told what has
 changed, and decides what follows.
 """
 
@@ -53,7 +53,7 @@ class Watch:
         self._hosts = hosts
         self._clocks = read_clocks()
         self._known_s = self._clocks.wall - self._clocks.loop
-        """The wall clock at second 0 of the loop's, as the brain knows it."""
+        """The wall clock at second 0 of the loop's, as the core knows it."""
         self._ways: dict[str, str] = {}
         self._is_online = True
         self._timer: asyncio.TimerHandle | None = None

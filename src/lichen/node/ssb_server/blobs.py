@@ -104,7 +104,7 @@ def changes(call: OwnCall) -> AsyncIterator[Item]:
 
 async def create_wants(call: OwnCall) -> AsyncIterator[Item]:
     """Stream what peers are asked for: blob to the negative hops of whoever wants it."""
-    changed = changes_of(call, call.service.shell.brain.blob_wants, 0)
+    changed = changes_of(call, call.service.shell.core.blob_wants, 0)
     yield {str(blob): hops for blob, hops in (await anext(changed)).items()}
     async for wants in changed:
         if any(wants.values()):

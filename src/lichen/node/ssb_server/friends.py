@@ -20,7 +20,7 @@ Edges = dict[str, JsonValue]
 
 
 def _edges(service: "Service", source: FeedId) -> Edges:
-    edges = service.shell.brain.graph.edges(source)
+    edges = service.shell.core.graph.edges(source)
     return {target: _LEGACY.get(value) for target, value in edges.items()}
 
 
@@ -39,7 +39,7 @@ async def get(call: OwnCall) -> JsonValue:
         return edges.get(dest) if dest and edges else edges
     feeds = service.store.log.clock()
     if dest:
-        said = {feed: service.shell.brain.graph.value(feed, dest) for feed in feeds}
+        said = {feed: service.shell.core.graph.value(feed, dest) for feed in feeds}
         return {feed: _LEGACY.get(value) for feed, value in said.items() if value is not None}
     return {**await asyncio.to_thread(_graph, service, feeds)}
 
@@ -75,7 +75,7 @@ async def hops(call: OwnCall) -> JsonValue:
     hops_max = parse_count("max", options.get("max"), 0) or service.hops_max
     is_reverse = options.get("reverse") is True
     if start == call.peer.id and hops_max <= service.hops_max and not is_reverse:
-        found = service.shell.brain.hops()
+        found = service.shell.core.hops()
     else:
         found = await asyncio.to_thread(_distances, service, start, hops_max, is_reverse)
     return {str(feed): far for feed, far in found.items() if far <= hops_max}
@@ -86,7 +86,7 @@ def _distances(
 ) -> dict[FeedId, float]:
     graph = FollowGraph()  # a copy: the event loop changes the original meanwhile
     for feed in service.store.log.clock():
-        for other, value in service.shell.brain.graph.edges(feed).items():
+        for other, value in service.shell.core.graph.edges(feed).items():
             source, target = (other, feed) if is_reverse else (feed, other)
             graph.add(Contact(source=source, target=target, value=value, sequence=1))
     return graph.distances(start, hops_max)
@@ -95,7 +95,7 @@ def _distances(
 async def _hop_changes(call: OwnCall) -> AsyncIterator[tuple[bool, dict[FeedId, float]]]:
     """Yield all hops with True, then changes with False. A feed out of reach has -1."""
     options = call.options()
-    changes = changes_of(call, call.service.shell.brain.hops, -1.0)
+    changes = changes_of(call, call.service.shell.core.hops, -1.0)
     first, is_live = await anext(changes), options.get("live") is True
     if not is_live or is_on(options.get("old")):
         yield True, first

@@ -50,7 +50,7 @@ def _entry(peer: FeedId, address: str, source: str, failures: int = 0) -> Entry:
 
 def known_peers(service: "Service") -> dict[FeedId, Entry]:
     """Describe the peers that are saved, nearby or dialled."""
-    state = service.shell.brain.snapshot()
+    state = service.shell.core.snapshot()
     found = {each.peer: _entry(each.peer, each.address, events.FROM_LAN) for each in state.staged}
     for saved in service.store.local.addresses():
         found[saved.peer] = _entry(saved.peer, saved.address, saved.source, saved.failures)
@@ -154,7 +154,7 @@ async def disconnect(call: OwnCall) -> JsonValue:
 async def reconnect(call: OwnCall) -> JsonValue:
     """Close all connections with peers and dial again; return the time."""
     shell = call.service.shell
-    for link in [shell.link_of(each.connection) for each in shell.brain.exchanges()]:
+    for link in [shell.link_of(each.connection) for each in shell.core.exchanges()]:
         link.close("connection-reset")
     shell.deliver(events.Resumed())
     return _now_ms()

@@ -84,7 +84,7 @@ async def add(call: OwnCall) -> Item:
         raise _invalid(raw.reason, "UsageError")
     _refuse_own(service, raw.author)
     # A program that signs twice for one place gets an error, and its feed is not marked as forked.
-    async with service.alone("add"):
+    async with service.lock("add"):
         if raw.sequence <= log.received(raw.author):
             raise _invalid(Reason.SEQUENCE_GAP)
         result = await finish(_ingest(service, raw))

@@ -59,7 +59,7 @@ async def _fetch(service: "Service", key: MsgId) -> Message | None:
     asked: set[FeedId] = set()
     with ExitStack() as calls:
         while service.store.log.get(key) is None:
-            for peer in {each.peer for each in service.shell.brain.exchanges()} - asked:
+            for peer in {each.peer for each in service.shell.core.exchanges()} - asked:
                 asked.add(peer)
                 with suppress(ConnectionError):
                     calls.callback(_ask(service, peer, key, found).drop)

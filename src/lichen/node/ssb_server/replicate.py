@@ -59,8 +59,8 @@ async def block(call: OwnCall) -> JsonValue:
 
 async def upto(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{id, sequence}`` of the replicated feeds; ``live``: also new and dropped (-1)."""
-    brain, log = call.service.shell.brain, call.service.store.log
-    changed = changes_of(call, lambda: dict.fromkeys(brain.wanted(), True), False)
+    core, log = call.service.shell.core, call.service.store.log
+    changed = changes_of(call, lambda: dict.fromkeys(core.wanted(), True), False)
     for feed in await anext(changed):
         yield {"id": feed, "sequence": log.received(feed)}
     if call.options().get("live"):
@@ -72,10 +72,10 @@ async def upto(call: OwnCall) -> AsyncIterator[Item]:
 
 async def changes(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the progress of replication whenever it changes."""
-    brain, log = call.service.shell.brain, call.service.store.log
+    core, log = call.service.shell.core, call.service.store.log
 
     def read() -> dict[str, int]:
-        state, count = brain.snapshot(), log.count()
+        state, count = core.snapshot(), log.count()
         return {
             "feeds": len(log.clock()),
             "incompleteFeeds": state.feeds_behind,
@@ -90,7 +90,7 @@ async def changes(call: OwnCall) -> AsyncIterator[Item]:
         rate = max(0, now["progress"] - before["progress"]) / (now_s - before_s)
         pending: dict[str, JsonValue] = {
             session.peer: ahead
-            for session in brain.ebt_sessions()
+            for session in core.ebt_sessions()
             if (ahead := sum(claim > log.received(feed) for feed, claim in session.claims.items()))
         }
         yield {"id": call.peer.id, "rate": rate, "pendingPeers": pending, **now}
@@ -101,7 +101,7 @@ async def peer_status(call: OwnCall) -> JsonValue:
     """Return how much of a feed is here, and what each connected peer has said of it."""
     feed = parse_feed(arguments(call, "id")[0] or call.peer.id)
     peers: dict[str, JsonValue] = {}
-    for session in call.service.shell.brain.ebt_sessions():
+    for session in call.service.shell.core.ebt_sessions():
         claim, slot = session.claims.get(feed), session.slots.get(feed)
         if slot is not None:
             state: JsonValue = {"tx": slot.wants, "rx": slot.is_asked, "sent": slot.sent}

@@ -93,7 +93,7 @@ def _progress(service: "Service") -> JsonValue:
 
     log = service.store.log
     found = {"indexes": steps(min(_views(service).values()), log.last_no or -1), "ooo": steps(0, 0)}
-    if behind := service.shell.brain.snapshot().messages_behind:
+    if behind := service.shell.core.snapshot().messages_behind:
         found["ebt"] = steps(log.count(), log.count() + behind)
     return found
 

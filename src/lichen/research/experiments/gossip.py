@@ -1,6 +1,6 @@
 """Gossip among many peers of the deployed code: reach, delay, redundancy and cost.
 
-A ``World`` runs the brain of every peer in virtual time, on links with real frame sizes. Some peers
+A ``World`` runs the core of every peer in virtual time, on links with real frame sizes. Some peers
 write, everybody carries their feeds. Delay is from the moment of writing until a message is in a
 peer's log; redundancy (RMR) is how many copies a peer got over links for each message that it kept,
 less one. Only honest peers are asked what they have; a peer that is away is asked when it is back.
@@ -222,7 +222,7 @@ def make_graph(seed: int, values: Values) -> Graph:
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Let peers of the real brain gossip. Raises Impossible."""
+    """Let peers of the real core gossip. Raises Impossible."""
     if int(values["feeds"]) > int(values["peers"]):
         raise Impossible(f"{values['feeds']} feeds take as many peers, not {values['peers']}")
     graph = make_graph(seed, values)

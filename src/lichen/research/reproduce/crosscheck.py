@@ -1,7 +1,7 @@
 """Worlds beside arrays: the event-level lab and the array models on the same graphs.
 
 Both spread the same messages over the same links with the same delays: ``world`` is the lab of
-brains, heaps and frames, ``arrays`` a formula over the graph. They share no code but the graph.
+cores, heaps and frames, ``arrays`` a formula over the graph. They share no code but the graph.
 """
 
 from collections.abc import Callable, Mapping
@@ -11,11 +11,11 @@ import numpy as np
 from lichen.feed.content import Contact
 from lichen.gossip.events import Address
 from lichen.lab.world.chance import Chance as Stream
-from lichen.lab.world.eager import EagerBrain
+from lichen.lab.world.eager import EagerCore
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.garbage import rare_collections
 from lichen.lab.world.links import frame_bytes
-from lichen.lab.world.peers import Brain, LabPeer
+from lichen.lab.world.peers import Core, LabPeer
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood, settled
 from lichen.research.chance import Chance, Floats
@@ -59,7 +59,7 @@ def _world(
     graph: Graph,
     delays_s: Floats,
     seed: int,
-    brain: Callable[[LabPeer], Brain] | None,
+    core: Callable[[LabPeer], Core] | None,
     jitter: float,
 ) -> Cost:
     """Spread messages of peer 0 through a world; return what each of them cost."""
@@ -72,7 +72,7 @@ def _world(
         dials[second][f"lab:p{first}"] = Address(f"lab:p{first}", ids[first])
     for number, own in enumerate(ids):
         follows = (Contact(own, author, 1, 1),) if number else ()
-        peer = LabPeer(world, number, hops_max=1, contacts=follows, make_brain=brain)
+        peer = LabPeer(world, number, hops_max=1, contacts=follows, make_core=core)
         peer.addresses = dials[number]
         peer.dials_all = True
         world.admit(peer)
@@ -156,7 +156,7 @@ SHAPES: dict[str, Callable[[Chance], Graph]] = {
 def _compare(
     name: str,
     spread: Callable[[Graph, Floats, Chance], Cost],
-    brain: Callable[[LabPeer], Brain] | None,
+    core: Callable[[LabPeer], Core] | None,
     delays: Callable[[Chance, int], Floats],
     figures: tuple[str, ...] = FIGURES,
     jitter: float = 0.0,
@@ -170,7 +170,7 @@ def _compare(
                 graph = make(chance)
                 delays_s = delays(chance, len(graph.ends))
                 with rare_collections():
-                    worlds.append(_world(graph, delays_s, number, brain, jitter))
+                    worlds.append(_world(graph, delays_s, number, core, jitter))
                 arrays.append(spread(graph, delays_s, chance))
             for figure in figures:
                 world, array = (
@@ -199,17 +199,17 @@ def _figures(figures: tuple[str, ...] = FIGURES) -> tuple[Figure, ...]:
 
 FLOOD = Table(
     name="crosscheck/flood",
-    title=N_("Flooding: a world of brains that flood beside the array model"),
+    title=N_("Flooding: a world of cores that flood beside the array model"),
     source="no paper: two programs of ours on the same graphs",
     parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, equal delays, {MESSAGES} "
     "messages; copies = redundancy + 1, all figures for each delivery",
     gate="arrays within 10 % of the world",
     figures=_figures(),
-    measure=_compare("flood", _eager, EagerBrain, lambda _chance, count: np.full(count, 0.05)),
+    measure=_compare("flood", _eager, EagerCore, lambda _chance, count: np.full(count, 0.05)),
 )
 SOURCES = Table(
     name="crosscheck/sources",
-    title=N_("The deployed exchange: a world of real brains beside the tree of shortest delays"),
+    title=N_("The deployed exchange: a world of real cores beside the tree of shortest delays"),
     source="no paper: two programs of ours on the same graphs",
     parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, each link with delays of its "
     f"own from 20 to 200 ms, {MESSAGES} messages after {WARM_MESSAGES}; copies = redundancy + 1, "
@@ -236,7 +236,7 @@ JITTERED = Table(
     measure=_compare(
         "jitter",
         _jittered,
-        EagerBrain,
+        EagerCore,
         lambda chance, count: 0.02 + 0.18 * chance.fractions(count),
         TIMED,
         JITTER,

@@ -35,7 +35,7 @@ def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Sh
     folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
         "last_backup": last,
-        "is_backing_up": visit.peer.alone(BACKUP).locked(),
+        "is_backing_up": visit.peer.lock(BACKUP).locked(),
         "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
         "own_count": log.received(visit.peer.id),
         "count": log.count(),
@@ -72,7 +72,7 @@ async def act_on_data(visit: OwnVisit) -> Answer:
 
 async def _back_up(visit: OwnVisit) -> None:
     """Make a backup in a new folder inside the one that the form names. Raises ApiError."""
-    async with visit.peer.alone(BACKUP):
+    async with visit.peer.lock(BACKUP):
         path = await asyncio.to_thread(_new_folder, visit.form.get("folder", ""), _day(visit))
         options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
         async for record in OfflineClient(visit.service).source("lichen.backup", options):

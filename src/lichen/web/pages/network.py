@@ -81,7 +81,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
     brought = {each.peer: each.brought for each in choices.links}
     pubs = _pubs(visit, choices)
-    advice = reasons.advice_for(service.shell.brain, choices)
+    advice = reasons.advice_for(service.shell.core, choices)
     feeds = {row.peer for rows in (links, addresses, pubs, door, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
@@ -128,7 +128,7 @@ async def show_network(visit: OwnVisit) -> Answer:
 
 
 def _choices(visit: OwnVisit) -> Choices:
-    return visit.service.shell.brain.choices(asyncio.get_running_loop().time())
+    return visit.service.shell.core.choices(asyncio.get_running_loop().time())
 
 
 def _why(choice: Choice | None, words: Words) -> str:
@@ -178,7 +178,7 @@ def _given(visit: OwnVisit) -> list[GivenLink]:
 
 def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:
     """Return what there is to show of connections, as of now."""
-    status = visit.service.shell.brain.snapshot()
+    status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
     links = [
         LinkRow(
@@ -255,7 +255,7 @@ async def watch_network(visit: OwnVisit) -> JsonValue:
 
 def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
     """Return a short text that changes when the network page's rows do."""
-    status = visit.service.shell.brain.snapshot()
+    status = visit.service.shell.core.snapshot()
     now = asyncio.get_running_loop().time()
     choices = choices or _choices(visit)
     shown: Iterable[object] = (
@@ -270,7 +270,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         [(s.peer, s.address) for s in status.staged],
         visit.service.lan.mode,
         visit.service.peer_for("").introductions_version(),
-        [visit.service.shell.brain.room(room) for room in visit.service.rooms.joined],
+        [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],
         list(visit.service.friend_links.given.values()),
     )
     return digest_of(shown)

@@ -1,7 +1,7 @@
 """Publishing that waits: why, how far it is by itself, and the way out for who knows better.
 
 A key that was used elsewhere publishes nothing until two peers were asked what it said last. The
-brain sees to that; here a person can follow it, or say that no newer message exists.
+core sees to that; here a person can follow it, or say that no newer message exists.
 A pause (``node/pause.py``) is explained and ended here, too.
 """
 

@@ -64,7 +64,7 @@ async def act_in_room(visit: OwnVisit) -> Answer:
 
 
 def _version(visit: OwnVisit) -> str:
-    return digest_of((visit.service.shell.brain.room(_room(visit).id), visit.peer.neighbours()))
+    return digest_of((visit.service.shell.core.room(_room(visit).id), visit.peer.neighbours()))
 
 
 def _room(visit: OwnVisit) -> JoinedRoom:

@@ -215,7 +215,7 @@ def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> N
         path = f"/market/accounts/{segment_of(account)}"
         assert "has left the group with an open balance" in (await house.get(path)).text
         assert (await kept(ada), await kept(bo)) == ({bo.id}, {ada.id})
-        assert bo.id in ada.service.shell.brain.wanted()
+        assert bo.id in ada.service.shell.core.wanted()
         await bo.cannot("nearer to zero", "pay", account, amount="1")
         await ada.cannot("nearer to zero", "pay", account, amount="3")
         await house.post(path, {"act": "pay", "person": bo.id, "amount": "2"})

@@ -95,7 +95,7 @@ async def create(peer: Peer, repo: Repo, asked: Asked) -> MsgId:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
     linked = await _link(peer, asked)
     members: Content = {"type": ISSUE, "project": repo.id}
-    async with peer.alone("git.issues"):
+    async with peer.lock("git.issues"):
         if asked.pulls:
             members = await _pull(peer, repo, asked)
         members["text"] = content.encode_text(asked.title or "", linked.said.text)
@@ -162,7 +162,7 @@ async def _line(one: pulls.Compared, asked: Asked) -> Line:
 async def edit(peer: Peer, key: str, asked: Asked) -> MsgId | None:
     """Publish what differs from the present state; None if nothing does."""
     linked = await _link(peer, asked)
-    async with peer.alone("git.issues"):
+    async with peer.lock("git.issues"):
         issue = await reading.open_issue(peer, key)
         change = _difference(issue, asked, linked.said.text)
         if change == Change():

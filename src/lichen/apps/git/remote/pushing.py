@@ -52,7 +52,7 @@ async def publish_push(
     """
 
     async def run() -> Push:
-        async with peer.alone(f"git.push {repo.id}"):
+        async with peer.lock(f"git.push {repo.id}"):
             await reading.folded(peer)
             push = Push(
                 await keep(peer, repo), path, {}, {}, {**(options or {})}, {**(members or {})}

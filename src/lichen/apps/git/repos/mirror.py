@@ -274,7 +274,7 @@ def fillers_of(peer: Peer) -> dict[MsgId, Filler]:
 
 def lock_of(peer: Peer, repo: MsgId) -> asyncio.Lock:
     """Return the lock of a bare repository."""
-    return peer.alone(f"git.mirror {repo}")
+    return peer.lock(f"git.mirror {repo}")
 
 
 def filler_of(peer: Peer, repo: MsgId) -> Filler:

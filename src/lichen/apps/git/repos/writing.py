@@ -78,7 +78,7 @@ def _checked(name: str) -> str:
 
 async def star_repo(peer: Peer, repo: Repo, is_starred: bool = True) -> None:
     """Give or take back a star, unless it is so already. A starred repository is kept."""
-    async with peer.alone("git.writing"):
+    async with peer.lock("git.writing"):
         await folded(peer)
         if (peer.id in await asyncio.to_thread(stars_of, peer, repo)) != is_starred:
             expression = "Dig" if is_starred else "Undig"
@@ -95,7 +95,7 @@ async def change_trust(
     threshold: int | None = None,
 ) -> None:
     """Change whose pushes count: for everybody as the owner, else for oneself. Raises ApiError."""
-    async with peer.alone("git.writing"):
+    async with peer.lock("git.writing"):
         await folded(peer)
         before = named_by(peer, repo, peer.id)
         fixed = {repo.owner}

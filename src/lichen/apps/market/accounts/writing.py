@@ -145,7 +145,7 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
 @asynccontextmanager
 async def _whole_books(peer: Peer) -> AsyncIterator[None]:
     """Take one step at a time, and none on books that lack a part of the log."""
-    async with peer.alone(AccountsView.name):
+    async with peer.lock(AccountsView.name):
         newest, views = peer.log.last_no, peer.private.views
         await reading.folded(peer)
         for _ in range(10 * INDEXING_S_MAX):

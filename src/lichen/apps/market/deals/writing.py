@@ -208,7 +208,7 @@ def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account
 @asynccontextmanager
 async def _all_deals(peer: Peer) -> AsyncIterator[None]:
     """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
-    async with peer.alone("market.write"):
+    async with peer.lock("market.write"):
         newest = peer.log.last_no
         await reading.folded(peer)
         for _ in range(10 * INDEXING_S_MAX):

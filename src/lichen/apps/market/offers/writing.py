@@ -62,7 +62,7 @@ async def add(
     typed = {name: details.get(name, "").strip() for name in DETAILS}
     terms = _terms(peer, typed, language, now_ms)
     contents = [encode_offer(terms, _expiry(terms, typed["days"], now_ms))]
-    async with peer.alone(LOCK):
+    async with peer.lock(LOCK):
         if typed["replaces"]:
             old = await open_own(peer, typed["replaces"])
             if old.promises:
@@ -80,7 +80,7 @@ async def renew(
     peer: Peer, key: object, days: str, now_ms: float, *, is_dry_run: bool = False
 ) -> Written:
     """List an own offer for some days from now, also if it is over. Raises ApiError."""
-    async with peer.alone(LOCK):
+    async with peer.lock(LOCK):
         old = await open_own(peer, key)
         expires_ms = max(_expiry(old, days, now_ms), 0 if days else old.expires_ms)
         contents = [encode_state(old.id, "open", expires_ms, old.left)]
@@ -91,7 +91,7 @@ async def renew(
 
 async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> Written:
     """Take an own offer off the lists. Its promises stand. Raises ApiError."""
-    async with peer.alone(LOCK):
+    async with peer.lock(LOCK):
         old = await open_own(peer, key)
         contents = [closing(old)] if old.state == "open" else []
         if contents and not is_dry_run:

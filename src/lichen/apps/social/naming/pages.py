@@ -41,7 +41,7 @@ async def give_name(visit: Visit) -> Answer:
         raise ApiError("usage", N_("This form could not be read."))
     act = set_private_name if field == "private" else set_profile
     try:
-        async with visit.peer.alone("social.about"):
+        async with visit.peer.lock("social.about"):
             await act(visit.peer, {"id": subject, "name": visit.form[field].strip() or None})
     except ApiError as fault:
         return await show_names(visit, fault)

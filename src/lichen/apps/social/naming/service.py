@@ -81,5 +81,5 @@ def parse_subject(given: JsonValue) -> str:
 NAMING_METHODS: dict[str, Method] = {
     "social.namesOf": answer(list_names, reads="always"),
     "social.thingsByName": answer(things_by_name, reads="always"),
-    "social.setPrivateName": acting(set_private_name, alone="social.about"),
+    "social.setPrivateName": acting(set_private_name, lock="social.about"),
 }

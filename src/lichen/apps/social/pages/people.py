@@ -126,7 +126,7 @@ async def relate(visit: Visit) -> Answer:
     act = RELATIONS.get(visit.form.get("act", ""))
     if act is None:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    async with visit.peer.alone("social.relation"):
+    async with visit.peer.lock("social.relation"):
         await act(visit.peer, {"id": feed})
     return _moved_back(visit, feed)
 
@@ -198,7 +198,7 @@ async def save_profile(visit: Visit) -> Answer:
                 image = blob_id_from_bytes(hashlib.sha256(face).digest())
                 await set_profile(peer, {**options, "image": image, "dryRun": True})
                 options["image"] = await peer.blobs.add(face)
-        async with peer.alone("social.about"):
+        async with peer.lock("social.about"):
             await set_profile(peer, options)
     except ApiError as fault:
         profile = await asyncio.to_thread(profiles.open_profile, peer, own, feed)

@@ -122,7 +122,7 @@ async def name_oneself(visit: Visit) -> Answer:
     with suppress(StoreError):
         drafts.keep(visit, own, {"name": name})
     try:
-        async with visit.peer.alone("social.about"):
+        async with visit.peer.lock("social.about"):
             await set_name(visit.peer, {"id": own, "name": name})
     except ApiError as fault:
         return await _show(visit, fault)

@@ -332,7 +332,7 @@ async def react(visit: Visit) -> Answer:
     if options["value"]:
         options["expression"] = visit.form.get("expression", "").strip()
     try:
-        async with visit.peer.alone("social.vote"):
+        async with visit.peer.lock("social.vote"):
             await vote(visit.peer, options)
     except ApiError as fault:
         return await show_reactions(visit, key, fault)

@@ -50,7 +50,7 @@ async def edit(peer: Peer, options: Options) -> Published:
     text = options.get("text")
     if not isinstance(text, str) or not text.strip():
         raise ApiError("usage", N_("A post needs text."))
-    async with peer.alone("social.revision"):
+    async with peer.lock("social.revision"):
         entry = await find_entry(peer, options.get("id"))
         check_revisable(peer, entry, EDIT)
         linked = await link_text(peer, text, options)
@@ -65,7 +65,7 @@ async def edit(peer: Peer, options: Options) -> Published:
 
 async def delete(peer: Peer, options: Options) -> Published:
     """Ask everybody to hide an own post or article: ``{id, dryRun}``."""
-    async with peer.alone("social.revision"):
+    async with peer.lock("social.revision"):
         entry = await find_entry(peer, options.get("id"))
         check_revisable(peer, entry, DELETION)
         content: Content = {"type": DELETION, "sequence": entry.sequence, "hash": entry.key}

@@ -158,7 +158,7 @@ def _show_run(out: Output, run: "Run") -> None:
 
 
 def _show_pace(out: Output, run: "Run", lasted_s: float) -> None:
-    """Say how fast brains were, where a run has any; it is no result, for it never is the same."""
+    """Say how fast cores were, where a run has any; it is no result, for it never is the same."""
     told = [row.get("events") for row in run.results]
     count = sum(events for events in told if isinstance(events, int))
     if count:

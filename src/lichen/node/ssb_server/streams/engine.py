@@ -86,7 +86,7 @@ class _Pages:
     """
 
     def __init__(self, call: OwnCall, pages: Iterator[Sequence[Item]]) -> None:
-        self._turn = call.peer.alone("stream-page")
+        self._turn = call.peer.lock("stream-page")
         self._pages = pages
         self._is_slow = False
         self._count = 0

@@ -1,0 +1,146 @@
+"""Typed requests for the methods of an app.
+
+A request class declares one method: its name, its members and the type of its result. The peer
+parses arguments into it, commands send it, and the API reference is generated from it.
+
+Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
+null for a member that is left out. Unknown members are ignored, except ``recps``.
+"""
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from functools import cache
+from typing import TYPE_CHECKING, Any, ClassVar, Generic, Literal, Protocol, Self, TypeVar, get_args
+
+import msgspec
+from msgspec import inspect
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.words import N_
+
+Result = TypeVar("Result")
+
+if TYPE_CHECKING:
+    Json = JsonValue
+else:
+    Json = Any
+    """Any JSON value, as the type of a member: msgspec cannot read the recursive ``JsonValue``."""
+
+
+class _Caller(Protocol):
+    async def call(self, name: str, /, *args: JsonValue) -> JsonValue: ...
+
+
+class _Streamer(Protocol):
+    def source(self, name: str, /, *args: JsonValue) -> AsyncIterator[JsonValue]: ...
+
+
+class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults=True):
+    """What ``Request`` and ``StreamRequest`` share. Members are camelCase in JSON."""
+
+    METHOD: ClassVar[str]
+    """The name of the method."""
+    READS: ClassVar[Literal["never", "always", "without arguments"]] = "never"
+    """When the method changes nothing, and so also answers on a read-only data folder."""
+    LOCK: ClassVar[str] = ""
+    """The name of a lock that is held during the call; see ``Peer.lock``."""
+    POSITIONAL: ClassVar[tuple[str, ...]] = ()
+    """The JSON members that may be given as bare arguments, in this order."""
+    IS_PRIVATE: ClassVar[bool] = False
+    """The method publishes nothing unencrypted, so it need not refuse ``recps``."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError, naming the member."""
+        bare = [arg for arg in args if not isinstance(arg, dict)]
+        members: dict[str, JsonValue] = dict(zip(cls.POSITIONAL, bare, strict=False))
+        for arg in reversed(args):
+            members |= arg if isinstance(arg, dict) else {}
+        if members.get("recps") and _refuses_recps(cls):
+            message = N_("{method} cannot encrypt, so it takes no recps.", method=cls.METHOD)
+            raise ApiError("usage", message)
+        try:
+            return msgspec.convert(_coerce(members, _type_info(cls)), cls)
+        except msgspec.ValidationError as error:
+            reason = str(error).replace("`$.", "`")
+            message = N_("Wrong call of {method}: {reason}.", method=cls.METHOD, reason=reason)
+            raise ApiError("usage", message) from error
+
+    def to_args(self) -> list[JsonValue]:
+        """Return the arguments of the call: one object, or none if all members are defaults."""
+        members: JsonValue = msgspec.to_builtins(self, enc_hook=str)
+        return [members] if members else []
+
+    def _parse_result(self, value: JsonValue) -> Result:
+        result: Result = msgspec.convert(value, result_type(type(self)))
+        return result
+
+
+class Request(BaseRequest[Result]):
+    """The request of a method that returns one ``Result``."""
+
+    async def call(self, client: _Caller) -> Result:
+        """Send the request and return its result. Raises ApiError."""
+        return self._parse_result(await client.call(self.METHOD, *self.to_args()))
+
+
+class StreamRequest(BaseRequest[Result]):
+    """The request of a method that yields any number of ``Result``."""
+
+    async def stream(self, client: _Streamer) -> AsyncIterator[Result]:
+        """Send the request and yield its results. Raises ApiError."""
+        async for item in client.source(self.METHOD, *self.to_args()):
+            yield self._parse_result(item)
+
+
+@cache
+def result_type(request: type[BaseRequest[Any]]) -> Any:
+    """Return the type in the brackets of a request's base class."""
+    for cls in request.__mro__:
+        for base in vars(cls).get("__orig_bases__", ()):
+            if (args := get_args(base)) and not isinstance(args[0], TypeVar):
+                return None if args[0] is type(None) else args[0]
+    raise TypeError(f"{request.__name__} names no result; derive it from Request[...]")
+
+
+def _refuses_recps(request: type[BaseRequest[Any]]) -> bool:
+    """Return whether dropping ``recps`` could publish what the caller meant to be private."""
+    is_declared = "recps" in request.__struct_encode_fields__
+    return not (is_declared or request.IS_PRIVATE or request.READS == "always")
+
+
+_type_info = cache(inspect.type_info)
+
+
+def _coerce(value: object, wanted: inspect.Type) -> object:
+    """Convert the loose forms of a value; anything else is left for msgspec to judge."""
+    match wanted, value:
+        case inspect.BoolType(), None | 0 | 1:
+            return bool(value)
+        case inspect.StrType(), int() | float() if not isinstance(value, bool):
+            return str(value)
+        case inspect.IntType(), float(number) if number.is_integer():
+            return int(number)
+        case inspect.UnionType(types), _ if value is not None:
+            others = [each for each in types if not isinstance(each, inspect.NoneType)]
+            return _coerce(value, others[0]) if len(others) == 1 else value
+        case inspect.ListType(item), list(items):
+            return [_coerce(each, item) for each in items]
+        case inspect.StructType(fields=fields), dict(members):
+            return _coerce_members(members, fields)
+    return value
+
+
+def _coerce_members(members: Mapping[str, object], fields: Sequence[inspect.Field]) -> object:
+    coerced = {}
+    for field in fields:
+        if field.encode_name in members:
+            value = _coerce(members[field.encode_name], field.type)
+            if value is not None or _is_nullable(field.type):
+                coerced[field.encode_name] = value
+    return coerced
+
+
+def _is_nullable(wanted: inspect.Type) -> bool:
+    is_optional = isinstance(wanted, inspect.UnionType) and wanted.includes_none
+    return is_optional or isinstance(wanted, inspect.AnyType)
