@@ -31,8 +31,8 @@ from counting import SILENCE_S_MAX, Counter
 from figures import PeakMemory, Row, cpu_s, machine, medians, memory_mib, percentile, print_table
 from peers import wait_until
 
+from lichen.api.ssb_server.streams.links import links_of
 from lichen.feed.identity import encode_secret_file, generate_identity
-from lichen.node.ssb_server.streams.links import links_of
 
 PARTS = ("streams", "publish", "import")
 MESSAGES = 100_000

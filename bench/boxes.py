@@ -25,6 +25,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
+from lichen.api.sessions import LOCAL_API
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import install
@@ -130,7 +132,9 @@ def _try_all(home: Path, count: int) -> dict[str, float]:
     """Have a peer go through its log for private messages once more."""
 
     async def go() -> dict[str, float]:
-        service = Service(Home(home), Settings(port=0, host="127.0.0.1", lan="off"), all_apps())
+        service = Service(
+            Home(home), Settings(port=0, host="127.0.0.1", lan="off"), all_apps(), LOCAL_API
+        )
         await service.open()
         try:
             store, view = service.store, PrivateView.name

@@ -20,7 +20,7 @@ from figures import Row, medians, print_table
 
 from lichen.feed.identity import generate_identity
 from lichen.node.home import Home, write_secret
-from lichen.node.moving.folder import LOGS
+from lichen.node.migration.folder import LOGS
 
 RUNS = 9
 SCRIPT = Path(__file__).with_suffix(".js")

@@ -20,11 +20,12 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.client import OfflineClient
 from lichen.node.home import Home, Settings
 from lichen.node.hub import content_of
 from lichen.node.logs import log
@@ -229,7 +230,7 @@ Scene = Callable[[House], Awaitable[None]]
 
 @asynccontextmanager
 async def open_house(directory: Path) -> AsyncIterator[House]:
-    service = Service(Home(directory), Settings(port=0, host="127.0.0.1"), all_apps())
+    service = Service(Home(directory), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API)
     await service.open()
     try:
         service.home.socket.parent.mkdir(parents=True, exist_ok=True)

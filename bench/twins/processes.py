@@ -15,10 +15,11 @@ from typing import Any, cast
 import msgspec
 from figures import cpu_s
 
+from lichen.api.client import open_client
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
-from lichen.node.client import open_client
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.service import Service
 from twins import records, scenario
@@ -111,7 +112,7 @@ def _record(home: Home) -> Path:
 async def _fill(home: Home, peer: int) -> None:
     make_private_directory(home.directory)
     write_secret(home, lab_identity(peer, is_sealed=False))
-    service = Service(home, Settings(), all_apps())
+    service = Service(home, Settings(), all_apps(), LOCAL_API)
     await service.open()
     try:
         service.shell.lift_guard()

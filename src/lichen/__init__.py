@@ -5,8 +5,9 @@
 
 import sys
 
-__version__ = "0.1.0"
-__all__ = ["Peer", "connect"]
+from lichen.version import __version__
+
+__all__ = ["Peer", "__version__", "connect"]
 
 TYPE_CHECKING = False  # importing it from typing would slow every command
 if TYPE_CHECKING:

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from lichen.api.methods import methods_of
 from lichen.apps import all_apps
 from lichen.node.app import App, Call, Item, Kind, Place, answer
 from lichen.node.apps import check_names
@@ -59,9 +60,9 @@ async def show(visit: Asked) -> Answer:
     ],
 )
 def test_a_name_that_is_taken_names_both(brought: dict[str, Any], told: str) -> None:
-    check_names([WEB_APP, *all_apps()], TAKEN)
+    check_names([WEB_APP, *all_apps()], methods_of(()), TAKEN)
     with pytest.raises(ApiError, match=f"The apps {told}$"):
-        check_names([WEB_APP, *all_apps(), App("new", "new", **brought)], TAKEN)
+        check_names([WEB_APP, *all_apps(), App("new", "new", **brought)], methods_of(()), TAKEN)
 
 
 def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixture[str]) -> None:

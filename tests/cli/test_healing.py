@@ -15,7 +15,7 @@ import orjson
 import pytest
 
 from lichen.cli.exits import Exit
-from lichen.node.running import LOCK_POLL_S
+from lichen.daemon import LOCK_POLL_S
 from lichen.store.keeping.heal import DAMAGED_FOLDER
 from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
 
@@ -165,7 +165,7 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     """Let the peer step aside for a program that then does nothing; return that."""
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
-        "from lichen.node.client import running_peer; from lichen.node.home import Home;"
+        "from lichen.api.client import running_peer; from lichen.node.home import Home;"
         "from lichen.store.lock import HEALER_FILE, DirectoryLock\n"
         "async def ask():\n"
         "    async with running_peer(Home(Path(sys.argv[1]))) as peer:\n"
@@ -208,19 +208,19 @@ def test_a_peer_that_stands_aside_can_be_stopped(peer: Peer, lichen: Lichen) -> 
 def test_what_dies_instead_of_coming_back_is_told(
     peer: Peer, lichen: Lichen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    from lichen.node.api import keeper  # noqa: PLC0415 (not in other tests' imports)
+    from lichen.api import maintenance_client  # noqa: PLC0415 (not in other tests' imports)
 
     begin(peer, lichen)
     peer.spoil(11)
-    source = keeper.LoneKeeper.source
+    source = maintenance_client.LoneKeeper.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:
         peer.process.kill()
-        monkeypatch.setattr(keeper, "PEER_S_MAX", 0.5)
+        monkeypatch.setattr(maintenance_client, "PEER_S_MAX", 0.5)
         async for record in source(self, name, *args):
             yield record
 
-    monkeypatch.setattr(keeper.LoneKeeper, "source", and_kill)
+    monkeypatch.setattr(maintenance_client.LoneKeeper, "source", and_kill)
     ended = lichen("fsck", "--heal", "--home", str(peer.home))
     assert ended.code == Exit.PARTLY_DONE
     assert "The peer has not resumed. Start it: lichen start" in ended.err

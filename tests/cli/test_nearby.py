@@ -112,7 +112,7 @@ def test_trust_passes_on_who_is_meant(lichen: Lichen, client: Any) -> None:
 def test_start_passes_on_what_was_said_about_the_local_network(
     lichen: Lichen, monkeypatch: pytest.MonkeyPatch, tmp_path: Any
 ) -> None:
-    from lichen.node import running  # noqa: PLC0415
+    from lichen import daemon  # noqa: PLC0415
 
     seen: list[tuple[bool, str | None]] = []
 
@@ -120,7 +120,7 @@ def test_start_passes_on_what_was_said_about_the_local_network(
         seen.append((chosen.has_lan, chosen.lan))
         return 0
 
-    monkeypatch.setattr(running, "run_service", run_service)
+    monkeypatch.setattr(daemon, "run_service", run_service)
     for flags in ((), ("--lan",), ("--no-lan",)):
         assert lichen("--home", str(tmp_path), "start", *flags).code == Exit.DONE
     assert seen == [(True, None), (True, "announce"), (True, "off")]

@@ -10,11 +10,10 @@ from typing import Any
 import click
 import pytest
 
-from lichen import __version__
+from lichen import __version__, daemon
 from lichen.cli import settings
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output, wants_colour
-from lichen.node import running
 
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="
 
@@ -147,7 +146,7 @@ def test_start_is_the_command_without_a_name(
         seen.append((home.directory, chosen.port, chosen.hops))
         return 0
 
-    monkeypatch.setattr(running, "run_service", run_service)
+    monkeypatch.setattr(daemon, "run_service", run_service)
     assert lichen("--home", str(tmp_path), "--port", "0").code == Exit.DONE
     assert lichen("--home", str(tmp_path), "start", "--port", "7", "--hops", "1").code == Exit.DONE
     assert seen == [(tmp_path, 0, None), (tmp_path, 7, 1)]

@@ -14,7 +14,7 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.node import running
+from lichen import daemon
 from lichen.store import blobs, local, publish, schema
 from lichen.store import store as stores
 from lichen.store.audit.auditor import Auditor
@@ -228,7 +228,7 @@ def the_lock_stays(patch: Patch) -> None:
         take(self, directory)
 
     patch.setattr(DirectoryLock, "__init__", take_unless_there)
-    patch.setattr(running, "HOLDER_S_MAX", 1.0)  # this lock is never given back
+    patch.setattr(daemon, "HOLDER_S_MAX", 1.0)  # this lock is never given back
 
 
 # The audit

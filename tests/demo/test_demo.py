@@ -11,12 +11,12 @@ from pathlib import Path
 import httpx
 import psutil
 
+from lichen.api.client import OfflineClient
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
 from lichen.demo import script
 from lichen.demo.life import Life
 from lichen.demo.neighbourhood import open_neighbourhood
-from lichen.node.client import OfflineClient
 from lichen.node.home import network_key_default
 from lichen.node.service import Service
 from lichen.store.binding import read_binding

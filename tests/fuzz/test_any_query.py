@@ -7,11 +7,11 @@ from typing import Any
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.api.ssb_server.query.planner import make_plan
+from lichen.api.ssb_server.query.steps import compile_steps, run_steps
+from lichen.api.ssb_server.query.tables import LINKS
+from lichen.api.ssb_server.query.values import inverted, order_key
 from lichen.node.errors import ApiError
-from lichen.node.ssb_server.query.planning import make_plan
-from lichen.node.ssb_server.query.steps import compile_steps, run_steps
-from lichen.node.ssb_server.query.tables import LINKS
-from lichen.node.ssb_server.query.values import inverted, order_key
 
 NAMES = ["value", "author", "length", "$filter", "$map", "$reduce", "$group", "$sum", "$count"]
 NAMES += ["$max", "$min", "$collect", "$product", "$gt", "$lte", "$prefix", "$in", "$is", "$mod"]

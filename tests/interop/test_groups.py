@@ -15,6 +15,7 @@ from typing import Any
 from peers import JsPeer
 from scenes import MakePeer
 
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.identity import generate_identity
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
@@ -42,7 +43,9 @@ async def open_lichen(directory: Path) -> AsyncIterator[Service]:
     if not home.secret.exists():
         make_private_directory(directory)
         write_secret(home, ME)
-    service = Service(home, Settings(port=0, host="127.0.0.1", has_lan=False), all_apps())
+    service = Service(
+        home, Settings(port=0, host="127.0.0.1", has_lan=False), all_apps(), LOCAL_API
+    )
     await service.open(is_online=True)
     try:
         await service.listen()
@@ -65,8 +68,8 @@ async def meet(service: Service, other: JsPeer) -> Peer:
     """Let both follow each other and connect."""
     await asyncio.to_thread(other.follow, service.keyring.id)
     await service.publish([{"type": "contact", "contact": other.feed, "following": True}])
-    assert service.doors is not None
-    await asyncio.to_thread(other.connect, service.doors.addresses()[0])
+    assert service.listeners is not None
+    await asyncio.to_thread(other.connect, service.listeners.addresses()[0])
     return service.peer_for("")
 
 

@@ -19,8 +19,8 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.feed.message import FeedState
 from lichen.node.home import Home, write_secret
-from lichen.node.moving.folder import LOGS
-from lichen.node.moving.logs import LogReader
+from lichen.node.migration.folder import LOGS
+from lichen.node.migration.logs import LogReader
 from lichen.store.checking.bipf import message_text
 
 SURE = "this key publishes only here and I have its newest message"

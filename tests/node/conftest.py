@@ -13,11 +13,12 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient, SocketClient, open_client
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.node.client import OfflineClient, SocketClient, open_client
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.service import Service
 
@@ -70,7 +71,9 @@ def open_peer(tmp_path: Path) -> OpenPeer:
         if identity is not None and not home.secret.exists():
             make_private_directory(home.directory)
             write_secret(home, identity)
-        service = Service(home, Settings(port=0, host="127.0.0.1", **settings), all_apps())
+        service = Service(
+            home, Settings(port=0, host="127.0.0.1", **settings), all_apps(), LOCAL_API
+        )
         await service.open(is_online=listens)
         try:
             if listens:
@@ -101,8 +104,8 @@ def link_up(until: Callable[..., Any]) -> Callable[..., Any]:
 
     async def connect(one: Service, other: Service) -> None:
         client = OfflineClient(one)
-        assert other.doors is not None
-        await client.call("conn.connect", other.doors.addresses()[0])
+        assert other.listeners is not None
+        await client.call("conn.connect", other.listeners.addresses()[0])
         await until(lambda: one.keyring.id in {p.peer for p in other.shell.core.snapshot().peers})
 
     return connect

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
-from lichen.node.client import OfflineClient
 from lichen.node.errors import EXIT_CODES, ApiError
 from lichen.wire.packets import missing_method
 
@@ -259,11 +259,11 @@ def test_dialling(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
                 await calls.call("conn.connect", NOBODY)
             assert refused.value.slug == "unreachable"
             with pytest.raises(ApiError, match="your own address"):
-                await calls.call("conn.connect", peer.doors.addresses()[0])
+                await calls.call("conn.connect", peer.listeners.addresses()[0])
             with pytest.raises(ApiError, match="not a valid peer address"):
                 await calls.call("conn.connect", "nonsense")
             async with open_peer("other") as other:
-                address = other.doors.addresses()[0]
+                address = other.listeners.addresses()[0]
                 answer = await calls.call("conn.connect", address)
                 assert answer == {"peer": other.keyring.id, "address": address}
                 assert await calls.call("conn.connect", address) == answer
@@ -303,7 +303,7 @@ def test_pasted_addresses_and_the_time_of_a_connection(
 ) -> None:
     async def run() -> None:
         async with open_peer(), open_calls() as calls, open_peer("other") as other:
-            address = other.doors.addresses()[0]
+            address = other.listeners.addresses()[0]
             answer = await calls.call("conn.connect", f" <{address}>,\n")
             assert answer == {"peer": other.keyring.id, "address": address}
             (connected,) = await calls.call("conn.peers")
@@ -320,7 +320,7 @@ def test_identity_that_the_address_does_not_name_is_not_talked_to(
     async def run() -> None:
         async with open_peer(), open_calls() as calls, open_peer("other") as other:
             with pytest.raises(ApiError, match="has another identity"):
-                await calls.call("conn.connect", f"127.0.0.1:{other.doors.port}:{FRIEND}")
+                await calls.call("conn.connect", f"127.0.0.1:{other.listeners.port}:{FRIEND}")
             status = await OfflineClient(other).call("status")
             assert status["network"]["close_reasons"] == {"handshake-hello": 1}
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.message import BlobId
-from lichen.node.attachments.attaching import attach, open_file
+from lichen.node.attachments.files import attach, open_file
 from lichen.node.errors import ApiError
 from lichen.node.page import Upload
 

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from lichen.feed.message import BlobId
-from lichen.node.attachments.attaching import attach, file_mentions, share_files
+from lichen.node.attachments.files import attach, file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.net import blob_room
-from lichen.node.net.blob_room import make_room, quota_of, set_quota, survey
+from lichen.node.net import blob_quota
+from lichen.node.net.blob_quota import quota_of, survey
 from lichen.node.page import Upload
 from lichen.node.service import Service
 
@@ -22,7 +22,7 @@ chance = random.Random(4)
 
 
 def kinds_of(service: Service) -> dict[BlobId, str]:
-    return {room.held.blob: room.kind for room in survey(service)}
+    return {room.held.blob: room.kind for room in survey(service.context)}
 
 
 async def post(service: Service, *, is_private: bool = False) -> BlobId:
@@ -50,7 +50,7 @@ async def settled(service: Service) -> None:
 def test_blobs_of_others_make_room_and_own_ones_never(
     open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(blob_room, "ROOM_SHARE", 0.0)
+    monkeypatch.setattr(blob_quota, "FREED_SHARE", 0.0)
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert:
@@ -76,13 +76,13 @@ def test_blobs_of_others_make_room_and_own_ones_never(
             theirs.append(await post(anna))
             await until(lambda: bert.store.log.received(anna.keyring.id) == 5)
             await bert.blobs.wait(theirs[-1])
-            await until(lambda: bert.store.blobs.total_bytes <= quota_of(bert))
+            await until(lambda: bert.store.blobs.total_bytes <= quota_of(bert.context))
             kept = set(bert.store.blobs.sizes())
             assert {own, private, added, theirs[0], theirs[-1]} == kept
             # Where nothing may go, nothing goes.
-            await set_quota(bert, 1)
+            await bert.blob_quota.change(1)
             assert set(bert.store.blobs.sizes()) == {own, private, added, theirs[0]}
-            assert await make_room(bert) == 0
+            assert await bert.blob_quota.evict() == 0
 
     asyncio.run(run())
 
@@ -98,7 +98,7 @@ def test_where_own_files_take_all_the_room_some_is_left_for_others(
             shown = [await anna.blobs.add(chance.randbytes(SIZE // 20)) for _ in range(6)]
             for blob in shown:
                 await bert.blobs.wait(blob)
-            await make_room(bert)
+            await bert.blob_quota.evict()
             sizes = bert.store.blobs.sizes()
             assert set(own) <= set(sizes)
             assert sum(size for blob, size in sizes.items() if blob in shown) == 4 * SIZE // 20
@@ -114,7 +114,7 @@ def test_what_was_never_published_may_go_after_a_while(
             peer = service.peer_for("")
             made = await attach(peer, Upload("x", b"left over"), is_private=False)
             assert kinds_of(service) == {made.link: "own"}
-            monkeypatch.setattr(blob_room, "BEGUN_S_MAX", -1.0)
+            monkeypatch.setattr(blob_quota, "BEGUN_S_MAX", -1.0)
             assert kinds_of(service) == {made.link: "others"}
 
     asyncio.run(run())

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 import structlog
 
+from lichen.api import sessions
+from lichen.api.sessions import LocalSession
 from lichen.node import limits
-from lichen.node.api import sessions
-from lichen.node.api.sessions import LocalSession
 from lichen.node.app import answer
 from lichen.node.errors import ApiError
 from lichen.wire.connection import Connection

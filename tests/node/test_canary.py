@@ -21,6 +21,9 @@ import pytest
 from starlette.routing import Route
 from structlog.testing import capture_logs
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
+from lichen.api.tokens import create_token
 from lichen.apps import all_apps
 from lichen.cli.group import build_group
 from lichen.cli.main import run
@@ -29,12 +32,10 @@ from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import MsgId, RawMessage
 from lichen.node.app import App
-from lichen.node.beside import ServiceBeside
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings, network_key_default
-from lichen.node.operating.tokens import create_token
 from lichen.node.paths import segment_of
+from lichen.node.readonly import ReadOnlyService
 from lichen.node.service import Service
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
@@ -88,7 +89,7 @@ APPS = (*all_apps(), App("mail", "lichen.apps.social", private_views=(Texts(),))
 @pytest.fixture(autouse=True)
 def _short_syncs(monkeypatch: pytest.MonkeyPatch) -> None:
     """No other peer is there to wait for."""
-    monkeypatch.setattr("lichen.node.carrying.once.QUIET_S", 0.0)
+    monkeypatch.setattr("lichen.node.offline.sync.QUIET_S", 0.0)
 
 
 def holding(folder: Path) -> set[str]:
@@ -134,8 +135,8 @@ async def write_records(service: Service) -> list[str]:
 
 async def ask_as(caller: Identity, service: Service, calls: list[tuple[str, CallKind, Any]]) -> str:
     """Call a peer over the network as somebody else; return all that it sent."""
-    assert service.doors is not None
-    _, host, port, *_ = service.doors.addresses()[0].replace("~", ":").split(":")
+    assert service.listeners is not None
+    _, host, port, *_ = service.listeners.addresses()[0].replace("~", ":").split(":")
     reader, writer = await asyncio.open_connection(host, int(port))
     connection = Connection(
         identity=caller,
@@ -230,7 +231,7 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
 def test_private_text_is_told_to_nobody_else(tmp_path: Path) -> None:
     async def run() -> None:
         service = Service(
-            Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1", lan="off"), APPS
+            Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1", lan="off"), APPS, LOCAL_API
         )
         await service.open(is_online=True)
         try:
@@ -348,7 +349,7 @@ def test_no_command_tells_or_writes_private_text(
     home = tmp_path / "peer"
 
     async def prepare() -> tuple[str, str]:
-        service = Service(Home(home), Settings(port=0, host="127.0.0.1"), APPS[:-1])
+        service = Service(Home(home), Settings(port=0, host="127.0.0.1"), APPS[:-1], LOCAL_API)
         await service.open()
         try:
             key, _text = await write_some(service)
@@ -388,11 +389,11 @@ def test_readers_beside_the_holder_copy_nothing_private(
 
     async def run() -> None:
         home, settings = Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1")
-        holder = Service(home, settings, APPS)
+        holder = Service(home, settings, APPS, LOCAL_API)
         await holder.open()
         try:
             key, _text = await write_some(holder)
-            beside = ServiceBeside(home, settings, APPS, is_writable=True)
+            beside = ReadOnlyService(home, settings, APPS, LOCAL_API, is_writable=True)
             await beside.open()
             try:
                 client = OfflineClient(beside)

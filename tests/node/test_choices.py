@@ -6,11 +6,12 @@ from typing import Any, get_args
 
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.cli.main import run
 from lichen.feed.message import FeedId
 from lichen.gossip import events
 from lichen.gossip.choices import Choice, Choices, Why
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings
 from lichen.node.neighbours.reasons import REASONS, advice
@@ -58,13 +59,13 @@ def test_clocks_and_metered_survive_a_restart(open_peer: Any, author: Any) -> No
             async with open_peer(is_metered=True, listens=False) as own:
                 await own.publish([encode_follow(feed) for feed in feeds])
                 local = own.store.local
-                local.save_address(SavedAddress(other.doors.addresses()[0], other.keyring.id))
+                local.save_address(SavedAddress(other.listeners.addresses()[0], other.keyring.id))
                 local.save_clock(other.keyring.id, dict.fromkeys(feeds, 1)).result()
                 local.save_clock(feeds[0], {"damaged": "clock"}).result()
                 local.distrust_clocks()
                 with pytest.raises(ApiError, match="true or false"):
                     await OfflineClient(own).call("lichen.metered", "yes")
-            own = Service(own.home, Settings(), ())
+            own = Service(own.home, Settings(), (), LOCAL_API)
             await own.open(is_online=True)
             choices = own.shell.core.choices(0)
             await own.close()
@@ -80,7 +81,7 @@ def test_page_and_switch(visit: Any, open_peer: Any, until: Any) -> None:
             await friend.publish([{"type": "post", "text": "hello"}] * 3)
             await house.service.publish([encode_follow(friend.keyring.id)])
             shell = house.service.shell
-            address = events.Address(friend.doors.addresses()[0], friend.keyring.id)
+            address = events.Address(friend.listeners.addresses()[0], friend.keyring.id)
             shell.deliver(events.AddressAdded(address))
             await until(lambda: [each.brought for each in shell.core.choices(0).links] == [3])
             page = (await house.get("/network")).text
@@ -106,7 +107,7 @@ def test_in_the_terminal(start: Any, open_peer: Any, capfd: pytest.CaptureFixtur
         assert await lichen("metered") == "on\n"
         assert await lichen("metered", "OFF") == "off\n"
         async with open_peer() as other:
-            await lichen("connect", other.doors.addresses()[0])
+            await lichen("connect", other.listeners.addresses()[0])
             told = await lichen("peers", "--why")
             assert "You asked for this connection. New messages: 0." in told
             assert "up to 8.\nNobody you follow is connected." in told

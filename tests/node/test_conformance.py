@@ -96,7 +96,9 @@ class Stranger:
         )
 
     async def connect(self) -> "Stranger":
-        host, port = self._peer.doors.addresses()[0].removeprefix("net:").split("~")[0].split(":")
+        host, port = (
+            self._peer.listeners.addresses()[0].removeprefix("net:").split("~")[0].split(":")
+        )
         self._reader, self._writer = await asyncio.open_connection(host, int(port))
         while not self._stack.is_ready:
             self._writer.write(self._stack.data_to_send())

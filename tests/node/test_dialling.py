@@ -14,8 +14,8 @@ from lichen.feed.identity import generate_identity
 from lichen.gossip import events
 from lichen.node import limits
 from lichen.node.errors import ApiError
-from lichen.node.net import places
-from lichen.node.net.places import NEEDS_TOR, NOT_SUPPORTED, dial_reason, find_parts
+from lichen.node.net import endpoints
+from lichen.node.net.endpoints import NEEDS_TOR, NOT_SUPPORTED, dial_reason, find_parts
 
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]
@@ -76,7 +76,7 @@ def test_any_part_of_an_address_may_be_the_one_that_works(
         async with open_peer("ada") as ada, open_peer("bob") as bob, open_calls("ada") as calls:
             key = bob.keyring.id
             async with babbler() as babbling:
-                ports = (silent, refused, babbling, silent, bob.doors.port)
+                ports = (silent, refused, babbling, silent, bob.listeners.port)
                 net = [part("127.0.0.1", port, key) for port in ports]
                 ws = f"ws://127.0.0.1:{refused}~shs:{key[1:45]}"
                 address = ";".join([ws, part(ONION, 8008, key), *net])
@@ -109,8 +109,8 @@ def test_both_kinds_of_ip_addresses_of_a_name_are_tried(
 
     async def run() -> None:
         async with open_peer("ada"), open_peer("bob") as bob, open_calls("ada") as calls:
-            monkeypatch.setattr(places.socket, "getaddrinfo", look_up)
-            address = part("bob.example", bob.doors.port, bob.keyring.id)
+            monkeypatch.setattr(endpoints.socket, "getaddrinfo", look_up)
+            address = part("bob.example", bob.listeners.port, bob.keyring.id)
             await calls.call("conn.connect", address)
             assert asked == ["bob.example"]
 
@@ -131,14 +131,14 @@ def test_names_that_nobody_answers_for_hold_up_nobody(
 
     async def run() -> None:
         async with open_peer("ada") as ada, open_peer("bob") as bob, open_calls("ada") as calls:
-            monkeypatch.setattr(places.socket, "getaddrinfo", look_up)
+            monkeypatch.setattr(endpoints.socket, "getaddrinfo", look_up)
             for number in range(50):
                 key = generate_identity(number.to_bytes(32, "big")).id
                 address = events.Address(part(f"pub{number}.example", 8008, key), key)
                 ada.shell.deliver(events.AddressAdded(address))
             key = bob.keyring.id
             dead = part("bob.example", 8008, key)
-            await calls.call("conn.connect", f"{dead};{part('localhost', bob.doors.port, key)}")
+            await calls.call("conn.connect", f"{dead};{part('localhost', bob.listeners.port, key)}")
 
     try:
         live(run())
@@ -162,7 +162,7 @@ def test_what_a_person_asks_for_does_not_wait_behind_dead_pubs(
             else:
                 started = events.Started((), tuple(pubs), 2, is_guarded=False)
                 ada.shell.deliver(started)
-            await calls.call("conn.connect", bob.doors.addresses()[0])
+            await calls.call("conn.connect", bob.listeners.addresses()[0])
 
     live(run())
 
@@ -190,7 +190,9 @@ def test_what_cannot_be_dialled_is_told_and_asked_of_no_server(
 
     async def run() -> None:
         async with open_peer("ada") as ada, open_calls("ada") as calls:
-            monkeypatch.setattr(places.socket, "getaddrinfo", lambda *more, **_: asked.append(more))
+            monkeypatch.setattr(
+                endpoints.socket, "getaddrinfo", lambda *more, **_: asked.append(more)
+            )
             with pytest.raises(ApiError):
                 await calls.call("conn.connect", address)
             assert ada.shell.core.snapshot().addresses == (), "nothing is remembered"
@@ -216,7 +218,7 @@ def test_a_connected_peer_that_is_asked_for_is_tested_first(
         async with open_peer("ada") as ada, open_peer("bob") as bob, open_calls("ada") as calls:
             await link_up(ada, bob)
             (before,) = ada.shell.core.snapshot().peers
-            await calls.call("conn.connect", bob.doors.addresses()[0])
+            await calls.call("conn.connect", bob.listeners.addresses()[0])
             assert ada.shell.core.is_reached(bob.keyring.id)
             (after,) = ada.shell.core.snapshot().peers
             assert after.since_s == before.since_s, "it is the same connection"

@@ -11,10 +11,10 @@ import pytest
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.node import limits
-from lichen.node.api.sessions import is_same_user
 from lichen.node.errors import ApiError
 from lichen.node.home import load_identity, network_key_default
-from lichen.node.net import doors as doors_module
+from lichen.node.net import listeners as doors_module
+from lichen.node.net.listeners import is_same_user
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, OpenCall
 
@@ -36,7 +36,7 @@ def connect(peer: Any, identity: Identity) -> Connection:
 
 async def call_over_port(peer: Any, identity: Identity, *commands: OpenCall) -> list[Any]:
     """Call a peer over its port with a key, and return an event for each call."""
-    reader, writer = await asyncio.open_connection("127.0.0.1", peer.doors.port)
+    reader, writer = await asyncio.open_connection("127.0.0.1", peer.listeners.port)
     connection = connect(peer, identity)
     answers: list[Any] = []
     is_asked = False
@@ -121,7 +121,7 @@ def test_blocked_peer_is_not_answered(open_peer: OpenPeer, until: Until) -> None
             enemy = generate_identity(b"\3" * 32)
             await peer.publish([{"type": "contact", "contact": enemy.id, "blocking": True}])
             await until(lambda: not peer.shell.core.may_connect(enemy.id))
-            reader, writer = await asyncio.open_connection("127.0.0.1", peer.doors.port)
+            reader, writer = await asyncio.open_connection("127.0.0.1", peer.listeners.port)
             connection = connect(peer, enemy)
             writer.write(connection.data_to_send())
             connection.receive_data(await reader.readexactly(64))
@@ -165,7 +165,7 @@ def test_the_system_tells_whose_program_it_is(monkeypatch: pytest.MonkeyPatch) -
     one, other = socket.socketpair(socket.AF_UNIX)
     with one, other:
         assert is_same_user(one)
-        monkeypatch.setattr("lichen.node.api.sessions.os.getuid", lambda: 12345)
+        monkeypatch.setattr("lichen.node.net.listeners.os.getuid", lambda: 12345)
         assert not is_same_user(one)
 
 
@@ -210,7 +210,7 @@ def test_silent_connection_is_given_up(
 
     async def run() -> None:
         async with open_peer() as peer:
-            reader, writer = await asyncio.open_connection("127.0.0.1", peer.doors.port)
+            reader, writer = await asyncio.open_connection("127.0.0.1", peer.listeners.port)
             assert await asyncio.wait_for(reader.read(), 30) == b""
             await until(lambda: peer.shell.close_reasons == {"handshake-timeout": 1})
             assert len(peer.shell.handshakes) == 0
@@ -229,7 +229,7 @@ def test_more_connections_than_there_is_room_for(
         async with open_peer() as peer:
             writers = []
             for _ in range(5):
-                _reader, writer = await asyncio.open_connection("127.0.0.1", peer.doors.port)
+                _reader, writer = await asyncio.open_connection("127.0.0.1", peer.listeners.port)
                 writers.append(writer)
             await until(lambda: peer.shell.close_reasons == {"too-many-connections": 2})
             for writer in writers:

@@ -8,12 +8,12 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.gossip import limits as gossip_limits
 from lichen.gossip.exchange import own_feed
 from lichen.node import shell as shell_module
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.store.log.writer import LogWriter
 

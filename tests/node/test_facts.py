@@ -15,7 +15,7 @@ from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.facts import TYPE, FactsView
+from lichen.node.private.facts import TYPE, FactsView
 from lichen.store.views import FoldRow
 
 Visit = Callable[[Any], None]

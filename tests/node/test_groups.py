@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId, RawMessage
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.groups import GroupInfo, Groups
-from lichen.node.memberships import Memberships
 from lichen.node.peer import Peer
+from lichen.node.private.groups import GroupInfo, Groups
+from lichen.node.private.memberships import Memberships
 from lichen.node.service import Service
 from lichen.store.errors import StoreClosed
 from lichen.store.log import Stored

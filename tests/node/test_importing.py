@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from lichen.feed.refs import msg_id_from_bytes
-from lichen.node.api import lines
 from lichen.node.errors import ApiError
+from lichen.node.migration import lines
 from lichen.store.audit import auditor
 from lichen.store.checking.chainer import Chainer
 

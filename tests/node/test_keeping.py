@@ -8,10 +8,10 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.maintenance import restore
+from lichen.api.maintenance_client import open_keeper
 from lichen.feed.message import FeedId
-from lichen.node.api.keeper import open_keeper
-from lichen.node.api.keeping import restore
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.store.local import SavedAddress

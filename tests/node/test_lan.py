@@ -8,15 +8,16 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.identity import generate_identity
 from lichen.node import limits
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import network_key_default
 from lichen.node.net import lan
-from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Network, Throttle, find_networks
-from lichen.node.net.transports.proxying import set_proxy
+from lichen.node.net.interfaces import Network, find_networks
+from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF, Lan, Throttle
+from lichen.node.net.transports.proxy import set_proxy
 from lichen.node.service import Service
 from lichen.wire.discovery import encode_plain, encode_signed, parse_plain, parse_signed
 
@@ -47,7 +48,13 @@ def open_lan(ports: Ports) -> Callable[..., Any]:
 
     @asynccontextmanager
     async def open_it(service: Service, mode: str) -> AsyncIterator[Lan]:
-        service._lan = Lan(service, host=HERE, plain_port=ports.plain, signed_port=ports.signed)
+        service._lan = Lan(
+            service.context,
+            service.listeners,
+            host=HERE,
+            plain_port=ports.plain,
+            signed_port=ports.signed,
+        )
         await service.set_lan(mode)
         yield service._lan
 
@@ -169,8 +176,8 @@ def test_only_who_agreed_is_announced(
             assert own is not None
             assert own.is_verified
             assert own.peer == service.keyring.id
-            assert service.doors is not None
-            assert own.addresses == (NetAddress(HERE, service.doors.port, own.peer),)
+            assert service.listeners is not None
+            assert own.addresses == (NetAddress(HERE, service.listeners.port, own.peer),)
             for _ in range(4):
                 same = parse_plain(await until(lambda: hear(plain)))
                 assert same is not None
@@ -274,7 +281,7 @@ def test_a_person_lets_go_of_a_peer_and_of_an_address(
         async with open_peer("one") as one, open_peer("two") as two:
             client = OfflineClient(one)
             await link_up(one, two)
-            (address,) = two.doors.addresses()
+            (address,) = two.listeners.addresses()
             (known,) = await client.call("conn.addresses")
             assert (known["address"], known["source"], known["autoconnect"]) == (
                 address, "address", True)  # fmt: skip
@@ -307,7 +314,7 @@ def test_the_address_book_is_shown_without_a_running_peer(open_peer: Any, link_u
     async def run() -> None:
         async with open_peer("one") as one, open_peer("two") as two:
             await link_up(one, two)
-            (address,) = two.doors.addresses()
+            (address,) = two.listeners.addresses()
         async with open_peer("one", listens=False) as one:
             client = OfflineClient(one)
             assert [each["address"] for each in await client.call("conn.addresses")] == [address]

@@ -15,15 +15,15 @@ def imported_by(program: str) -> set[str]:
 
 
 def test_a_peer_starts_without_pages_and_methods() -> None:
-    modules = imported_by("import lichen.node.running, lichen.apps; lichen.apps.all_apps()")
+    modules = imported_by("import lichen.daemon, lichen.apps; lichen.apps.all_apps()")
     assert "lichen.apps.social.view" in modules
-    assert not modules & {"structlog", "markdown_it", "jinja2", "lichen.node.api.methods"}
+    assert not modules & {"structlog", "markdown_it", "jinja2", "lichen.api.methods"}
     of_apps = {name for name in modules if name.startswith("lichen.apps.")}
     assert not {name for name in of_apps if name.endswith((".pages", ".service"))}
 
 
 def test_a_client_of_a_running_peer_imports_no_peer() -> None:
-    modules = imported_by("import lichen.node.api.calling, lichen.node.home")
+    modules = imported_by("import lichen.api.socket_client, lichen.node.home")
     assert not modules & {"lichen.store.log", "lichen.gossip", "lichen.node.app"}
 
 

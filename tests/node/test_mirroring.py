@@ -5,10 +5,9 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.mirror import app, blobs, keeper
-from lichen.node.carrying import once
-from lichen.node.client import OfflineClient
-from lichen.node.net.blob_room import set_quota
+from lichen.node.offline import sync
 from lichen.node.work import at_work
 
 
@@ -55,7 +54,7 @@ def test_a_reader_gets_feed_and_blob_while_the_author_is_away(
             await call(mirror, "publish")
         async with open_peer("third") as third, open_peer() as mirror:
             await asyncio.wrap_future(mirror.store.wait_folded())
-            await set_quota(mirror, 1)
+            await mirror.blob_quota.change(1)
             async with at_work(mirror):
                 for each in (feed, mirror.keyring.id):
                     await OfflineClient(third).call("social.follow", each)
@@ -88,7 +87,7 @@ def test_quotas_hold_until_they_are_raised(open_peer: Any, link_up: Any, until: 
             await call(mirror, "quota", perFeed=200_000)
             await until(lambda: shows(mirror, messages=22, blobs=2, state="kept"))
             await call(mirror, "remove", ids=[feed])
-            await set_quota(mirror, 1)
+            await mirror.blob_quota.change(1)
             assert (mirror.blobs.size(small), feed in mirror.shell.core.wanted()) == (None, False)
 
     asyncio.run(scene())
@@ -106,12 +105,12 @@ def test_sync_mirrors_without_background_work(
             await link_up(mirror, author)
             for quota, size in ((1, None), (10_000, 3)):
                 await call(mirror, "quota", perFeed=quota)
-                reports = [each async for each in once.Once(mirror, once.Goal(replicas=0)).run()]
+                reports = [each async for each in sync.Once(mirror, sync.Goal(replicas=0)).run()]
                 assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
     monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)
     monkeypatch.setattr(keeper, "TURN_S", 1e12)
-    monkeypatch.setattr(once, "QUIET_S", 0.05)
+    monkeypatch.setattr(sync, "QUIET_S", 0.05)
     asyncio.run(scene())
 
 

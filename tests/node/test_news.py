@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from lichen.api import doctor as doctor_module
 from lichen.feed.identity import generate_identity
 from lichen.node import limits
-from lichen.node.api import doctor as doctor_module
 from lichen.node.hub import Hub
 from lichen.store.errors import StoreReadFailed
 

@@ -7,10 +7,11 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.gossip import events
-from lichen.node.carrying import copies, once
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
+from lichen.node.offline import copies
+from lichen.node.offline import sync as once
 from lichen.node.service import Service
 
 
@@ -30,7 +31,7 @@ async def follow(who: Service, whom: Service) -> None:
 
 async def sync(who: Service, friend: Any) -> tuple[Any, str]:
     """Return the report of an exchange with a friend, and the friend's state."""
-    address = events.Address(friend.doors.addresses()[0], friend.keyring.id, autoconnect=False)
+    address = events.Address(friend.listeners.addresses()[0], friend.keyring.id, autoconnect=False)
     who.shell.deliver(events.AddressAdded(address))
     report: Any = [each async for each in OfflineClient(who).source("lichen.sync", {})][-1]
     return report, next(each["state"] for each in report["peers"] if each["id"] == address.peer)

@@ -12,6 +12,8 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.envelope import box2
@@ -22,7 +24,6 @@ from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState, Message, RawMessage
 from lichen.node.app import App
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings, set_identity_aside, write_secret
 from lichen.node.service import Service
@@ -102,7 +103,9 @@ def open_letters(tmp_path: Path) -> OpenLetters:
     @asynccontextmanager
     async def open_it(name: str = "peer") -> AsyncIterator[Service]:
         apps = (*all_apps(), App("mail", "lichen.apps.social", private_views=(Letters(),)))
-        service = Service(Home(tmp_path / name), Settings(port=0, host="127.0.0.1"), apps)
+        service = Service(
+            Home(tmp_path / name), Settings(port=0, host="127.0.0.1"), apps, LOCAL_API
+        )
         await service.open()
         try:
             yield service

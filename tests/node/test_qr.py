@@ -3,7 +3,7 @@
 import re
 from xml.etree import ElementTree as ET
 
-from lichen.node.meeting.qr import qr_lines, qr_svg
+from lichen.node.invites.qr import qr_lines, qr_svg
 
 LINK = "https://room.example/join?invite=" + "a1" * 32
 

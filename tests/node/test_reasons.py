@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import lichen
-from lichen.node.api.people import FAILURES
+from lichen.node.net.failures import FAILURES
 
 SOURCE = Path(lichen.__file__).parent
 ENDS = {"RemoteProtocolError": 0, "doom": 1, "close": 1, "abort": 0, "_fail": 0}

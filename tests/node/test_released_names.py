@@ -12,8 +12,6 @@ from inspect import signature
 from lichen.apps.social.rules import Claim, believable_ms, choose_value, name_skeleton
 from lichen.apps.social.view import NamesView
 from lichen.node.home import sync_directory
-from lichen.node.net.doors import dial_reason
-from lichen.node.service import run_service
 from lichen.store.keeping.manifest import sync
 from lichen.store.log import Log
 from lichen.words.words import Words

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
+from lichen.api import readonly_client
+from lichen.api.client import open_client
 from lichen.apps import all_apps
-from lichen.node import sharing
-from lichen.node.client import open_client
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.store.lock import DirectoryLock
@@ -68,7 +68,7 @@ def test_who_writes_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) 
         async with open_calls() as calls:
             assert await read(calls, "createLogStream") == ["one"]
             writing = asyncio.create_task(calls.call("publish", post("two")))
-            await asyncio.sleep(3 * sharing.HOLDER_POLL_S)
+            await asyncio.sleep(3 * readonly_client.HOLDER_POLL_S)
             assert not writing.done()
             lock.release()
             assert (await writing)["value"]["sequence"] == 2
@@ -80,7 +80,7 @@ def test_who_writes_waits_for_the_holder(open_calls: OpenCalls, tmp_path: Path) 
 def test_a_search_of_private_messages_waits_for_the_holder(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sharing, "TOLD_AFTER_S", 0.0)
+    monkeypatch.setattr(readonly_client, "TOLD_AFTER_S", 0.0)
 
     async def run() -> None:
         async with open_calls() as calls:
@@ -88,7 +88,7 @@ def test_a_search_of_private_messages_waits_for_the_holder(
             await calls.call("private.publish", post("rye"), [own])
         lock = DirectoryLock(tmp_path / "peer")
         async with open_client(Home(tmp_path / "peer"), Settings(), all_apps()) as client:
-            assert isinstance(client, sharing.ClientBeside)
+            assert isinstance(client, readonly_client.ReadOnlyClient)
             client.tell = lambda _words: lock.release()
             answer: Any = await client.call("social.search", {"query": "is:private rye"})
             assert len(answer["found"]) == 1
@@ -99,8 +99,8 @@ def test_a_search_of_private_messages_waits_for_the_holder(
 def test_waiting_ends_and_says_for_whom(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sharing, "HOLDER_S_MAX", 0.3)
-    monkeypatch.setattr(sharing, "TOLD_AFTER_S", 0.0)
+    monkeypatch.setattr(readonly_client, "HOLDER_S_MAX", 0.3)
+    monkeypatch.setattr(readonly_client, "TOLD_AFTER_S", 0.0)
     said: list[str] = []
 
     async def run() -> None:
@@ -123,7 +123,7 @@ def test_who_waits_reaches_the_peer_that_comes_up(
     async def run() -> None:
         async with open_peer(listens=False) as peer, open_calls() as calls:
             writing = asyncio.create_task(calls.call("publish", post("one")))
-            await asyncio.sleep(2 * sharing.HOLDER_POLL_S)
+            await asyncio.sleep(2 * readonly_client.HOLDER_POLL_S)
             await peer.listen()
             assert (await writing)["value"]["author"] == peer.keyring.id
             assert calls.is_live
@@ -134,7 +134,7 @@ def test_who_waits_reaches_the_peer_that_comes_up(
 def test_folder_that_is_just_being_made_is_waited_for(
     open_calls: OpenCalls, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sharing, "HOLDER_S_MAX", 0.2)
+    monkeypatch.setattr(readonly_client, "HOLDER_S_MAX", 0.2)
     directory = tmp_path / "peer"
     directory.mkdir(mode=0o700)
 

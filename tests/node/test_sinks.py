@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.api.sessions import INBOUND_BYTES_HIGH
+from lichen.api.sessions import INBOUND_BYTES_HIGH
 from lichen.node.app import Binary, Call, Item, answer, duplex, sink
 from lichen.wire.connection import Connection
 from lichen.wire.events import BodyType, CallEnded, CallKind, EndCall, OpenCall, SendItems
@@ -69,7 +69,7 @@ def test_a_slow_method_gets_every_item_and_its_program_has_to_wait(
 
             sending = asyncio.create_task(send_all())
             await until(lambda: taken)
-            (link,) = peer.doors._programs
+            (link,) = peer.listeners._programs
             await until(lambda: link.owner._is_paused)
             (inbound,) = link.owner._inbound.values()
             assert inbound.waiting_bytes < 2 * INBOUND_BYTES_HIGH
@@ -150,7 +150,7 @@ def test_an_ended_sink_is_finished_before_anything_else(
         async with open_peer() as peer:
             peer.methods["store"], peer.methods["look"] = sink(store), answer(look)
             program = Program(str(peer.home.socket))
-            (link,) = await until(lambda: list(peer.doors._programs))
+            (link,) = await until(lambda: list(peer.listeners._programs))
             await program.send(OpenCall(1, ("store",), b"[]", CallKind.SINK), EndCall(1))
             if then == "calls":
                 await program.send(OpenCall(2, ("look",), b"[]", CallKind.ASYNC))

@@ -39,6 +39,7 @@ POST = {"type": "post", "text": "hello"}
 RACERS = """
 import asyncio, os, sys
 from pathlib import Path
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
@@ -48,7 +49,8 @@ def tell(*words: str) -> None:
     os.write(1, f"{os.getpid()} {' '.join(words)}\\n".encode())
 
 async def run() -> None:
-    service = Service(Home(Path(sys.argv[1])), Settings(port=0, host="127.0.0.1"), all_apps())
+    settings = Settings(port=0, host="127.0.0.1")
+    service = Service(Home(Path(sys.argv[1])), settings, all_apps(), LOCAL_API)
     try:
         await service.open(is_online=True)
     except ApiError as error:
@@ -194,7 +196,7 @@ def test_port_in_use(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
         with socket.create_server(("127.0.0.1", 0)) as taken:
             port = taken.getsockname()[1]
             async with open_peer(listens=False) as peer:
-                peer.settings = type(peer.settings)(port=port, host="127.0.0.1")
+                peer.context.settings = type(peer.settings)(port=port, host="127.0.0.1")
                 with pytest.raises(ApiError, match=f"Port {port} is in use") as refused:
                     await peer.listen()
         assert refused.value.slug == "failed"
@@ -209,7 +211,7 @@ def test_port_in_use(open_peer: OpenPeer, open_calls: OpenCalls) -> None:
 def test_host_that_is_not_here(open_peer: OpenPeer) -> None:
     async def run() -> None:
         async with open_peer(listens=False) as peer:
-            peer.settings = type(peer.settings)(port=0, host="192.0.2.1")
+            peer.context.settings = type(peer.settings)(port=0, host="192.0.2.1")
             with pytest.raises(ApiError, match=r"192\.0\.2\.1") as refused:
                 await peer.listen()
             assert "--host" in refused.value.hint

@@ -8,11 +8,11 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.message import BlobId
 from lichen.gossip.events import DisclosureChanged
-from lichen.node.attachments.attaching import attach, share_files
-from lichen.node.client import OfflineClient
-from lichen.node.net import blob_room
+from lichen.node.attachments.files import attach, share_files
+from lichen.node.net import blob_quota
 from lichen.node.net.blobs import ADDED, OPENED, SORTED
 from lichen.node.page import Upload
 from lichen.node.service import Service
@@ -106,7 +106,7 @@ def test_files_reach_an_absent_friend_through_a_pub(
 def test_unopened_private_files_of_people_one_does_not_follow_make_room(
     open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(blob_room, "OTHERS_SHARE", 0.0)
+    monkeypatch.setattr(blob_quota, "OTHERS_SHARE", 0.0)
 
     async def run() -> None:
         async with open_peer("anna") as anna, open_peer("bert") as bert, open_peer("far") as far:
@@ -122,7 +122,7 @@ def test_unopened_private_files_of_people_one_does_not_follow_make_room(
                 await anna.blobs.wait(blob)
             await anna.peer_for("").private.folded()
             assert await anna.blobs.read(opened)
-            await blob_room.set_quota(anna, 1)
+            await anna.blob_quota.change(1)
             assert set(anna.store.blobs.sizes()) == {own, friends, opened}
             await follow(anna, bert, following=False, blocking=True)
             await until(lambda: set(anna.store.blobs.sizes()) == {own, opened})
@@ -133,7 +133,7 @@ def test_unopened_private_files_of_people_one_does_not_follow_make_room(
 def test_private_files_of_an_earlier_release_are_kept_and_not_given_away(
     open_peer: OpenPeer, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(blob_room, "OTHERS_SHARE", 0.0)
+    monkeypatch.setattr(blob_quota, "OTHERS_SHARE", 0.0)
 
     async def run() -> None:
         async with open_peer("far") as far:
@@ -151,7 +151,7 @@ def test_private_files_of_an_earlier_release_are_kept_and_not_given_away(
                 await until(lambda: not anna.blobs.earlier)
                 await link_up(stranger, anna)
                 assert await given(stranger, anna, blobs) == {"added"}
-                await blob_room.set_quota(anna, 1)
+                await anna.blob_quota.change(1)
                 assert set(anna.store.blobs.sizes()) == {earlier, *blobs.values()}
                 await anna.blobs.remove(earlier)
                 assert anna.store.local.setting(OPENED + earlier) is None

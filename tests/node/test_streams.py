@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.sessions import OUTBOUND_BYTES
 from lichen.node import limits
-from lichen.node.api.sessions import OUTBOUND_BYTES
 from lichen.node.errors import ApiError
 from lichen.wire.connection import Connection
 from lichen.wire.events import CallKind, EndCall, ItemsReceived, OpenCall
@@ -203,7 +203,7 @@ def test_program_that_does_not_read_costs_a_bounded_queue(
             await peer.publish(posts(1, 600, 4000))
             program = Program(str(peer.home.socket))
             await program.send(OPEN)
-            (link,) = await until(lambda: list(peer.doors._programs))
+            (link,) = await until(lambda: list(peer.listeners._programs))
             await until(lambda: link.is_full)
             held = []
             for _ in range(20):
@@ -232,7 +232,7 @@ def test_program_that_loses_interest_in_mid_stream(
             program = Program(str(peer.home.socket))
             live = b'[{"live":true}]'
             await program.send(OPEN, OpenCall(2, ("createLogStream",), live, CallKind.SOURCE))
-            (link,) = await until(lambda: list(peer.doors._programs))
+            (link,) = await until(lambda: list(peer.listeners._programs))
             await until(lambda: link.is_full)
             session = link.owner
             assert len(session._tasks) == 2
@@ -258,7 +258,7 @@ def test_program_that_asks_without_end_and_never_reads_is_cut_off(
     async def run() -> None:
         async with open_peer() as peer:
             program = Program(str(peer.home.socket))
-            (link,) = await until(lambda: list(peer.doors._programs))
+            (link,) = await until(lambda: list(peer.listeners._programs))
             most = 0
             for number in range(1, 20_000):
                 try:

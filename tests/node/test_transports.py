@@ -4,7 +4,7 @@ import pytest
 
 from lichen.feed.addresses import encode_address
 from lichen.feed.identity import generate_identity
-from lichen.node.net.places import NEEDS_TOR, NOT_SUPPORTED, find_parts, transports_over
+from lichen.node.net.endpoints import NEEDS_TOR, NOT_SUPPORTED, find_parts, transports_over
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy
 

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from lichen.gossip import events
-from lichen.node.net import watch
-from lichen.node.net.lan import Network
-from lichen.node.net.watch import HERE, WORLD, Clocks, Watch, find_ways, has_network
+from lichen.node.net import monitor
+from lichen.node.net.interfaces import Network
+from lichen.node.net.monitor import HERE, WORLD, Clocks, NetworkMonitor, find_ways, has_network
 
 OpenPeer = Callable[..., Any]
 
@@ -32,14 +32,14 @@ class Machine:
 @pytest.fixture
 def machine(monkeypatch: pytest.MonkeyPatch) -> Machine:
     made = Machine()
-    monkeypatch.setattr(watch, "read_clocks", lambda: made.clocks)
-    monkeypatch.setattr(watch, "find_ways", lambda _hosts: dict(made.ways))
+    monkeypatch.setattr(monitor, "read_clocks", lambda: made.clocks)
+    monkeypatch.setattr(monitor, "find_ways", lambda _hosts: dict(made.ways))
     return made
 
 
-def watch_over(machine: Machine) -> Watch:
+def watch_over(machine: Machine) -> NetworkMonitor:
     """Return a watch that has looked once."""
-    seen = Watch(machine.told.append, list)
+    seen = NetworkMonitor(machine.told.append, list)
     seen.look()
     assert machine.told == []
     return seen
@@ -109,7 +109,7 @@ def test_another_network_is_told(machine: Machine) -> None:
 
 def test_a_start_without_network_is_told(machine: Machine) -> None:
     machine.ways = {WORLD[0]: "", WORLD[1]: "", HERE: ""}
-    Watch(machine.told.append, list).look()
+    NetworkMonitor(machine.told.append, list).look()
     assert machine.told == [events.NetworkChanged(is_online=False)]
 
 
@@ -131,7 +131,7 @@ def test_the_system_is_asked_for_ways(monkeypatch: pytest.MonkeyPatch) -> None:
     def unreachable(*_more: Any) -> None:
         raise OSError(101, "Network is unreachable")
 
-    monkeypatch.setattr(watch, "own_networks", lambda: [Network("10.1.1.1", "10.1.1.255")])
+    monkeypatch.setattr(monitor, "own_networks", lambda: [Network("10.1.1.1", "10.1.1.255")])
     monkeypatch.setattr(socket.socket, "connect", unreachable)
     assert find_ways([]) == {WORLD[0]: "", WORLD[1]: "", HERE: "10.1.1.1"}
 
@@ -142,7 +142,7 @@ def test_a_clock_that_is_set_changes_no_time_of_a_running_peer(
     async def run() -> None:
         async with open_peer() as peer:
             started_at, now = peer.started_at, time.time
-            monkeypatch.setattr(watch.time, "time", lambda: now() + 1e6)
+            monkeypatch.setattr(monitor.time, "time", lambda: now() + 1e6)
             peer._watch.look()
             assert peer.started_at == pytest.approx(started_at + 1e6, abs=1.0)
             clock_ms = peer.shell.core._parts.clock_ms

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
@@ -25,7 +26,9 @@ def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
     async def serve() -> None:
         told["stop"], told["loop"] = asyncio.Event(), asyncio.get_running_loop()
         told["loop"].set_exception_handler(lambda _loop, context: faults.append(context))
-        service = Service(Home(tmp_path / "live"), Settings(port=0, host="127.0.0.1"), all_apps())
+        service = Service(
+            Home(tmp_path / "live"), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API
+        )
         await service.open()
         try:
             service.home.socket.parent.mkdir(parents=True, exist_ok=True)

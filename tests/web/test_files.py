@@ -5,7 +5,7 @@ from collections.abc import Collection
 import pytest
 
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.attaching import Facts
+from lichen.node.attachments.files import Facts
 from lichen.node.paths import segment_of
 from lichen.web.application import find_part
 from lichen.web.rendering import render_post

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.api.doctor import Finding
+from lichen.api.doctor import Finding
 from lichen.web.keys import letters_of
 from lichen.web.rendering import offered_languages, render_post
 from lichen.web.text.length import folded_at
@@ -53,7 +53,7 @@ def test_status_has_boxes_for_faults_only(
 ) -> None:
     verdicts = {"clock": "ok", "disk": "ok", "apps": "warn", "lan": "warn"}
     found = [Finding(check, verdict, "words") for check, verdict in verdicts.items()]
-    monkeypatch.setattr("lichen.node.api.doctor.CHECKS", [lambda _service: found])
+    monkeypatch.setattr("lichen.api.doctor.CHECKS", [lambda _service: found])
 
     async def scene(house: Any) -> None:
         page = (await house.get("/status")).text

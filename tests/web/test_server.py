@@ -18,8 +18,9 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
@@ -34,7 +35,9 @@ def serve(tmp_path: Path) -> Iterator[Callable[..., Any]]:
 
     @asynccontextmanager
     async def run(port: int | None = 0) -> Any:
-        service = Service(Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1"), all_apps())
+        service = Service(
+            Home(tmp_path / "peer"), Settings(port=0, host="127.0.0.1"), all_apps(), LOCAL_API
+        )
         await service.open()
         try:
             service.home.socket.parent.mkdir(parents=True, exist_ok=True)

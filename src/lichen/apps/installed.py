@@ -60,7 +60,9 @@ def load(packages: Sequence[str]) -> "Apps":
             apps.append(app)
     # The check imports every page and method. A test checks Lichen's own apps among themselves.
     if not all(app.package.startswith("lichen.apps.") for app in apps):
-        check_names(apps)
+        from lichen.api.methods import methods_of  # noqa: PLC0415
+
+        check_names(apps, methods_of(()))
     return Apps(apps, left_out)
 
 

@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 async def with_files(
@@ -30,7 +30,7 @@ async def with_files(
     is_dry_run: bool,
 ) -> str:
     """Return a text that links files below it, each with its description. Raises ApiError."""
-    from lichen.node.attachments.attaching import with_links  # noqa: PLC0415 (slow, rarely needed)
+    from lichen.node.attachments.files import with_links  # noqa: PLC0415 (slow, rarely needed)
 
     attached = []
     for file, description in zip_longest(files, descriptions):

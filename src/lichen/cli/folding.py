@@ -8,7 +8,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 async def tell_missing(out: Output, client: "Client") -> None:

@@ -4,10 +4,10 @@ import sys
 
 import click
 
-from lichen import __version__
 from lichen.cli import settings
 from lichen.cli.tree import find_command, whole_tree
 from lichen.cli.words import _
+from lichen.version import __version__
 
 START = "start"
 EXAMPLES = (

@@ -18,7 +18,7 @@ from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 CANDIDATES_SHOWN_MAX = 10
 NAMES_AT_ONCE = 500
@@ -103,7 +103,7 @@ def _is_kind(ref: str, kind: str) -> bool:
 def _id_in(text: str) -> str | None:
     """Return the id of the peer whose address this is. Raises ApiError for codes and odd URIs."""
     if ":" in text:
-        from lichen.node.api.people import refuse_invite  # noqa: PLC0415 (slow, rarely needed)
+        from lichen.node.net.connect import refuse_invite  # noqa: PLC0415 (slow, rarely needed)
 
         refuse_invite(text)
     if text.startswith("ssb:"):

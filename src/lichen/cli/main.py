@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import Sequence
 
-from lichen import __version__
+from lichen.version import __version__
 
 OBJECTS_NEW_MAX = 20_000
 """So many new objects before Python looks for cycles among them, some 4 MB: of its usual 700 it

@@ -19,7 +19,7 @@ from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 _KNOWN = {
     "named": _("you gave them this name"),

@@ -19,8 +19,8 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 
 if TYPE_CHECKING:
-    from lichen.node.api.keeper import Keeper
-    from lichen.node.client import Client
+    from lichen.api.client import Client
+    from lichen.api.maintenance_client import Keeper
     from lichen.node.home import Home, Settings
 
 
@@ -108,10 +108,10 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Connect to the peer, or open its data directory."""
-        from lichen.node.sharing import ClientBeside  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.readonly_client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
 
         async with connect(self.home, self.settings) as client:
-            if isinstance(client, ClientBeside) and self.out.is_error_tty:
+            if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
                 client.tell = lambda phrase: self.out.words(WORDS.tell(phrase))
             yield client
 
@@ -122,7 +122,7 @@ class Session:
 
     def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
         """Connect to the peer, or keep its data directory without opening it as a peer does."""
-        from lichen.node.api.keeper import open_keeper  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.maintenance_client import open_keeper  # noqa: PLC0415 (slow, and not for --help)
 
         log_to_stderr("warning")
         return open_keeper(self.home, self.settings, heals=heals)
@@ -131,15 +131,15 @@ class Session:
 @asynccontextmanager
 async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]:
     """Yield a client of the peer that lives in ``home``. Raises ApiError."""
-    from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")
     async with running_peer(home) as running:
         if running is not None:
             yield running
             return
+    from lichen.api.client import open_client  # noqa: PLC0415
     from lichen.apps import all_apps  # noqa: PLC0415 (slower, and only if no peer runs)
-    from lichen.node.client import open_client  # noqa: PLC0415
 
     async with open_client(home, settings, all_apps()) as client:
         yield client

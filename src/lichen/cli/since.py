@@ -14,7 +14,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 Asked = dict[str, JsonValue]
 

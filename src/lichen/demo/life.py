@@ -6,12 +6,12 @@ from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
 
+from lichen.api.client import OfflineClient
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
 from lichen.demo.neighbourhood import Peers, connect
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.hub import content_of
 from lichen.store.log import Stored

@@ -6,9 +6,10 @@ from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from pathlib import Path
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.demo import script
-from lichen.node.client import OfflineClient
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.node.work import at_work
@@ -29,7 +30,7 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
     settings = Settings(port=0, host="127.0.0.1", network_key=os.urandom(32), lan="off")
     apps = all_apps()
     peers = {
-        name: Service(Home(folder / name.lower()), settings, apps)
+        name: Service(Home(folder / name.lower()), settings, apps, LOCAL_API)
         for name in (script.VISITOR, *script.NEIGHBOURS)
     }
     async with AsyncExitStack() as opened:
@@ -48,8 +49,8 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
 
 async def connect(one: Service, other: Service) -> None:
     """Let one peer dial another. Raises ApiError."""
-    assert other.doors is not None, "it listens"
-    await OfflineClient(one).call("conn.connect", other.doors.addresses()[0])
+    assert other.listeners is not None, "it listens"
+    await OfflineClient(one).call("conn.connect", other.listeners.addresses()[0])
 
 
 async def _introduce(peers: Peers, name: str) -> None:

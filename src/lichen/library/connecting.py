@@ -24,8 +24,8 @@ from lichen.library.errors import ConnectError
 from lichen.node.errors import ApiError
 from lichen.node.home import PORT_DEFAULT, find_home, network_key_default
 from lichen.node.keyring import Keyring
+from lichen.node.net.endpoints import dial_reason, find_parts, transports_over
 from lichen.node.net.links import Link
-from lichen.node.net.places import dial_reason, find_parts, transports_over
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import parse_proxy
 from lichen.wire.connection import Connection
@@ -111,8 +111,8 @@ async def _open_path(where: Location | None, key: bytes | None) -> Channel:
 
 async def _open_configured(folder: Path, key: bytes | None) -> Channel:
     """Connect as ssb-client does: with the folder's secret, to the port in its config."""
-    from lichen.node.moving.config import read_config  # noqa: PLC0415 (imports part of the store)
-    from lichen.node.moving.folder import is_ssb_folder  # noqa: PLC0415
+    from lichen.node.migration.config import read_config  # noqa: PLC0415 (imports part of the store)
+    from lichen.node.migration.folder import is_ssb_folder  # noqa: PLC0415
 
     if not is_ssb_folder(folder):
         raise ConnectError(f"No server is running on {folder}. Start one: lichen start")
@@ -178,6 +178,6 @@ def _read_secret(path: Path) -> Identity:
 
 
 def _failed(place: str, error: OSError | ValueError) -> ConnectError:
-    from lichen.node.api.people import explain_failure  # noqa: PLC0415 (imports the store)
+    from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (imports the store)
 
     return ConnectError(f"No connection to {place}: {explain_failure(dial_reason(error))}.")

@@ -39,7 +39,7 @@ class Peer(Client):
         blob_limit: int = BLOB_LIMIT_DEFAULT,
         timeout_s: float = TIMEOUT_S,
     ) -> None:
-        from lichen.node.api.people import HOPS_MAX  # noqa: PLC0415 (a client needs no store)
+        from lichen.node.home import HOPS_MAX  # noqa: PLC0415 (a client needs no store)
 
         if not os.fspath(folder):  # it would mean the user's own peer
             raise ValueError("folder must not be empty.")
@@ -71,9 +71,9 @@ class Peer(Client):
     @property
     def address(self) -> str:
         """Return the multiserver address at which this peer listens."""
-        doors = self._started().doors
-        assert doors is not None, "a started peer listens"
-        return doors.addresses()[0]
+        listeners = self._started().listeners
+        assert listeners is not None, "a started peer listens"
+        return listeners.addresses()[0]
 
     async def __aenter__(self) -> Self:
         from lichen.library.running import embedded_run  # noqa: PLC0415 (a client needs no store)

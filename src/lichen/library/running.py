@@ -3,11 +3,11 @@
 import os
 
 from lichen.apps import load_apps
+from lichen.daemon import Face, Run
 from lichen.library.errors import StartError
 from lichen.node.home import Home
 from lichen.node.logs import log
-from lichen.node.moving.folder import is_ssb_folder
-from lichen.node.running import Face, Run
+from lichen.node.migration.folder import is_ssb_folder
 from lichen.store.binding import LOG_FILE
 
 

@@ -7,12 +7,12 @@ from typing import Any, TypeVar
 
 import msgspec
 
+from lichen.api.socket_client import decode_item
 from lichen.feed.canonical import JsonError, JsonValue, encode_indented, encode_number
 from lichen.feed.formats.classic_rules import measure
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.library.errors import AnswerError
-from lichen.node.api.calling import decode_item
 from lichen.wire.events import BodyType
 from lichen.wire.limits import FRAME_BYTES_MAX
 

@@ -1,17 +1,15 @@
 """What an app brings to a peer: views folded from the log, methods for local programs, pages."""
 
-import asyncio
 from collections.abc import (
     AsyncGenerator,
     AsyncIterator,
     Awaitable,
     Callable,
-    Coroutine,
     Mapping,
     Sequence,
 )
 from contextlib import AbstractAsyncContextManager, nullcontext
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import Any, Literal, TypeVar
 
 import msgspec
 
@@ -20,7 +18,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_faults
 from lichen.node.page import Page, Shown, Watch
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 from lichen.node.ties import Tie
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
@@ -30,11 +28,6 @@ from lichen.store.views import View, base_views
 from lichen.store.views.private import private_base_views
 from lichen.store.views.private_files import PrivateFilesView
 from lichen.words import Phrase
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
-
-Got = TypeVar("Got")
 
 
 class Encoded(bytes):
@@ -53,38 +46,10 @@ Item = JsonValue | Encoded | Binary
 """What a method gives to its caller, or gets from it."""
 
 
-def to_json(value: object) -> JsonValue:
-    """Return a struct, or anything made of structs, as a plain JSON value."""
-    plain: JsonValue = msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
-    return plain
-
-
-def _plain_text(value: object) -> str:
-    assert isinstance(value, Phrase), "everything else is a struct or made of plain values"
-    return str(value)
-
-
-async def finish(work: Coroutine[None, None, Got]) -> Got:
-    """Return what comes of some work; it goes on to its end even if the caller is cancelled."""
-    task = asyncio.get_running_loop().create_task(work)
-    task.add_done_callback(_take_note)
-    return await asyncio.shield(task)
-
-
-def _take_note(task: asyncio.Task[Got]) -> None:
-    if not task.cancelled():
-        task.exception()  # told to whoever waits; if nobody does, it is not an oversight
-
-
 async def _nothing() -> AsyncIterator[Item]:
     nothing: tuple[Item, ...] = ()
     for item in nothing:
         yield item
-
-
-def phrase_json(text: str) -> JsonValue:
-    """Return how a text was made, for a program that speaks another language; None: as it is."""
-    return to_json(text.to_json()) if isinstance(text, Phrase) else None
 
 
 class Call:
@@ -112,26 +77,7 @@ class Call:
         return first if isinstance(first, dict) else {}
 
 
-class OwnCall(Call):
-    """A call as the peer's own methods get it."""
-
-    __slots__ = ("service",)
-
-    def __init__(
-        self,
-        service: "Service",
-        args: Sequence[JsonValue] = (),
-        items: AsyncIterator[Item] | None = None,
-    ) -> None:
-        super().__init__(service.peer_for(""), args, items)
-        self.service = service
-
-    def for_app(self, app: str) -> Call:
-        """Return the call as a method of an app gets it."""
-        return Call(self.service.peer_for(app), self.args, self.items)
-
-
-AnyCall = TypeVar("AnyCall", Call, OwnCall)
+AnyCall = TypeVar("AnyCall", bound=Call)
 Reads = Literal["never", "always", "without arguments"]
 
 

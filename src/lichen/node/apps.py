@@ -1,13 +1,13 @@
 """The apps of a peer together: no name stands for two things, and what was left out is known."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Self
 
 import msgspec
 
-from lichen.node.app import App, private_views_of, views_of
+from lichen.node.app import App, Method, private_views_of, views_of
 from lichen.node.errors import ApiError
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
@@ -76,18 +76,18 @@ def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
             yield words, remedy
 
 
-def check_names(apps: Iterable[App], taken: Iterable[Name] = ()) -> None:
+def check_names(
+    apps: Iterable[App], methods: Mapping[str, Method], taken: Iterable[Name] = ()
+) -> None:
     """See that no two apps use one name, nor one that the peer has. Raises ApiError.
 
-    ``taken``: further names that are Lichen's own.
+    ``methods`` and ``taken`` are Lichen's own methods and other names.
     """
-    from lichen.node.api.methods import methods_of  # noqa: PLC0415 (slow to import)
-
     peer = App(
         LICHEN,
         "lichen.node",
         views=tuple(views_of(())),
-        methods=methods_of(()),
+        methods=methods,
         private_views=tuple(private_views_of(())),
     )
     owners: dict[Name, str] = dict.fromkeys(taken, LICHEN)

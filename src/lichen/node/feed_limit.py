@@ -10,23 +10,20 @@ import time
 from collections.abc import Iterable
 from contextlib import suppress
 from math import inf
-from typing import TYPE_CHECKING
 
 import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.gossip.further.events import FeedsKept
-from lichen.node.app import to_json
+from lichen.node.context import Context
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.node.ties import ties_of
+from lichen.node.ties import TiesOf
+from lichen.node.values import to_json
 from lichen.store.errors import StoreError
 from lichen.store.saving import saving
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 SETTING = "feed_limit"
 STOPPED = "feeds_at_limit"
@@ -54,12 +51,13 @@ class _Size(msgspec.Struct, frozen=True, array_like=True):
 class FeedLimit:
     """Measures feeds, and tells the core which ones to stop."""
 
-    def __init__(self, service: "Service") -> None:
-        self._service = service
-        self._log = service.store.log
+    def __init__(self, context: Context, ties_of: TiesOf) -> None:
+        self.ties_of = ties_of
+        self._context = context
+        self._log = context.store.log
         self._stopped: dict[FeedId, _Size] = {}
         with suppress(msgspec.ValidationError):  # never set
-            saved = service.store.local.setting(STOPPED)
+            saved = context.store.local.setting(STOPPED)
             self._stopped = msgspec.convert(saved, dict[FeedId, _Size])
         self._seen, self._cuts = self._log.clock(), self._log.cuts
         self._sizes = {
@@ -76,7 +74,7 @@ class FeedLimit:
     @property
     def bytes_max(self) -> int:
         """Return the limit; 0 for none."""
-        chosen = self._service.store.local.setting(SETTING)
+        chosen = self._context.store.local.setting(SETTING)
         return chosen if isinstance(chosen, int) else BYTES_DEFAULT
 
     def feeds(self) -> list[FeedId]:
@@ -87,7 +85,7 @@ class FeedLimit:
         """Set the limit, or (0) none, and apply it to all feeds. Raises ApiError."""
         if type(bytes_max) is not int or (bytes_max and not BYTES_MIN <= bytes_max <= BYTES_MAX):
             raise ApiError("usage", N_("The limit is between 1 MB and 10 TB, or 0 for none."))
-        self._service.store.local.set_setting(SETTING, bytes_max)
+        self._context.store.local.set_setting(SETTING, bytes_max)
         await self.look(is_thorough=True)
 
     async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
@@ -136,7 +134,7 @@ class FeedLimit:
 
     async def _watch(self) -> None:
         while True:
-            grown = self._service.hub.growth()
+            grown = self._context.hub.growth()
             await self._look_safely()
             await asyncio.sleep(PAUSE_S)
             with suppress(TimeoutError):  # a tie can begin or end without a message
@@ -158,25 +156,25 @@ class FeedLimit:
 
     def _is_subject(self, feed: FeedId) -> bool:
         """Tell whether the limit concerns a feed, unless a tie exempts it."""
-        core, own = self._service.shell.core, self._service.keyring.id
+        core, own = self._context.shell.core, self._context.keyring.id
         is_chosen = feed == own or core.graph.value(own, feed) in (FOLLOW, BLOCK)
         return not (is_chosen or core.is_member(feed))
 
     async def _is_tied(self, feed: FeedId) -> bool:
         is_tied, until = self._tied.get(feed, (False, -inf))
         if (began := time.monotonic()) >= until:
-            ties = await ties_of(self._service, feed)
+            ties = await self.ties_of(feed)
             is_tied, now = any(tie.is_exempt for tie in ties), time.monotonic()
             self._tied[feed] = is_tied, now + max(TIES_S, REST_FACTOR * (now - began))
         return is_tied
 
     def _stop(self, feeds: dict[FeedId, _Size]) -> None:
-        service, before = self._service, self._stopped
+        context, before = self._context, self._stopped
         self._stopped = feeds
         if feeds or before:  # also if it is the same: a failed audit ends a pause
-            service.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
+            context.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
             with saving():  # on a full disk, listing and removing feeds must not fail for this
-                service.store.local.set_setting(STOPPED, to_json(feeds) or None)
+                context.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
-            service.hub.tell("limited", feed=feed)
+            context.hub.tell("limited", feed=feed)

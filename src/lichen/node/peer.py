@@ -16,13 +16,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node import limits
-from lichen.node.errors import store_faults
-from lichen.node.facts import Facts
-from lichen.node.groups import Groups
 from lichen.node.key_guard import KeyGuard
-from lichen.node.net.further import Further
-from lichen.node.private import PrivateMessages
+from lichen.node.private.facts import Facts
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import PrivateMessages
+from lichen.node.replication import Further
 from lichen.node.storage import Storage
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
@@ -86,7 +84,7 @@ class Peer:
         self._shared: dict[object, object] = {}
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
-        self._private = PrivateMessages(service, private_views)
+        self._private = PrivateMessages(service.context, private_views, service.private_path)
 
     @property
     def id(self) -> FeedId:
@@ -131,11 +129,7 @@ class Peer:
 
         ``views.behind`` tells what is not in yet.
         """
-        views = (*views, RevisionsView.name) if views else ()
-        newest = asyncio.wrap_future(self._service.store.wait_newest(*views))
-        with suppress(TimeoutError):
-            async with asyncio.timeout(limits.FOLD_S_MAX):
-                await newest
+        await self._service.context.folded(*views)
 
     async def folded_all(self, patience_s: float) -> None:
         """Wait until all public views hold the whole log, at most so long."""
@@ -152,10 +146,7 @@ class Peer:
         All of them are published, or none. A public content that needs the id of an earlier one is
         given as a function of the messages before it. Raises ApiError.
         """
-        with store_faults():
-            messages = await self._service.publish(contents)
-        log = self._service.store.log  # needs no view, whose damage would look like a failure
-        return [stored for message in messages if (stored := log.get(message.key)) is not None]
+        return await self._service.context.publish(contents)
 
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
@@ -163,7 +154,7 @@ class Peer:
 
     async def has_copy(self, feed: FeedId, blobs: Sequence[str], sequence: int) -> bool:
         """Ask a connected peer whether it has these blobs, and the own feed up to a message."""
-        from lichen.node.holding import has_copy  # noqa: PLC0415 (rarely needed)
+        from lichen.node.receipts import has_copy  # noqa: PLC0415 (rarely needed)
 
         return await has_copy(self._service.shell, feed, blobs, sequence)
 
@@ -188,8 +179,7 @@ class Peer:
 
         1: follows, -1: blocks, -2: neither any more, None: nothing was ever said.
         """
-        relation: int | None = self._service.shell.core.graph.edges(self.id).get(feed)
-        return relation
+        return self._service.context.relation(feed)
 
     def real_relation(self, feed: FeedId) -> int | None:
         """Return the same with private blocks, also for a public token: to obey, not to show."""
@@ -248,7 +238,7 @@ class Peer:
     @property
     def further(self) -> Further:
         """Return the app's way to keep feeds and blobs beyond the follow graph."""
-        return Further(self._service, self._app)
+        return Further(self._service.context, self._app)
 
     @property
     def key_guard(self) -> KeyGuard:
@@ -258,7 +248,7 @@ class Peer:
     @property
     def storage(self) -> Storage:
         """Return what feeds take on disk, their limit, and the way to remove one."""
-        return Storage(self._service)
+        return Storage(self._service.context, self._service.feed_limit)
 
     def shared(self, make: "Callable[[Peer], Made]") -> Made:
         """Return an object that the app's work, methods and pages share; made once in a run.
@@ -303,7 +293,7 @@ class Peer:
         return Standing(
             is_guarded=service.shell.is_guarded or is_paused,
             is_paused=is_paused,
-            addresses=tuple(service.doors.addresses()) if service.doors else (),
+            addresses=tuple(service.listeners.addresses()) if service.listeners else (),
             lan_mode=service.lan.mode,
             nearby=tuple((each.peer, each.address) for each in core.staged),
             has_proxy=service.route.proxy is not None,

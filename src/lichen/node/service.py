@@ -8,22 +8,23 @@ import asyncio
 import os
 import random
 import time
-from collections.abc import MutableMapping, Sequence
+from collections.abc import Callable, MutableMapping, Sequence
 from contextlib import ExitStack
 from functools import cached_property, partial
-from typing import TYPE_CHECKING
+
+import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
-from lichen.feed.message import Message
+from lichen.feed.message import FeedId, Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
-from lichen.node.app import App, Method, finish, private_views_of, views_of
+from lichen.node.app import App, Method, private_views_of, views_of
+from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_fault, store_faults
 from lichen.node.feed_limit import FeedLimit
-from lichen.node.groups import Groups
 from lichen.node.home import (
     HOPS_DEFAULT,
     Home,
@@ -32,29 +33,34 @@ from lichen.node.home import (
     network_key_default,
     open_identity,
 )
-from lichen.node.hub import Hub
+from lichen.node.invites.friend_links import FriendLinks
+from lichen.node.invites.guests import Guests
+from lichen.node.invites.rooms import Rooms
 from lichen.node.key_guard import KeyGuard
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
-from lichen.node.meeting.friend_links import FriendLinks
-from lichen.node.meeting.guests import Guests
-from lichen.node.meeting.outward import Outward
-from lichen.node.meeting.rooms import Rooms
-from lichen.node.moving import predecessor
+from lichen.node.migration.predecessor import WAITING, Predecessors
 from lichen.node.neighbours.candidates import Candidates
+from lichen.node.net.blob_quota import BlobQuota
+from lichen.node.net.blob_sharing import BlobSharing
 from lichen.node.net.blobs import PeerBlobs
-from lichen.node.net.doors import Doors
+from lichen.node.net.endpoints import TRANSPORTS, transports_over
+from lichen.node.net.http import HttpClient
 from lichen.node.net.lan import SETTING, Lan, LanStatus, chosen_mode, status_of
-from lichen.node.net.places import TRANSPORTS, transports_over
-from lichen.node.net.transports.proxying import load_proxy
-from lichen.node.net.transports.route import Route
-from lichen.node.net.watch import Watch, read_clocks
+from lichen.node.net.links import LinkOwner
+from lichen.node.net.listeners import Listeners
+from lichen.node.net.monitor import NetworkMonitor, read_clocks
+from lichen.node.net.transports.proxy import load_proxy
 from lichen.node.peer import Peer
-from lichen.node.private import unseal
+from lichen.node.private.boxes import unseal
+from lichen.node.private.contacts import all_contacts
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import Opened
 from lichen.node.progress import CatchingUp, Pace
-from lichen.node.secret_contacts import all_contacts
 from lichen.node.shell import Shell
-from lichen.node.store_news import StoreNews
+from lichen.node.store_events import StoreEvents
+from lichen.node.ties import Tie
+from lichen.node.values import finish
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
@@ -63,53 +69,67 @@ from lichen.store.saving import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.sources import ViewsFile
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 WRITE_RETRY_S = 5.0
 """How often is tried whether a disk that refused to write has room again."""
 
 
-class Service:
-    """One peer on one data directory."""
+class LocalApi(msgspec.Struct, frozen=True):
+    """The local API, which is built on this package and therefore passed in."""
 
-    def __init__(self, home: Home, settings: Settings, apps: Sequence[App]) -> None:
-        self.home = home
-        self.settings = settings
-        self.apps = apps
-        self.hub = Hub()
-        self.route = Route()
-        self.outward = Outward(self.route, allows_loopback=settings.allows_loopback)
+    methods: Callable[[Sequence[App]], MutableMapping[str, Method]]
+    """Returns the methods of a peer with these apps."""
+    session: Callable[["Service"], LinkOwner]
+    """Returns the handler for the connection of one local program."""
+
+
+class Service:
+    """One peer on one data directory. The annotated members exist once it is open."""
+
+    store: Store
+    keyring: Keyring
+    format: FeedFormat
+    shell: Shell
+    candidates: Candidates
+    feed_limit: FeedLimit
+    predecessors: Predecessors
+    rooms: Rooms
+    friend_links: FriendLinks
+
+    def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
+        context = self.context = Context(home, settings, self)
+        self.home, self.settings, self.apps = home, settings, apps
+        self.hub, self.route, self.lock = context.hub, context.route, context.lock
+        self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
+        self.groups = Groups(context, self._unsettled)
+        self.blob_quota = BlobQuota(context, self.groups.memberships)
+        self.listeners: Listeners | None = None
         self.started_at = time.time()
-        self._clocks = read_clocks()
         self.is_clean_start = True
         self.is_new_identity = False
         self.is_stepping_aside = False
-        self.doors: Doors | None = None
-        self.predecessors: dict[str, predecessor.Predecessor] = {}
-        self.store: Store
-        self.keyring: Keyring
-        self.shell: Shell
-        self.candidates: Candidates
-        self.feed_limit: FeedLimit
-        self.hops_max = HOPS_DEFAULT
-        self.format: FeedFormat
+        self._api = api
+        self._clocks = read_clocks()
         self._lan: Lan | None = None
-        self._watch: Watch | None = None
+        self._watch: NetworkMonitor | None = None
+        self._blob_sharing: BlobSharing | None = None
         self._pace = Pace()
         self._audit_pace = Pace()
         self._stopped = asyncio.Event()
-        self._locks: dict[str, asyncio.Lock] = {}
         self._peers: dict[str, Peer] = {}
         self._private_rows = PrivateRows()
-        self.groups = Groups(self)
-        self._news = StoreNews(self, WRITE_RETRY_S)
+        self._news = StoreEvents(context, self.groups.memberships, WRITE_RETRY_S)
 
     @cached_property
     def methods(self) -> MutableMapping[str, Method]:
-        """Return what local programs may call."""
-        from lichen.node.api.methods import methods_of  # noqa: PLC0415 (not before the first call)
+        """Return the methods of the local API, imported on first use."""
+        return self._api.methods(self.apps)
 
-        return methods_of(self.apps)
+    @property
+    def hops_max(self) -> int:
+        """Return how far feeds are replicated."""
+        return self.context.hops_max
 
     @cached_property
     def key_guard(self) -> KeyGuard:
@@ -138,9 +158,9 @@ class Service:
         """
         make_private_directory(self.home.directory)
         with store_faults(), ExitStack() as opened:
-            self.store = self._open_store()
+            self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
-            self.predecessors = predecessor.find_predecessors(self)
+            self.predecessors = Predecessors(self.context)
             self.groups.memberships.begin()
             self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
             await self._start_run(is_online)
@@ -149,14 +169,18 @@ class Service:
 
     async def listen(self) -> None:
         """Open the doors: the network's port and the local socket. Raises ApiError."""
-        self.doors = Doors(self)
-        await self.doors.open()
-        self._watch = Watch(self._hear_change, self.shell.remote_hosts)
+        self.listeners = Listeners(self.context, partial(self._api.session, self))
+        self.context.is_listening = True
+        self._blob_sharing = BlobSharing(self.context, self.blob_quota)
+        await self._blob_sharing.start()
+        await self.listeners.open()
+        self.blob_quota.watch()
+        self._watch = NetworkMonitor(self._hear_change, self.shell.remote_hosts)
         self._watch.start()
         self.candidates.start()
         if self.settings.has_lan:
-            self._lan = Lan(self)
-            await self._lan.set_mode(chosen_mode(self))
+            self._lan = Lan(self.context, self.listeners)
+            await self._lan.set_mode(chosen_mode(self.context))
 
     async def close(self) -> None:
         """Close doors and connections, finish what is being written, leave a clean mark."""
@@ -166,8 +190,11 @@ class Service:
             self._watch.stop()
         if self._lan is not None:
             await self._lan.close()
-        if self.doors is not None:
-            await self.doors.close()
+        if self.listeners is not None:
+            await self.listeners.close()
+        if self._blob_sharing is not None:
+            await self._blob_sharing.close()
+        await self.blob_quota.close()
         await self.feed_limit.close()
         await self.groups.memberships.close()
         await self.shell.stop()
@@ -192,10 +219,6 @@ class Service:
         """Wait for ``stop``."""
         await self._stopped.wait()
 
-    def lock(self, kind: str) -> asyncio.Lock:
-        """Return the lock of a kind of step: what looks first and then publishes holds it."""
-        return self._locks.setdefault(kind, asyncio.Lock())
-
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
@@ -209,8 +232,8 @@ class Service:
         if pause := self.store.pause:
             raise store_fault(pause)
         if self.shell.is_guarded:
-            if self.settings.ssb_folder and predecessor.fork_warning(self):
-                raise ApiError("refused", predecessor.WAITING)
+            if self.settings.ssb_folder and self.predecessors.fork_warning():
+                raise ApiError("refused", WAITING)
             raise ApiError(
                 "refused",
                 PublishGuarded().message,
@@ -220,7 +243,7 @@ class Service:
                     "Publishing."
                 ),
             )
-        await predecessor.catch_up(self)
+        await self.predecessors.catch_up()
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
@@ -238,7 +261,7 @@ class Service:
             note_published()
             is_public = all(message.content.startswith(b"{") for message in messages)
             self.shell.ingested(self._own_progress(messages), None, is_public=is_public)
-            await predecessor.note_published(self)
+            await self.predecessors.note_published()
         return messages
 
     def _own_progress(self, messages: list[Message]) -> IngestResult:
@@ -250,7 +273,7 @@ class Service:
 
     def set_hops(self, hops_max: int) -> None:
         """Change how far to replicate, now and in later runs."""
-        self.hops_max = hops_max
+        self.context.hops_max = hops_max
         self.store.local.set_setting("hops", hops_max)
         if hasattr(self, "shell"):
             self.shell.deliver(events.HopsChanged(hops_max))
@@ -258,7 +281,7 @@ class Service:
     @property
     def lan(self) -> LanStatus:
         """Return what is done on the local network, now and in later runs."""
-        return status_of(self, self._lan)
+        return status_of(self.context, self._lan)
 
     def catching_up(self) -> CatchingUp | None:
         """Return how far behind the connected peers this one is; None when it is not."""
@@ -276,20 +299,51 @@ class Service:
         if self._lan is not None:
             await self._lan.set_mode(mode)
 
+    def private_path(self, opened: Opened) -> str | None:
+        """Return the path of the first app's page that shows a private message. For a thread."""
+        paths = (
+            app.private_path(self.peer_for(app.name), opened)
+            for app in self.apps
+            if app.private_path
+        )
+        return next(filter(None, paths), None)
+
+    async def _ties_of(self, feed: FeedId) -> list[Tie]:
+        """Ask all apps, as far as their views are folded. An app that fails is left out."""
+        found: list[Tie] = []
+        for app in self.apps:
+            if app.ties is None:
+                continue
+            try:
+                found += await asyncio.to_thread(app.ties, self.peer_for(app.name), feed)
+            except StoreError:
+                raise
+            except Exception:  # an installed app must not disable the limit per feed
+                log.exception("app-ties-failed", app=app.name)
+        return found
+
+    async def _unsettled(self, group: str) -> list[Phrase]:
+        return [
+            sentence
+            for app in self.apps
+            if app.open_in_group is not None
+            for sentence in await app.open_in_group(self.peer_for(app.name), group)
+        ]
+
     def _open_store(self) -> Store:
         try:
             bound = read_binding(self.home.directory)
         except Unreadable:
             bound = None  # opening the store says why, or that another process is just making it
         if bound is None and has_javascript_log(self.home.directory):
-            from lichen.node.moving.config import read_config  # noqa: PLC0415 (rarely needed)
+            from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
 
             bound = read_config(self.home.directory).binding
         network_key = self.settings.network_key or (
             bound.network_key if bound is not None else network_key_default()
         )
         hmac_key = self.settings.hmac_key or (bound.hmac_key if bound is not None else None)
-        self.format = ClassicFormat(hmac_key)
+        self.format = self.context.format = ClassicFormat(hmac_key)
         rows = self._private_rows = PrivateRows()
         with ExitStack() as opened:
             opened.callback(rows.close)
@@ -315,7 +369,7 @@ class Service:
             store.faults.on_damage = self._news.hear_damage
             identity, self.is_new_identity = open_identity(self.home, store)
             opened.pop_all()
-        self.keyring = Keyring(identity, network_key)
+        self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store
 
     def _hear_change(self, event: events.Event) -> None:
@@ -329,15 +383,18 @@ class Service:
     async def _start_run(self, is_online: bool) -> None:
         self.is_clean_start = self.store.local.begin_run()
         hops = self.store.local.setting("hops")
-        self.hops_max = hops if isinstance(hops, int) else HOPS_DEFAULT
+        self.context.hops_max = hops if isinstance(hops, int) else HOPS_DEFAULT
         if self.settings.hops is not None:
             self.set_hops(self.settings.hops)
         if self.settings.lan is not None:
             await self.set_lan(self.settings.lan)
-        await load_proxy(self)
+        await load_proxy(self.context)
         await self._start_core(is_online)
-        self.feed_limit = FeedLimit(self)
-        self.rooms, self.friend_links = Rooms(self), FriendLinks(self)
+        self.feed_limit = FeedLimit(self.context, self._ties_of)
+        self.rooms, self.friend_links = (
+            Rooms(self.context, self.http_client),
+            FriendLinks(self.context),
+        )
         self.shell.guests = Guests(self.friend_links)
         if is_online:
             await self.feed_limit.start()
@@ -349,11 +406,11 @@ class Service:
         guard = self.store.local.guard()
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
-        self.shell = Shell(self.store, self.keyring, core, self.hub)
+        self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
         self.shell.blobs.bytes_max = blob_limit - 1
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
-        self.candidates = Candidates(self)
+        self.candidates = Candidates(self.context)
         self.shell.restricted = self.candidates.restricted
         self.candidates.prepare(is_online)
         self.shell.deliver(
@@ -379,14 +436,3 @@ class Service:
             )
             for entry in self.store.local.addresses()
         )
-
-
-if not TYPE_CHECKING:  # a type checker would accept every name
-
-    def __getattr__(name: str) -> object:
-        """Give the released names that are now in ``running``, which imports this module."""
-        if name not in {"run_service", "LOCK_POLL_S"}:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from lichen.node import running  # noqa: PLC0415
-
-        return getattr(running, name)

@@ -21,21 +21,21 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node import limits
-from lichen.node.carrying.copies import Copies
 from lichen.node.hub import Hub, tell_ingested
+from lichen.node.invites.guests import Guests
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
-from lichen.node.meeting.guests import Guests
 from lichen.node.net.blobs import PeerBlobs
-from lichen.node.net.dialling import Dialling
+from lichen.node.net.dialer import Dialling
+from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
-from lichen.node.net.places import TRANSPORTS
 from lichen.node.net.relays import Relays
 from lichen.node.net.runs import Run, read_run
-from lichen.node.net.sending import Outgoing, Remote, Sending
+from lichen.node.net.sender import Outgoing, Remote, Sending
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
-from lichen.node.secret_contacts import secret_contacts
+from lichen.node.offline.copies import Copies
+from lichen.node.private.contacts import secret_contacts
 from lichen.store.audit.auditor import Audited, AuditNews
 from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult

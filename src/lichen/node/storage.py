@@ -4,24 +4,23 @@ import asyncio
 from collections.abc import Iterator
 from contextlib import suppress
 from heapq import nlargest
-from typing import TYPE_CHECKING
 
 import msgspec
 import orjson
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
+from lichen.node.context import Context
 from lichen.node.errors import ApiError, store_fault, store_faults
-from lichen.node.net.further import held_blobs
-from lichen.node.ties import Tie, ties_of
+from lichen.node.feed_limit import FeedLimit
+from lichen.node.replication import held_blobs
+from lichen.node.ties import Tie
+from lichen.people.circle import BLOCKS
 from lichen.store.compaction import disk_bytes
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 FOLD_S_MAX = 10.0
 """How long a preview waits for the views; then it says that it may lack something."""
@@ -65,23 +64,23 @@ class Space(msgspec.Struct, frozen=True, rename="camel"):
 class Storage:
     """The space that feeds take; ``peer.storage`` gives it."""
 
-    __slots__ = ("_service", "limit")
+    __slots__ = ("_context", "limit")
 
-    def __init__(self, service: "Service") -> None:
-        self._service = service
-        self.limit = service.feed_limit
+    def __init__(self, context: Context, limit: FeedLimit) -> None:
+        self._context = context
+        self.limit = limit
 
     def disk_bytes(self) -> int:
         """Return what log and views take."""
-        return disk_bytes(self._service.home.directory)
+        return disk_bytes(self._context.home.directory)
 
     def unused_bytes(self) -> int:
         """Return the size of the free pages of the log."""
-        return self._service.store.log.file_bytes()[1]
+        return self._context.store.log.file_bytes()[1]
 
     async def largest(self, count: int) -> list[FeedSize]:
         """Return the largest feeds. The first call of a run reads the whole log."""
-        sizes = await self.limit.sizes(self._service.store.log.clock())
+        sizes = await self.limit.sizes(self._context.store.log.clock())
         await self.limit.look(is_thorough=True)
         return self._described(dict(nlargest(count, sizes.items(), key=lambda each: each[::-1])))
 
@@ -90,7 +89,7 @@ class Storage:
         is_complete = await self._is_folded()
         (size,) = self._described(await self.limit.sizes([feed]))
         files = await self._files_of(feed) if is_complete else {}
-        ties = await ties_of(self._service, feed)
+        ties = await self.limit.ties_of(feed)
         return Removal(size, len(files), sum(files.values()), ties, is_complete)
 
     async def remove(self, feed: FeedId) -> Space:
@@ -99,19 +98,19 @@ class Storage:
         # Without all links, a file that others need could go. The quota for files sees to it then.
         files = await self._files_of(feed) if await self._is_folded() else {}
         for blob in files:
-            await self._service.blobs.remove(blob)
+            await self._context.shell.blobs.remove(blob)
         return await self.cut(feed, 1)
 
     def refuse_wanted(self, feed: FeedId) -> None:
         """Raise ApiError if a feed is replicated."""
-        service = self._service
-        service.shell.deliver(events.HopsChanged(service.hops_max))  # a block of just now counts
-        if feed in service.shell.core.wanted():
+        context = self._context
+        context.shell.deliver(events.HopsChanged(context.hops_max))  # a block of just now counts
+        if feed in context.shell.core.wanted():
             raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
 
     async def cut(self, feed: FeedId, sequence: int) -> Space:
         """Delete a feed's messages from one on, and compact if that is worth it and possible."""
-        store, before = self._service.store, self.disk_bytes()
+        store, before = self._context.store, self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
         try:
             await asyncio.wrap_future(store.register.delete(feed, sequence))
@@ -119,7 +118,7 @@ class Storage:
             fault = store_fault(error.given_up())
             words = N_("The messages could not be removed: {reason}.", reason=error.reason)
             raise ApiError(fault.slug, words, fault.hint) from error
-        self._service.hub.log_grew()  # open pages look again
+        self._context.hub.log_grew()  # open pages look again
         await self.limit.look()
         total, unused = store.log.file_bytes()
         if max(size, unused) >= COMPACT_SHARE * total:
@@ -131,11 +130,11 @@ class Storage:
         """Give unused space back to the disk. Raises ApiError."""
         before = self.disk_bytes()
         with store_faults():
-            await asyncio.wrap_future(self._service.store.compact())
+            await asyncio.wrap_future(self._context.store.compact())
         return Space(before, self.disk_bytes(), self.unused_bytes())
 
     async def _is_folded(self) -> bool:
-        store = self._service.store
+        store = self._context.store
         names = [each.name for each in store.views.progress()]
         with suppress(TimeoutError):
             await asyncio.wait_for(asyncio.wrap_future(store.wait_folded(*names)), FOLD_S_MAX)
@@ -143,30 +142,33 @@ class Storage:
         return False
 
     def _described(self, sizes: dict[FeedId, int]) -> list[FeedSize]:
-        peer, limited = self._service.peer_for(""), set(self.limit.feeds())
-        relations = peer.relations()
+        context, limited = self._context, set(self.limit.feeds())
         return [
             FeedSize(
-                feed, peer.log.received(feed), size, feed in limited, relations.get(feed) == -1
+                feed,
+                context.store.log.received(feed),
+                size,
+                feed in limited,
+                context.relation(feed) == BLOCKS,
             )
             for feed, size in sizes.items()
         ]
 
     async def _files_of(self, feed: FeedId) -> dict[BlobId, int]:
         """Return the sizes of the files that only one feed links, and that nobody has kept."""
-        service, store = self._service, self._service.store
-        held = held_blobs(service)
+        context, store = self._context, self._context.store
+        held = held_blobs(context)
         sizes = {
             blob: size
             for blob, (size, _) in (await asyncio.to_thread(store.blobs.arrivals)).items()
-            if blob not in held and service.blobs.mark(blob) is None
+            if blob not in held and context.shell.blobs.mark(blob) is None
         }
         return {
             blob: sizes[blob] for blob in await asyncio.to_thread(self._only_in, feed, [*sizes])
         }
 
     def _only_in(self, feed: FeedId, blobs: list[BlobId]) -> list[BlobId]:
-        log = self._service.store.log
+        log = self._context.store.log
         last = log.last_no + 1
         its = set(log.numbers_of(feed, after=0, before=last, limit=last, newest_first=False))
         marks = {link_mark(blob): blob for blob in blobs}
@@ -176,6 +178,6 @@ class Storage:
         return [blob for mark, blob in marks.items() if mark in by_it and mark not in by_others]
 
     def _links(self, marks: list[int]) -> Iterator[tuple[object, ...]]:
-        store, asked = self._service.store, (orjson.dumps(marks).decode(),)
+        store, asked = self._context.store, (orjson.dumps(marks).decode(),)
         yield from store.views.read(_LINKS, asked)
         yield from store.further[PRIVATE_FILE].read(_PRIVATE_LINKS, asked)

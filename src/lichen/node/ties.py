@@ -1,17 +1,11 @@
 """What the owner shares with the author of a feed, as the apps know it."""
 
-import asyncio
-from typing import TYPE_CHECKING
+from collections.abc import Awaitable, Callable
 
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.node.logs import log
-from lichen.store.errors import StoreError
 from lichen.words import Phrase
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 
 class Tie(msgspec.Struct, frozen=True, rename="camel"):
@@ -31,16 +25,5 @@ class Tie(msgspec.Struct, frozen=True, rename="camel"):
     a message or propose a deal."""
 
 
-async def ties_of(service: "Service", feed: FeedId) -> list[Tie]:
-    """Ask all apps, as far as their views are folded. One that fails is left out."""
-    found: list[Tie] = []
-    for app in service.apps:
-        if app.ties is None:
-            continue
-        try:
-            found += await asyncio.to_thread(app.ties, service.peer_for(app.name), feed)
-        except StoreError:
-            raise
-        except Exception:  # an installed app must not end the limit
-            log.exception("app-ties-failed", app=app.name)
-    return found
+TiesOf = Callable[[FeedId], Awaitable[list[Tie]]]
+"""Asks all apps for their ties with a feed."""

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, Message
 from lichen.gossip.events import DisclosureChanged, PeerDismissed
-from lichen.node.meeting.guests import Guests
+from lichen.node.invites.guests import Guests
 from lichen.node.net.links import Link
 from lichen.node.service import Service
 from lichen.rooms import limits

@@ -154,14 +154,14 @@ def _open_keyring(book: Book, home: Home, settings: Settings) -> Keyring:
 
 
 def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
-    from lichen.node.running import run_service  # noqa: PLC0415 (a room needs no store)
+    from lichen.daemon import run_service  # noqa: PLC0415 (a room needs no store)
     from lichen.node.service import Service  # noqa: PLC0415
     from lichen.rooms.pub import Pub  # noqa: PLC0415
 
     @asynccontextmanager
     async def face(service: Service) -> AsyncIterator[None]:
-        assert service.doors is not None, "it is listening"
-        run.settle(service.keyring.id, service.doors.port)
+        assert service.listeners is not None, "it is listening"
+        run.settle(service.keyring.id, service.listeners.port)
         async with aclosing(Pub(run.book, service)) as pub, run.website(pub):
             yield
 

@@ -7,8 +7,9 @@ from typing import Any, get_args, get_type_hints
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Method, answer, source, to_json
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.sdk.requests import BaseRequest, StreamRequest, result_type
 
 Handler = Callable[[Peer, Any], Awaitable[object] | AsyncIterator[object]]

@@ -18,9 +18,9 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response, S
 from starlette.routing import Route
 from starlette.types import ASGIApp
 
+from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.app import App
 from lichen.node.errors import ApiError, store_fault
-from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
 from lichen.store.saving import saving

@@ -10,7 +10,7 @@ from collections.abc import Collection
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.attaching import Facts, facts_of
+from lichen.node.attachments.files import Facts, facts_of
 from lichen.node.page import OwnVisit
 from lichen.node.service import Service
 from lichen.web import limits

@@ -11,7 +11,6 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.moving.predecessor import fork_warning
 from lichen.node.page import OwnVisit, Shown, Upload, Watch
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces
@@ -80,7 +79,7 @@ class Framing:
         ``known``: the faces that the page has read.
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
-        warning = fork_warning(self._service) if path else None
+        warning = self._service.predecessors.fork_warning() if path else None
         pause = self._service.store.pause if path else None
         notices = {
             "is_demo": is_demo,

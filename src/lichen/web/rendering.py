@@ -21,11 +21,11 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import original_of
 from lichen.node.app import App
-from lichen.node.attachments.attaching import undescribed
+from lichen.node.attachments.files import undescribed
 from lichen.node.page import Shown
 from lichen.node.paths import segment_of
-from lichen.node.posts.entries import read_entry
 from lichen.people.faces import Face
+from lichen.sdk.posts.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets

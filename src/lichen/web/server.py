@@ -13,7 +13,9 @@ from contextlib import asynccontextmanager, contextmanager, suppress
 import uvicorn
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
-from lichen.node.app import Item, OwnCall, answer
+from lichen.api.call import OwnCall
+from lichen.api.methods import methods_of
+from lichen.node.app import Item, answer
 from lichen.node.apps import check_names
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -140,7 +142,7 @@ async def open_web(service: Service, port: int | None = None) -> AsyncIterator[W
 
     Raises ApiError when the port cannot be had, or an app has a name that this room has.
     """
-    check_names([WEB_APP, *service.apps], TAKEN)
+    check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
     server = WebServer(service, _listen(port))
     methods = {"web.open": answer(_opener(server))}
     service.methods.update(methods)

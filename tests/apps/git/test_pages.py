@@ -8,12 +8,12 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api.tokens import create_token
 from lichen.apps.git.browsing import diffs, formatting, readme
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.table import PAGES
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.node.operating.tokens import create_token
 from lichen.node.paths import segment_of
 from lichen.web.data.tokens import feed_url, revoke_feeds
 from lichen.web.data.twins import has_twin

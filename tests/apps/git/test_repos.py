@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.git import limits
 from lichen.apps.git.repos import checking, keeping, reading, writing
 from lichen.apps.git.repos.finding import open_repo
@@ -15,7 +16,6 @@ from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.telling import warnings_of
 from lichen.apps.git.running import read_git
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import SENT, PeerBlobs
 from lichen.node.peer import Peer

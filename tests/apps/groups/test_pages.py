@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 import msgspec
 import pytest
 
-from lichen.node.client import OfflineClient
+from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.words import N_

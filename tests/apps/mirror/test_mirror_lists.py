@@ -11,13 +11,13 @@ import apsw
 import pytest
 from commanding import run_command
 
+from lichen.api.client import OfflineClient
 from lichen.apps.mirror import lists, tallies
 from lichen.apps.mirror.app import APP, mirroring
 from lichen.apps.mirror.keeper import Keeper
 from lichen.apps.mirror.view import HELD_MAX, ListsView
 from lichen.feed.message import MsgId
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.store.log import Log

@@ -2,8 +2,8 @@
 
 from typing import Any
 
+from lichen.api.client import OfflineClient
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.client import OfflineClient
 from lichen.node.paths import segment_of
 
 

@@ -4,10 +4,11 @@ import re
 from typing import Any
 from urllib.parse import quote
 
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.beside import ServiceBeside
 from lichen.node.paths import segment_of
+from lichen.node.readonly import ReadOnlyService
 from lichen.people.view import private_name_in
 
 SECRET = "Land[l[a]]dy"
@@ -67,8 +68,8 @@ def test_a_private_name_is_shown_and_goes_nowhere(visit: Any, writer: Any) -> No
         assert said["mentions"] == [{"link": anna.id, "name": "Anna(x)"}]
         assert SECRET not in str(house.own_messages())
 
-        beside = ServiceBeside(
-            house.service.home, house.service.settings, all_apps(), is_writable=True
+        beside = ReadOnlyService(
+            house.service.home, house.service.settings, all_apps(), LOCAL_API, is_writable=True
         )
         await beside.open()
         try:

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
+from lichen.api.client import OfflineClient
 from lichen.apps.private.reading import MESSAGES_MAX
-from lichen.node.client import OfflineClient
 from lichen.node.paths import segment_of
 
 Visit = Callable[[Any], None]

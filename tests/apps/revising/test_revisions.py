@@ -11,9 +11,9 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.apps.social.search.view import SearchView
 from lichen.apps.social.view import ChannelsView
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.store.views.sources import log_rows

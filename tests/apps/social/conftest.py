@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import Client, open_client
 from lichen.apps import all_apps
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, Message, MsgId, RawMessage
 from lichen.lab.corpus.feed import SignedFeed
 from lichen.node.app import views_of
-from lichen.node.client import Client, open_client
 from lichen.node.home import Home, Settings
 from lichen.people import abouts
 from lichen.store.store import Binding, Store

@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from lichen.node.net.transports.proxying import set_proxy
+from lichen.node.net.transports.proxy import set_proxy
 
 Visit = Callable[[Any], None]
 

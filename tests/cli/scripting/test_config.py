@@ -65,7 +65,7 @@ def test_start_gets_what_the_file_sets(
     lichen: Lichen, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     runs: list[Any] = []
-    monkeypatch.setattr("lichen.node.running.run_service", lambda *args, **_: runs.append(args[1]))
+    monkeypatch.setattr("lichen.daemon.run_service", lambda *args, **_: runs.append(args[1]))
     write(home, b"port = 8010\nlan = false\nmetered = true\npubs = true")
     lichen("start", "--no-pubs")
     (run,) = runs

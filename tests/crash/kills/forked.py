@@ -26,9 +26,9 @@ WAIT_S_MAX = 60.0
 _PREPARED = (
     "lichen.cli.commands.peer.serving",
     "lichen.node.service",
-    "lichen.node.client",
-    "lichen.node.api.methods",
-    "lichen.node.api.doctor",
+    "lichen.api.client",
+    "lichen.api.methods",
+    "lichen.api.doctor",
 )
 
 

@@ -18,12 +18,13 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import open_client
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.network import Steady
 from lichen.lab.world.world import World
-from lichen.node.client import open_client
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.service import Service
 
@@ -93,7 +94,7 @@ class Process:
 async def make_home(home: Home, number: int) -> None:
     make_private_directory(home.directory)
     write_secret(home, lab_identity(number, is_sealed=False))
-    service = Service(home, Settings(), all_apps())
+    service = Service(home, Settings(), all_apps(), LOCAL_API)
     await service.open()
     service.shell.lift_guard()
     await service.publish(old_contents(number))

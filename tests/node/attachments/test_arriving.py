@@ -9,7 +9,7 @@ from typing import Any
 from PIL import Image
 
 from lichen.feed.message import BlobId
-from lichen.node.attachments.attaching import attach, file_mentions, open_file, share_files
+from lichen.node.attachments.files import attach, file_mentions, open_file, share_files
 from lichen.node.page import Upload
 from lichen.node.service import Service
 

@@ -13,7 +13,7 @@ from recordings import PLACE, box, mp4
 from lichen.feed.boxes.blobs import PLAIN_BYTES_MAX
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.message import BlobId
-from lichen.node.attachments.attaching import (
+from lichen.node.attachments.files import (
     Attached,
     attach,
     attach_files,

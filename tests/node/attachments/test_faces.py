@@ -12,7 +12,7 @@ from sizes import sized
 
 from lichen.node.attachments import pictures
 from lichen.node.attachments.pictures import SIDE_PIXELS_MAX, prepare_face
-from lichen.node.attachments.shrinking import shrink
+from lichen.node.attachments.scaler import shrink
 from lichen.node.errors import ApiError
 
 SECRET = b"52.5200N-hidden"

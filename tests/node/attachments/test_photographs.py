@@ -9,9 +9,9 @@ import pytest
 from PIL import Image
 
 from lichen.node import processes
-from lichen.node.attachments import pictures, shrinking
+from lichen.node.attachments import pictures, scaler
 from lichen.node.attachments.pictures import prepare_face
-from lichen.node.attachments.shrinking import PictureTooLargeError, shrink
+from lichen.node.attachments.scaler import PictureTooLargeError, shrink
 from lichen.node.errors import ApiError
 
 P3_D50 = {
@@ -98,13 +98,13 @@ def test_two_hundred_megapixels_are_made_small() -> None:
 
 
 def test_memory_is_bounded_by_what_has_to_be_unpacked(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(shrinking, "UNPACKED_PIXELS_MAX", 1_100_000)
+    monkeypatch.setattr(scaler, "UNPACKED_PIXELS_MAX", 1_100_000)
     image = Image.new("RGB", (2048, 2048))
     assert opened(shrink(saved(image))).size == (512, 512)
     for data in (saved(image, progressive=True), saved(image, "PNG")):
         with pytest.raises(PictureTooLargeError):
             shrink(data)
-    monkeypatch.setattr(shrinking, "PIXELS_MAX", 4_000_000)
+    monkeypatch.setattr(scaler, "PIXELS_MAX", 4_000_000)
     with pytest.raises(PictureTooLargeError):
         shrink(saved(image))
 

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from PIL import Image, ImageDraw, ImageSequence, PdfParser
 
-from lichen.node.attachments import shrinking
+from lichen.node.attachments import scaler
 from lichen.node.attachments.kinds import is_tall
 from lichen.node.attachments.pictures import prepare_picture
-from lichen.node.attachments.shrinking import shrink_whole
+from lichen.node.attachments.scaler import shrink_whole
 from lichen.node.errors import ApiError
 
 SECRET = b"52.5200N-hidden"
@@ -67,7 +67,7 @@ def test_a_long_picture_stays_wide_enough_to_be_read(
 
 
 def test_a_long_picture_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(shrinking, "BYTES_MAX", 60_000)
+    monkeypatch.setattr(scaler, "BYTES_MAX", 60_000)
     assert 30_000 < len(shrink_whole(saved(Image.effect_noise((200, 2000), 90), "JPEG"))) <= 60_000
 
 
@@ -141,7 +141,7 @@ def test_what_moves_goes_on_moving(kind: str, mode: str) -> None:
 def test_a_long_film_is_made_smaller_until_it_fits(monkeypatch: pytest.MonkeyPatch) -> None:
     first, *others = [Image.effect_noise((400, 300), 90 + number) for number in range(5)]
     data = saved(first, "GIF", save_all=True, append_images=others, duration=40)
-    monkeypatch.setattr(shrinking, "BYTES_MAX", 60_000)
+    monkeypatch.setattr(scaler, "BYTES_MAX", 60_000)
     made = shrink_whole(data)
     assert len(made) <= 60_000
     assert getattr(opened(made), "n_frames", 1) == 5

@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.carrying.files import BrokenBundleError, read_head, read_pieces
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
+from lichen.node.offline.formats import BrokenBundleError, read_head, read_pieces
 
 PICTURE = random.Random(1).randbytes(20_000)
 

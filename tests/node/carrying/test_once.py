@@ -5,9 +5,10 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.gossip import events
-from lichen.node.carrying import copies, once
-from lichen.node.client import OfflineClient
+from lichen.node.offline import copies
+from lichen.node.offline import sync as once
 from lichen.node.service import Service
 
 POST: Any = {"type": "post", "text": "before the boat leaves"}
@@ -19,7 +20,7 @@ async def follow(who: Service, whom: Service) -> None:
 
 
 def know(who: Service, whom: Any, address: str = "") -> None:
-    place = events.Address(address or whom.doors.addresses()[0], whom.keyring.id)
+    place = events.Address(address or whom.listeners.addresses()[0], whom.keyring.id)
     who.shell.deliver(events.AddressAdded(place))
 
 
@@ -36,7 +37,7 @@ def test_it_catches_up_and_tells_each_peer_apart(open_peer: Any) -> None:
     async def scene() -> None:
         async with open_peer("me") as me, open_peer("a") as friend, open_peer("b") as stranger:
             async with open_peer("gone") as gone:
-                address = gone.doors.addresses()[0]
+                address = gone.listeners.addresses()[0]
             await follow(me, friend)
             await follow(friend, me)
             await friend.publish([POST] * 300)

@@ -18,9 +18,9 @@ from typing import Any
 import psutil
 import pytest
 
+from lichen.api.client import OfflineClient, open_client
 from lichen.apps import all_apps
 from lichen.feed.identity import Identity, generate_identity
-from lichen.node.client import OfflineClient, open_client
 from lichen.node.home import Settings, network_key_default
 from lichen.wire.connection import Connection
 from lichen.wire.errors import RemoteProtocolError

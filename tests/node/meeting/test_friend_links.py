@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.meeting.friend_links import DAY_S
+from lichen.node.invites.friend_links import DAY_S
 from lichen.node.service import Service
 
 

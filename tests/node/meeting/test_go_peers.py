@@ -10,9 +10,9 @@ from typing import Any
 import orjson
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import network_key_default
 from lichen.wire.connection import Connection

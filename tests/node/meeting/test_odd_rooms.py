@@ -8,8 +8,8 @@ import pytest
 
 from lichen.feed.invites import PeerAddress
 from lichen.gossip import events
-from lichen.node.api.people import reach
 from lichen.node.errors import ApiError
+from lichen.node.net.connect import reach
 from lichen.wire.events import BodyType, CallKind
 from lichen.wire.packets import END, STREAM, encode_request, pack_header
 
@@ -24,7 +24,7 @@ def test_a_number_that_is_reused_ends_the_connection(open_peer: Any, name: Any) 
         async with open_peer("room") as room, open_peer() as peer:
             own, other = peer.keyring.id, room.keyring.id
             peer.shell.deliver(events.RoomsChanged((other,), ()))
-            await reach(room, events.Address(peer.doors.addresses()[0], own, False))
+            await reach(room.context, events.Address(peer.listeners.addresses()[0], own, False))
             args = orjson.dumps([{"origin": other, "target": own}])
             hello = room.keyring.open_connection(own).data_to_send()
             link = room.shell.link_of(1)
@@ -46,7 +46,7 @@ def test_a_room_that_refuses_us_is_not_joined(open_peer: Any) -> None:
         async with open_peer("room") as room, open_peer() as peer:
             await room.publish([{"type": "contact", "contact": peer.keyring.id, "blocking": True}])
             with pytest.raises(ApiError, match="does not let you in"):
-                await peer.rooms.join(PeerAddress(room.doors.addresses()[0], room.keyring.id))
+                await peer.rooms.join(PeerAddress(room.listeners.addresses()[0], room.keyring.id))
             assert not peer.rooms.joined
             assert not peer.shell.core.snapshot().addresses
 

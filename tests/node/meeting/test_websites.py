@@ -9,7 +9,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.invites import Alias, PeerAddress, RoomInvite
 from lichen.feed.room_claims import alias_claim, encode_signature
 from lichen.node.errors import ApiError
-from lichen.node.meeting.websites import claim, look_up
+from lichen.node.invites.websites import claim, look_up
 
 MEMBER, ROOM = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
 SITE, ADDRESS = "https://room.example", f"net:room.example:8008~shs:{ROOM[1:45]}"

@@ -15,20 +15,20 @@ import platformdirs
 import pytest
 from commanding import run_command
 
+from lichen.api.client import OfflineClient
+from lichen.api.ssb_server.folder import refuse_other_server, serving
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import BlobId, FeedState
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node import limits
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, write_secret
-from lichen.node.moving import logs, messages
-from lichen.node.moving.config import read_config, served_folder
-from lichen.node.moving.predecessor import find_predecessors
-from lichen.node.moving.serving import refuse_other_server, serving
+from lichen.node.migration import logs, messages
+from lichen.node.migration.config import read_config, served_folder
+from lichen.node.migration.predecessor import Predecessors
 from lichen.node.neighbours.candidates import PUBS
-from lichen.node.net import blob_room
+from lichen.node.net import blob_quota
 from lichen.store.binding import Binding, read_binding
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
@@ -121,7 +121,7 @@ def test_progress_is_saved_on_the_way_in_case_of_a_crash(
     async def scene() -> None:
         async with open_peer(identity=ME) as service, aclosing(old.importing(service)) as records:
             await anext(records)
-            (saved,) = find_predecessors(service).values()
+            (saved,) = Predecessors(service.context).known.values()
             assert 0 < saved.read_to["log.offset"][0] < old.log.stat().st_size
 
     asyncio.run(scene())
@@ -215,11 +215,11 @@ def test_linked_blobs_get_room_and_no_command_changes_the_original(
     async def scene() -> None:
         async with open_peer("small", listens=False) as service:
             await old.imported(service)
-            assert blob_room.quota_of(service) == 8
+            assert blob_quota.quota_of(service) == 8
             service.store.blobs.add(b"12345", 5)
             assert service.store.blobs.remove(blob)
 
-    monkeypatch.setattr(blob_room, "QUOTA_BYTES", 3)
+    monkeypatch.setattr(blob_quota, "QUOTA_BYTES", 3)
     home, copy, secret = tmp_path / "peer", str(tmp_path / "copy"), old.path / "secret"
     blob = old.add_blob(b"12345")
     secret.chmod(0o644)  # as from an archive
@@ -351,7 +351,10 @@ def test_a_new_folder_gets_all_that_programs_need_and_only_one_server(
         async with open_peer(**how) as first, open_peer("second", **how) as second, serving(first):
             with pytest.raises(ApiError, match="Another server"):
                 await serving(second).__aenter__()
-            assert read_config(folder).listening == {"host": "127.0.0.1", "port": first.doors.port}
+            assert read_config(folder).listening == {
+                "host": "127.0.0.1",
+                "port": first.listeners.port,
+            }
             assert first.keyring.id in (folder / "secret").read_text()
             assert json.loads((folder / "manifest.json").read_text())["blobs"]["get"] == "source"
             with pytest.raises(ApiError, match="Another server"):

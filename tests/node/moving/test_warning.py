@@ -3,14 +3,14 @@
 from pathlib import Path
 from typing import Any
 
-from lichen.node.moving.predecessor import Predecessor
+from lichen.node.migration.predecessor import Predecessor
 
 
 def test_pages_warn_until_the_first_message(visit: Any, tmp_path: Path) -> None:
     (tmp_path / "<old>" / "flume").mkdir(parents=True)
 
     async def scene(house: Any) -> None:
-        house.service.predecessors["old"] = Predecessor(str(tmp_path / "<old>"))
+        house.service.predecessors.known["old"] = Predecessor(str(tmp_path / "<old>"))
         assert "&lt;old&gt;" in (await house.get("/write")).text.partition("fork-warning")[2]
         await house.service.publish([{"type": "post", "text": "moved"}])
         assert "fork-warning" not in (await house.get("/write")).text

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.ssb_server.query import reader, steps
 from lichen.node.errors import ApiError
-from lichen.node.ssb_server.query import reading, steps
 
 Open = Callable[..., Any]
 ROOT = "%" + "R" * 42 + "A=.sha256"
@@ -133,7 +133,7 @@ def test_scan_without_results_delays_nobody_and_ends_with_its_connection(
         gc.collect()  # the cancelled task may be part of a cycle
         return "ended" in states
 
-    monkeypatch.setattr(reading, "log_pages", endless)
+    monkeypatch.setattr(reader, "log_pages", endless)
 
     async def run() -> None:
         async with open_peer() as peer:

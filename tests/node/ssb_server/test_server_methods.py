@@ -9,15 +9,16 @@ from typing import Any
 
 import pytest
 
+from lichen.api.call import OwnCall
+from lichen.api.client import OfflineClient
+from lichen.api.ssb_server import gossip
+from lichen.api.ssb_server.help import COMMANDS
+from lichen.api.ssb_server.ooo import parse_answer
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.lab.world.peers import lab_feed_id
-from lichen.node.app import Binary, OwnCall
-from lichen.node.client import OfflineClient
+from lichen.node.app import Binary
 from lichen.node.errors import ApiError
 from lichen.node.service import Service
-from lichen.node.ssb_server import gossip
-from lichen.node.ssb_server.help import COMMANDS
-from lichen.node.ssb_server.ooo import parse_answer
 from lichen.store.errors import BlobRefused
 
 POST = {"type": "post", "text": "hello"}
@@ -134,7 +135,7 @@ def test_connections_requests_and_blocks(open_peer: Any, until: Any) -> None:
             made = await call(other, "publish", {**POST, "recps": [feed]})
             await call(other, "replicate.block", feed, one.keyring.id, True)
             await call(one, "replicate.request", feed)
-            await call(one, "gossip.connect", f"127.0.0.1:{other.doors.port}:{feed}")
+            await call(one, "gossip.connect", f"127.0.0.1:{other.listeners.port}:{feed}")
             sessions = one.shell.core.ebt_sessions
             await until(lambda: any(each.claims.get(feed) == -1 for each in sessions()))
             assert log.received(feed) == 0

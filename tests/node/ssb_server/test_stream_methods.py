@@ -9,11 +9,11 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.ssb_server.streams.index import Span
+from lichen.api.ssb_server.streams.messages import CLAIMED
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.ssb_server.streams.index import Span
-from lichen.node.ssb_server.streams.messages import CLAIMED
 from lichen.store.views.rows import LATE, FoldRow
 
 Open = Callable[..., Any]

@@ -9,8 +9,8 @@ import pytest
 
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings
-from lichen.node.meeting import outward
-from lichen.node.meeting.outward import Outward
+from lichen.node.net import http
+from lichen.node.net.http import HttpClient
 from lichen.node.net.transports.https import ANSWER_BYTES_MAX
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy
@@ -46,7 +46,7 @@ def ask(world: Any, tls: Any, heard: list[bytes]) -> Ask:
         route = Route()
         async with world.serve(talk, tls) as port, world.serve(world.socks) as proxy:
             route.change(Proxy("127.0.0.1", proxy) if has_proxy else None)
-            client = Outward(route, allows_loopback=not has_proxy)
+            client = HttpClient(route, allows_loopback=not has_proxy)
             return await client.request_json(f"https://{host}:{port}/ä b?t=secret#x", **options)
 
     return lambda *answers, **options: asyncio.run(run(*answers, **options))
@@ -104,7 +104,7 @@ def test_wrong_hosts_are_told(ask: Ask, heard: list[bytes], host: str, words: st
 
 
 def test_a_silent_server_is_given_up(ask: Ask, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(outward, "REQUEST_S_MAX", 0.3)
+    monkeypatch.setattr(http, "REQUEST_S_MAX", 0.3)
     with pytest.raises(ApiError, match="in time"):
         ask(None)
 
@@ -131,12 +131,12 @@ def test_a_silent_server_is_given_up(ask: Ask, monkeypatch: pytest.MonkeyPatch) 
 def test_one_private_address_refuses_the_name(
     found: str, world: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(outward, "own_addresses", lambda: {OWN})
+    monkeypatch.setattr(http, "own_addresses", lambda: {OWN})
     world.names = {
         "room.example": [*[PUBLIC] * 20, found],
         "other.example": [PUBLIC, "64:ff9b::b00:1"],
     }
-    client = Outward(Route(), allows_loopback=found not in {"127.0.0.1", "::1"})
+    client = HttpClient(Route(), allows_loopback=found not in {"127.0.0.1", "::1"})
     good = f"net:other.example:1{KEY};onion:a.onion:1{KEY}"
     asyncio.run(client.require_public(good))
     with pytest.raises(ApiError, match="private network"):
@@ -167,7 +167,7 @@ def test_links_that_are_refused_as_they_are_written(world: Any) -> None:
     ]
     for url in ("", "http://room.example", *(f"https://{host}/" for host in hosts)):
         with pytest.raises(ApiError):
-            asyncio.run(Outward(route).request_json(url))
+            asyncio.run(HttpClient(route).request_json(url))
         assert (world.dialled, world.looked_up) == ([], []), url
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.client import OfflineClient
+from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
@@ -37,7 +37,7 @@ def test_every_dial_uses_it_also_after_a_restart(
 ) -> None:
     async def run() -> None:
         async with world.serve(world.socks) as port, open_peer("bob", ws_port=0) as bob:
-            rest = bob.doors.addresses()[place.startswith("ws")].partition("127.0.0.1")[2]
+            rest = bob.listeners.addresses()[place.startswith("ws")].partition("127.0.0.1")[2]
             async with open_peer(proxy=f"ada:p%40ss@127.0.0.1:{port}") as ada:
                 await OfflineClient(ada).call("conn.connect", place + rest)
             async with open_peer() as ada:
@@ -56,7 +56,7 @@ def test_a_change_ends_direct_connections_and_nothing_falls_back(
 ) -> None:
     async def run() -> None:
         async with open_peer() as ada, open_peer("bob", ws_port=0) as bob:
-            calls, address = OfflineClient(ada), bob.doors.addresses()[entrance]
+            calls, address = OfflineClient(ada), bob.listeners.addresses()[entrance]
             await calls.call("conn.connect", address)
             world.dialled.clear()
             async with world.serve(world.socks) as port:

@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.feed.addresses import NetAddress, parse_net_address
 from lichen.gossip import events
-from lichen.node.client import OfflineClient
 from lichen.node.home import Home, Settings
 from lichen.node.neighbours import candidates, pubs
 from lichen.node.neighbours.public import PublicRoute
@@ -29,7 +30,7 @@ def announce(host: str, key: str, port: int = 8008) -> Any:
 @asynccontextmanager
 async def dialling(folder: Path, **settings: Any) -> AsyncIterator[Service]:
     """Open a peer that dials as a person's does, and does not listen."""
-    service = Service(Home(folder), Settings(**{"has_pubs": True} | settings), ())
+    service = Service(Home(folder), Settings(**{"has_pubs": True} | settings), (), LOCAL_API)
     await service.open(is_online=True)
     try:
         yield service
@@ -70,7 +71,7 @@ def test_a_name_is_judged_at_every_dial(
 ) -> None:
     async def scene() -> None:
         async with open_peer(ws_port=0) as pub, dialling(tmp_path / "own") as own:
-            port = parse_net_address(pub.doors.addresses()[bool(scheme)]).port
+            port = parse_net_address(pub.listeners.addresses()[bool(scheme)]).port
             friend = author(1)
             friend.write(1, announce(scheme + NAME, pub.keyring.id, port))
             world.names[NAME] = [PUBLIC]
@@ -155,7 +156,7 @@ def test_an_announced_pub_brings_messages(
         async with open_peer("pub") as pub, open_peer(has_pubs=True, allows_loopback=True) as own:
             key = pub.keyring.id
             await pub.publish([{"type": "post", "text": "hello"}])
-            await own.publish([encode_follow(key), announce("127.0.0.1", key, pub.doors.port)])
+            await own.publish([encode_follow(key), announce("127.0.0.1", key, pub.listeners.port)])
             await until(lambda: [each.brought for each in own.shell.core.choices(0).links] == [1])
             assert own.shell.core.choices(0).links[0].source == "pub"
             own.candidates.set_pubs(uses_pubs=False)

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.client import OfflineClient
 from lichen.node import limits
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 
 UPGRADE = (
@@ -18,7 +18,7 @@ MASK = bytes(4)
 
 
 def web_port(peer: Any) -> int:
-    return int(peer.doors.addresses()[1].split("~")[0].split(":")[-1])
+    return int(peer.listeners.addresses()[1].split("~")[0].split(":")[-1])
 
 
 def test_messages_travel_both_ways_behind_tls(
@@ -98,7 +98,7 @@ def test_clients_that_are_no_peers_are_closed(
 
 def test_a_port_in_use_names_its_flag(open_peer: Any) -> None:
     async def run() -> None:
-        async with open_peer("bob") as bob, open_peer(ws_port=bob.doors.port):
+        async with open_peer("bob") as bob, open_peer(ws_port=bob.listeners.port):
             pass
 
     with pytest.raises(ApiError, match="in use") as raised:

@@ -8,8 +8,8 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api import tokens
 from lichen.node.app import answer as method_of
-from lichen.node.operating import tokens
 from lichen.web.server import open_web
 
 

@@ -9,8 +9,8 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
+from lichen.api.maintenance import restore
 from lichen.feed.refs import blob_id_from_bytes
-from lichen.node.api.keeping import restore
 from lichen.node.home import Home
 from lichen.node.page import OwnVisit
 from lichen.web.data.archive import RUN_MESSAGES, feed_pieces

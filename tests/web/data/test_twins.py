@@ -7,8 +7,8 @@ import re
 from http import HTTPMethod
 from typing import Any
 
-from lichen.node.meeting.friend_links import GivenLink
-from lichen.node.operating import tokens
+from lichen.api import tokens
+from lichen.node.invites.friend_links import GivenLink
 from lichen.node.page import Visit
 from lichen.node.paths import segment_of
 from lichen.web.data.twins import json_response

@@ -17,9 +17,9 @@ from lichen.apps.activity import rules
 from lichen.apps.activity.rules import FOLLOWED, GATHERING, KINDS, Concern, Interests
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.app import finish
-from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
+from lichen.node.private.facts import FactsView
+from lichen.node.values import finish
 from lichen.people.circle import Circle, as_numbers, circle_of
 from lichen.people.rules import believable_ms
 from lichen.store.log import Stored, link_mark

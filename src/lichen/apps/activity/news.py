@@ -8,7 +8,7 @@ from lichen.apps.activity import reading, telling
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 from lichen.people.circle import circle_of
 from lichen.people.names import names_of
 from lichen.store.views.intervals import first_gap

@@ -15,11 +15,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
-from lichen.node.facts import FactsView
-from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch
 from lichen.node.paths import message_of, segment_of
+from lichen.node.private.facts import FactsView
 from lichen.people.circle import circle_of
+from lichen.sdk.moderation.mutes import terms_of
 from lichen.words import N_
 
 COUNTED_MAX = 100

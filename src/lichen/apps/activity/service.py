@@ -7,10 +7,11 @@ from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
-from lichen.node.app import Call, Method, answer, to_json
+from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
-from lichen.node.facts import FactsView
 from lichen.node.hub import content_of
+from lichen.node.private.facts import FactsView
+from lichen.node.values import to_json
 from lichen.words import N_
 
 LIMIT_MAX = 200

@@ -10,11 +10,11 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
-from lichen.node.facts import FactsView
 from lichen.node.hub import content_of
-from lichen.node.moderating.mutes import parse_terms, set_mute
 from lichen.node.peer import Peer
+from lichen.node.private.facts import FactsView
 from lichen.people.hiding.choices import THREAD_FACT, parse_mute
+from lichen.sdk.moderation.mutes import parse_terms, set_mute
 from lichen.words import N_
 
 FACT = THREAD_FACT

@@ -8,9 +8,9 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch
 from lichen.node.paths import segment_of
-from lichen.node.posts.asking import Options, message_at, number_in
-from lichen.node.posts.forms import TextForm, Typed
 from lichen.people.circle import circle_of
+from lichen.sdk.posts.asking import Options, message_at, number_in
+from lichen.sdk.posts.forms import TextForm, Typed
 
 WRITE = "/articles/write"
 

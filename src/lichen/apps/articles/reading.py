@@ -10,10 +10,10 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import find_entry
-from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.circle import Circle, circle_of
 from lichen.people.hiding.rules import Cause
+from lichen.sdk.posts.asking import find_entry
+from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.words import N_
 

@@ -6,7 +6,8 @@ from collections.abc import AsyncIterator
 from lichen.apps.articles.reading import find_article, list_articles, read_text
 from lichen.apps.articles.writing import publish_article
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Method, answer, source, to_json
+from lichen.node.app import Call, Method, answer, source
+from lichen.node.values import to_json
 
 
 async def publish(call: Call) -> JsonValue:

@@ -10,10 +10,10 @@ from lichen.feed.refs import blob_id_from_bytes, is_blob_id
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import ADDED, SENT
 from lichen.node.peer import Peer
-from lichen.node.posts.answers import published
-from lichen.node.posts.asking import Options
-from lichen.node.posts.entries import read_entry
-from lichen.node.posts.linking import Linked, link_text
+from lichen.sdk.posts.answers import published
+from lichen.sdk.posts.asking import Options
+from lichen.sdk.posts.entries import read_entry
+from lichen.sdk.posts.linking import Linked, link_text
 from lichen.store.views.queries import Page
 from lichen.text.beginning import first_words
 from lichen.words import N_

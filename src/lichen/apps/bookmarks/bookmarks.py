@@ -2,8 +2,8 @@
 
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
+from lichen.node.private.facts import FactsView
 
 KIND = "bookmark"
 

@@ -8,7 +8,7 @@ from lichen.apps.bookmarks.listing import PAGE_LINES, REASONS, Line, lines_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import message_at, number_in
+from lichen.sdk.posts.asking import message_at, number_in
 from lichen.store.log import Stored
 
 

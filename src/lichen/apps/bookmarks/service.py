@@ -7,11 +7,12 @@ from lichen.apps.bookmarks import tags
 from lichen.apps.bookmarks.bookmarks import bookmarks_of, set_bookmark
 from lichen.apps.bookmarks.listing import lines_of
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, Method, answer, source, to_json
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.answers import published
-from lichen.node.posts.asking import message_id
+from lichen.node.values import to_json
+from lichen.sdk.posts.answers import published
+from lichen.sdk.posts.asking import message_id
 from lichen.words import N_
 
 

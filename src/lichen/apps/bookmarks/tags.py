@@ -13,10 +13,10 @@ from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import find_entry
 from lichen.people.abouts import encode_name
 from lichen.people.circle import circle_of
 from lichen.people.names import names_of
+from lichen.sdk.posts.asking import find_entry
 from lichen.store.log import Stored, feed_mark
 from lichen.store.views.queries import EVERYTHING, SqlValue
 from lichen.text.lines import clean_line

@@ -14,8 +14,9 @@ from lichen.apps.gatherings.reading import (
     open_gathering,
 )
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, finish, source, to_json
+from lichen.node.app import Call, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.values import finish, to_json
 from lichen.words import LANGUAGES, N_, words_for
 
 PAGE_MAX = 200

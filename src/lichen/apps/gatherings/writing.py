@@ -26,7 +26,7 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id, msg_id_from_bytes
-from lichen.node.attachments.attaching import facts_of, share_files
+from lichen.node.attachments.files import facts_of, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.times import local_zone

@@ -7,7 +7,7 @@ from lichen.apps.git.work import keeping_repos
 from lichen.node.app import App
 from lichen.node.later import later
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 
 _METHODS = later("lichen.apps.git.service:METHODS")
 

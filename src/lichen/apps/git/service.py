@@ -19,9 +19,10 @@ from lichen.apps.git.repos.telling import progress_of, warnings_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, answer, source, to_json
+from lichen.node.app import Call, answer, source
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people.abouts import link_of
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_, Phrase

@@ -8,8 +8,8 @@ from lichen.feed.boxes.groups import Tips, encode_for_group
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.publishable import check_publishable
-from lichen.node.fitting import check_sealed
 from lichen.node.peer import Peer
+from lichen.sdk.size_limits import check_sealed
 
 NO_KEY = bytes(KEY_BYTES)
 """What a message is sealed for to be measured only. Such a box never leaves this module."""

@@ -15,10 +15,10 @@ from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_said
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.node.groups import GroupInfo
 from lichen.node.peer import Peer
-from lichen.node.private_post import PrivatePost
+from lichen.node.private.groups import GroupInfo
 from lichen.people.circle import as_marks, circle_of
+from lichen.sdk.posts.private import PrivatePost
 from lichen.store.log import Stored, feed_mark
 
 THREADS_LOOKED_AT_MAX = 1_000

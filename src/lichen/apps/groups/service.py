@@ -13,12 +13,13 @@ from lichen.apps.groups.reading import Group, Message, Summary, Thread
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.app import Call, Method, answer, phrase_json, source
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
-from lichen.node.fitting import parse_warning
-from lichen.node.groups import Invitation
-from lichen.node.mentions import check_choices, describe_names, parse_choices
 from lichen.node.net.runs import encode_for_program
+from lichen.node.private.groups import Invitation
+from lichen.node.values import phrase_json
+from lichen.sdk.mentions import check_choices, describe_names, parse_choices
+from lichen.sdk.size_limits import parse_warning
 from lichen.words import N_
 
 LIMIT_DEFAULT = 30

@@ -15,13 +15,13 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats.recipients import group_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import Said, encode_said, parse_said
-from lichen.node.attachments.attaching import file_mentions, share_files
+from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.groups import INVITED_MAX
-from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
+from lichen.node.private.groups import INVITED_MAX
 from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.sdk.mentions import SeveralFit
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_

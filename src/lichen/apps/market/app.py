@@ -8,7 +8,7 @@ from lichen.node.app import App, Place
 from lichen.node.later import later
 from lichen.node.page import Visit, Watch
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 from lichen.words import N_
 
 PARTS = (OFFERS, DEALS, ACCOUNTS, EXPORT)

@@ -18,10 +18,10 @@ from lichen.apps.mirror.tallies import Tallies
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.app import finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.peer import Peer
+from lichen.node.values import finish, to_json
 from lichen.store.log import Stored
 from lichen.words import N_
 

@@ -11,8 +11,8 @@ from lichen.apps.mirror.rules import FEEDS_MAX, Choices
 from lichen.apps.mirror.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.app import to_json
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people.circle import BLOCKS
 
 DAY_MS = 86_400_000

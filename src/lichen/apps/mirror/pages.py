@@ -9,13 +9,14 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, to_json
+from lichen.node.app import Call
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
-from lichen.node.posts.asking import feed_at
-from lichen.node.typed import NAME_TYPED_MAX, number_in
+from lichen.node.values import to_json
 from lichen.people.names import feeds_named
 from lichen.people.view import NamesView, PrivateNamesView
+from lichen.sdk.forms import NAME_TYPED_MAX, number_in
+from lichen.sdk.posts.asking import feed_at
 from lichen.words import N_
 
 PAGE_FEEDS = 40

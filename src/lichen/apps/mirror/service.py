@@ -11,8 +11,9 @@ from lichen.apps.mirror.telling import STATES
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, Method, answer, source, to_json
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.values import to_json
 from lichen.words import N_
 
 

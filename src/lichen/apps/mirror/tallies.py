@@ -11,7 +11,7 @@ import msgspec
 
 from lichen.apps.mirror.rules import Tally
 from lichen.feed.message import FeedId
-from lichen.node.carrying.holdings import blobs_in
+from lichen.node.net.blob_sharing import blobs_in
 from lichen.node.peer import Peer
 
 FILE = "tallies.json"

@@ -6,16 +6,16 @@ from lichen.apps.moderation.reading import own_circle
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.node.app import finish
 from lichen.node.errors import ApiError
 from lichen.node.hub import content_of
-from lichen.node.moderating import blocks
-from lichen.node.moderating.mutes import parse_reason, parse_terms, set_mute
 from lichen.node.peer import Peer
 from lichen.node.storage import Space
+from lichen.node.values import finish
 from lichen.people.circle import BLOCKS
 from lichen.people.hiding import choices
 from lichen.people.hiding.rules import plain_words
+from lichen.sdk.moderation import blocks
+from lichen.sdk.moderation.mutes import parse_reason, parse_terms, set_mute
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_

@@ -6,13 +6,13 @@ from functools import partial
 
 from lichen.apps.moderation import deciding, reading
 from lichen.feed.message import FeedId
-from lichen.node.app import finish
 from lichen.node.errors import ApiError
-from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
+from lichen.node.values import finish
 from lichen.people.hiding.rules import threshold
+from lichen.sdk.moderation.mutes import terms_of
 from lichen.words import N_
 
 PAGE_PEOPLE = 40

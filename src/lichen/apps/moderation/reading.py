@@ -6,12 +6,12 @@ from collections.abc import Sequence
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.facts import FactsView
-from lichen.node.moderating.blocks import said_by_owner, said_publicly
 from lichen.node.peer import Peer
+from lichen.node.private.facts import FactsView
 from lichen.people.circle import BLOCKS, Circle, circle_of, public_blockers
 from lichen.people.hiding.choices import Mute
 from lichen.people.hiding.rules import BLOCK, CIRCLE, LIST, MUTE, Cause, hidden_people
+from lichen.sdk.moderation.blocks import said_by_owner, said_publicly
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line

@@ -5,9 +5,10 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 
 from lichen.apps.moderation import deciding, reading
 from lichen.feed.canonical import JsonValue, parse_json
-from lichen.node.app import Call, Method, answer, source, to_json
+from lichen.node.app import Call, Method, answer, source
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people.hiding.rules import threshold
 
 

@@ -3,8 +3,8 @@
 from lichen.apps.private.begun import noting_begin
 from lichen.apps.private.view import ConversationsView
 from lichen.node.app import App, Place
-from lichen.node.facts import FactsView
 from lichen.node.later import later
+from lichen.node.private.facts import FactsView
 from lichen.words import N_
 
 APP = App(

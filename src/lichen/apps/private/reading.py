@@ -24,8 +24,8 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_said
 from lichen.node.peer import Peer
-from lichen.node.private_post import PrivatePost
 from lichen.people.circle import Circle, as_marks, circle_of
+from lichen.sdk.posts.private import PrivatePost
 
 CONVERSATIONS_MAX = 2_000
 """Conversations among which the unread ones are looked for: the newest."""

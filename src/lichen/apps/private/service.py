@@ -10,9 +10,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.app import Call, Method, answer, source
 from lichen.node.errors import ApiError
-from lichen.node.fitting import parse_warning
-from lichen.node.mentions import check_choices, describe_names, parse_choices
 from lichen.node.net.runs import encode_for_program
+from lichen.sdk.mentions import check_choices, describe_names, parse_choices
+from lichen.sdk.size_limits import parse_warning
 from lichen.words import N_
 
 LIMIT_MAX = 200

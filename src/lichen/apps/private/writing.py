@@ -11,12 +11,12 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import Said, encode_said
-from lichen.node.attachments.attaching import file_mentions, share_files
+from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.fitting import check_sealed
-from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
+from lichen.sdk.mentions import SeveralFit
+from lichen.sdk.size_limits import check_sealed
 from lichen.store.log import Stored
 from lichen.words import N_
 

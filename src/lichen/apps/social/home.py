@@ -11,10 +11,11 @@ from lichen.apps.social.reading import cards, channels, timeline
 from lichen.apps.social.reading.entries import Entry
 from lichen.apps.social.reading.reasons import ALL, FILTERS
 from lichen.feed.canonical import JsonValue, parse_json
-from lichen.node.app import Call, Method, answer, to_json
+from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people.circle import circle_of
 from lichen.text.references import channel_meant
 from lichen.words import N_

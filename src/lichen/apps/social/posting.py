@@ -12,12 +12,12 @@ from lichen.apps.social.reading import threads
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id, is_msg_id, normalize_channel
-from lichen.node.attachments.attaching import file_mentions, share_files
+from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
-from lichen.node.fitting import parse_warning
-from lichen.node.mentions import SeveralFit, check_choices, parse_choices
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Resolved
+from lichen.sdk.mentions import SeveralFit, check_choices, parse_choices
+from lichen.sdk.size_limits import parse_warning
 from lichen.store.records import Records
 from lichen.words import N_
 

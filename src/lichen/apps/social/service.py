@@ -21,15 +21,16 @@ from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
-from lichen.node.app import Call, Encoded, Method, answer, source, to_json
+from lichen.node.app import Call, Encoded, Method, answer, source
 from lichen.node.errors import ApiError
-from lichen.node.moderating.blocks import to_unblock
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people import abouts
 from lichen.people import names as known_names
 from lichen.people.circle import BLOCKS, FOLLOWS, circle_of
 from lichen.people.faces import faces
+from lichen.sdk.moderation.blocks import to_unblock
 from lichen.words import N_, Phrase
 
 NAMES_ASKED_MAX = 1000

@@ -30,7 +30,7 @@ from lichen.store.disk import flush, flush_folder
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 REFUSALS_SHOWN_MAX = 10
 
@@ -329,7 +329,7 @@ async def _write_lines(client: "Client", file: BinaryIO) -> int:
 
 
 async def _write_database(client: "Client", file: BinaryIO) -> int:
-    from lichen.node.carrying.database import write_database  # noqa: PLC0415 (not for --help)
+    from lichen.node.offline.sqlite_export import write_database  # noqa: PLC0415 (not for --help)
 
     messages = client.source("createLogStream", {"keys": True, "values": True})
     return await write_database(Path(file.name), messages)

@@ -119,7 +119,7 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     the first if too few peers were asked for your feed, the second if the data folder is a copy,
     the third to go on with this version of a feed that is already forked.
     """
-    from lichen.node.pause import SENTENCES, method_for  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.pause import SENTENCES, method_for  # noqa: PLC0415 (slow, and not for --help)
 
     method = method_for(words, WORDS)
     async with session.client() as client:

@@ -295,7 +295,7 @@ async def restore_command(session: Session, src: Path) -> int:
 
     Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
     """
-    from lichen.node.api.keeping import restore  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.maintenance import restore  # noqa: PLC0415 (slow, and not for --help)
 
     last = await Meter(session.out).watch(restore(Path(whole_path(src)), session.home))
     out, damaged = session.out, int(number_member(last, "blobsDamaged"))

@@ -18,7 +18,7 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 LIMIT_DEFAULT = 30
 ARRIVALS_WAITING_MAX = 1000

@@ -7,14 +7,14 @@ behind, for what is published cannot be taken back. The work is done by a proces
 import sys
 
 from lichen.node.attachments.kinds import PDF, media_type, unshown_format
-from lichen.node.attachments.shrinking import SIDE_PIXELS_MAX, TOO_LARGE
+from lichen.node.attachments.scaler import SIDE_PIXELS_MAX, TOO_LARGE
 from lichen.node.errors import ApiError
 from lichen.node.processes import run_limited
 from lichen.words import N_
 
 __all__ = ["SIDE_PIXELS_MAX", "prepare_face", "prepare_pages", "prepare_picture"]
 
-COMMAND = (sys.executable, "-m", "lichen.node.attachments.shrinking")
+COMMAND = (sys.executable, "-m", "lichen.node.attachments.scaler")
 
 
 async def prepare_face(data: bytes) -> bytes:

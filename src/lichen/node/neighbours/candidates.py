@@ -3,22 +3,19 @@
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING
 
 import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip import events
+from lichen.node.context import Context
 from lichen.node.logs import log
 from lichen.node.neighbours.public import PublicRoute
 from lichen.node.neighbours.pubs import Pubs
-from lichen.node.net.places import transports_over
+from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
 from lichen.store.errors import StoreError
 from lichen.store.views.queries import EVERYTHING, Page
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 METERED, PUBS, FORGOTTEN, STRANGERS = "metered", "pubs", "pubs-forgotten", "tell_strangers"
 """Names of settings."""
@@ -36,10 +33,10 @@ _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 class Candidates:
     """The sources of candidates of one peer, beside address book, rooms and local network."""
 
-    def __init__(self, service: "Service") -> None:
-        self._service = service
-        self._local = service.store.local
-        self._route = PublicRoute(service.route, service.settings)
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._local = context.store.local
+        self._route = PublicRoute(context.route, context.settings)
         self._pubs = Pubs()
         self._read_to = 0
         self._clock_row, self._clocks_left = EVERYTHING, CLOCKS_MAX
@@ -54,7 +51,7 @@ class Candidates:
     def set_metered(self, is_metered: bool) -> None:
         """Dial fewer neighbours, or the usual number, now and in later runs."""
         self._local.set_setting(METERED, is_metered)
-        self._service.shell.deliver(events.LinksChanged(is_metered=is_metered))
+        self._context.shell.deliver(events.LinksChanged(is_metered=is_metered))
 
     @property
     def tells_strangers(self) -> bool:
@@ -64,12 +61,12 @@ class Candidates:
     def set_strangers(self, tells_strangers: bool) -> None:
         """Tell that to every peer, or only to confidants, now and in later runs."""
         self._local.set_setting(STRANGERS, tells_strangers)
-        self._service.shell.deliver(events.DisclosureChanged(tells_all=tells_strangers))
+        self._context.shell.deliver(events.DisclosureChanged(tells_all=tells_strangers))
 
     @property
     def may_use_pubs(self) -> bool:
         """Tell whether this run is of a kind that reads ``pub`` messages."""
-        return self._service.settings.has_pubs and not self._route.leads_nowhere
+        return self._context.settings.has_pubs and not self._route.leads_nowhere
 
     @property
     def uses_pubs(self) -> bool:
@@ -79,7 +76,7 @@ class Candidates:
     def set_pubs(self, uses_pubs: bool) -> None:
         """Dial the addresses in ``pub`` messages or not, now and in later runs."""
         self._local.set_setting(PUBS, uses_pubs)
-        shell = self._service.shell
+        shell = self._context.shell
         for link in [shell.link_of(each.connection) for each in shell.core.exchanges()]:
             if not uses_pubs and self.restricted(link.address) is not None:
                 link.close("dismissed")
@@ -102,20 +99,20 @@ class Candidates:
         return None
 
     def _known_otherwise(self) -> set[str]:
-        known = self._service.shell.core.snapshot().addresses
+        known = self._context.shell.core.snapshot().addresses
         return {each.address for each in known if each.source != events.FROM_PUB}
 
     def prepare(self, is_online: bool) -> None:
         """Tell the core what its first choice depends on, before it starts."""
-        settings = self._service.settings
+        settings = self._context.settings
         for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
                 self._local.set_setting(name, value)
-        self._service.shell.deliver(events.LinksChanged(is_metered=self.is_metered))
+        self._context.shell.deliver(events.LinksChanged(is_metered=self.is_metered))
         if settings.tell_strangers is not None:
             self.set_strangers(settings.tell_strangers)
         elif self.tells_strangers:
-            self._service.shell.deliver(events.DisclosureChanged(tells_all=True))
+            self._context.shell.deliver(events.DisclosureChanged(tells_all=True))
         if is_online:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
 
@@ -134,7 +131,7 @@ class Candidates:
             self._recall_clocks(EARLY_CLOCK_BYTES_MAX)
             await asyncio.sleep(0)
         while self.may_use_pubs:
-            growth = self._service.hub.growth()
+            growth = self._context.hub.growth()
             if await self.look():
                 with suppress(TimeoutError):
                     async with asyncio.timeout(LOOK_S_MAX):  # wait_for can lose a cancellation
@@ -154,14 +151,14 @@ class Candidates:
             self._clocks_left -= 1
             bytes_max -= len(text)
             with suppress(msgspec.MsgspecError):
-                self._service.shell.deliver(events.ClockRecalled(peer, _decode_clock(text)))
+                self._context.shell.deliver(events.ClockRecalled(peer, _decode_clock(text)))
 
     async def look(self) -> bool:
         """Read new ``pub`` messages and renew the offer; tell whether the whole log is read.
 
         It asks the index for no haste, and reads nothing whose signature is still to be checked.
         """
-        store = self._service.store
+        store = self._context.store
         end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
         try:
             while self._read_to < end and not store.log.unaudited_count():
@@ -177,10 +174,10 @@ class Candidates:
         return self._read_to >= store.log.last_no
 
     def _offer(self) -> None:
-        shell, best = self._service.shell, {}
+        shell, best = self._context.shell, {}
         # Two pubs that never had the own feed must not be the ones that open the publishing guard.
         if self.uses_pubs and not shell.is_guarded:
-            unwanted = {self._service.keyring.id, *self._forgotten()}
+            unwanted = {self._context.keyring.id, *self._forgotten()}
             best = self._pubs.best(
                 shell.core.wanted(),
                 lambda place: place.key not in unwanted and self._route.reaches(place),

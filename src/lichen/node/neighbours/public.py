@@ -9,7 +9,7 @@ from ipaddress import ip_address
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, is_ip, is_onion_host
 from lichen.node.home import Settings
-from lichen.node.meeting.outward import is_public, own_addresses
+from lichen.node.net.http import is_public, own_addresses
 from lichen.node.net.transports.route import Route, Socket
 
 NOT_PUBLIC = "not-public"

@@ -5,28 +5,25 @@ The own feed is read for them at each start, so imported and restored messages c
 """
 
 import asyncio
+import re
 from collections import defaultdict
 from collections.abc import Coroutine, Iterable
-from typing import TYPE_CHECKING
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.message import BlobId, FeedId
-from lichen.feed.refs import is_feed_id
+from lichen.feed.refs import KEY_PATTERN, is_feed_id
 from lichen.gossip import events
 from lichen.node import limits
-from lichen.node.carrying.holdings import blobs_in
+from lichen.node.context import Context
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
-from lichen.node.net.blob_room import sort_earlier_blobs
+from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.net.blobs import ADDED, MARK
-from lichen.node.net.further import HELD
-from lichen.node.private import unseal
+from lichen.node.private.boxes import unseal
+from lichen.node.replication import HELD
 from lichen.node.shell import OWN_AT_ONCE
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 START_S_MAX = 0.5
 """How long listening waits for this: enough for most feeds. The rest follows in the background."""
@@ -35,17 +32,18 @@ START_S_MAX = 0.5
 class BlobSharing:
     """What one peer gives to strangers, for as long as it listens."""
 
-    def __init__(self, service: "Service") -> None:
-        self._service = service
-        self._shell = service.shell
+    def __init__(self, context: Context, quota: BlobQuota) -> None:
+        self._quota = quota
+        self._context = context
+        self._shell = context.shell
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def start(self) -> None:
         """Tell what is there, and from now on what is published."""
         self._shell.on_own_messages = self._hear
         self._offer()
-        self._begin(self._read(1, self._service.store.log.received(self._service.keyring.id)))
-        if self._service.blobs.earlier:
+        self._begin(self._read(1, self._context.store.log.received(self._context.keyring.id)))
+        if self._context.shell.blobs.earlier:
             self._begin(self._offer_earlier())
         await asyncio.wait(self._tasks, timeout=START_S_MAX)
 
@@ -63,18 +61,21 @@ class BlobSharing:
 
     def _offer(self) -> None:
         offered: dict[str, list[BlobId]] = defaultdict(list)
-        for name, value in self._service.store.local.settings().items():
+        for name, value in self._context.store.local.settings().items():
             holder, _, blob = name.removeprefix(HELD).rpartition(" ")
             if name.startswith(HELD):
                 offered[holder].append(BlobId(blob))
-            elif (name, value) == (MARK + blob, ADDED) and blob not in self._service.blobs.earlier:
+            elif (name, value) == (
+                MARK + blob,
+                ADDED,
+            ) and blob not in self._context.shell.blobs.earlier:
                 offered[ADDED].append(BlobId(blob))
         for holder, blobs in offered.items():
             self._shell.deliver(events.BlobsOffered(holder, tuple(blobs)))
 
     async def _offer_earlier(self) -> None:
         try:
-            while not await sort_earlier_blobs(self._service):
+            while not await self._quota.sort_earlier():
                 pass  # each try has waited for the views
         except StoreError as error:
             log.warning("earlier-blobs", reason=str(error))
@@ -95,9 +96,9 @@ class BlobSharing:
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
         """Return where to go on, and what the next own messages name."""
-        keyring, run = self._service.keyring, []
+        keyring, run = self._context.keyring, []
         try:
-            run = self._service.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)
+            run = self._context.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)
         except StoreError as error:
             log.warning("own-feed-unreadable", reason=str(error))
         return (run[-1].sequence if run else last) + 1, _named_in(keyring, run)
@@ -119,3 +120,11 @@ def _named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed
             readers = filter(is_feed_id, read_recps(opened.content.value.get("recps")))
             private[blob] = (*private.get(blob, ()), *readers)
     return events.BlobsNamed(tuple(public), private)
+
+
+_find_blobs = re.compile(rf"&{KEY_PATTERN}\.sha256".encode()).findall
+
+
+def blobs_in(text: bytes) -> list[BlobId]:
+    """Return the blobs that a JSON text names anywhere."""
+    return [BlobId(found.decode()) for found in _find_blobs(text)]

@@ -15,8 +15,8 @@ from lichen.gossip import events
 from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
-from lichen.node.app import finish
 from lichen.node.errors import ApiError, cannot_read, store_faults
+from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
@@ -38,7 +38,7 @@ BEGUN = "begun"
 PINNED = "pinned"
 SENT = "sent"
 SORTED = "private-files-sorted"
-"""The setting that tells that no blobs of an earlier release wait for ``sort_earlier_blobs``."""
+"""The setting that says that ``BlobQuota.sort_earlier`` is done."""
 OPENED = "opened blob "
 """How the settings begin that keep a file of a private message whoever sent it; its id follows."""
 

@@ -10,16 +10,17 @@ import asyncio
 import socket
 import sys
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from ipaddress import IPv4Interface
-from typing import TYPE_CHECKING, Protocol
+from collections.abc import Callable
 
 import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
 from lichen.node import limits
+from lichen.node.context import Context
 from lichen.node.logs import log
+from lichen.node.net.interfaces import Network, own_networks
+from lichen.node.net.listeners import Listeners
 from lichen.wire.discovery import (
     PLAIN_PORT,
     SIGNED_PORT,
@@ -28,9 +29,6 @@ from lichen.wire.discovery import (
     parse_plain,
 )
 from lichen.words import N_
-
-if TYPE_CHECKING:
-    from lichen.node.service import Service
 
 ANNOUNCE = "announce"
 """Listen, and tell the local network who and where we are."""
@@ -55,28 +53,23 @@ class LanStatus(msgspec.Struct, frozen=True):
     """What does not work, in words."""
 
 
-class Network(msgspec.Struct, frozen=True):
-    """One own address on a private network, and where everybody there is reached at once."""
-
-    host: str
-    broadcast: str
-
-
 class Lan:
-    """The two sockets of one service, and the clock of its announcements."""
+    """The two sockets of one context, and the clock of its announcements."""
 
     def __init__(
         self,
-        service: "Service",
+        context: Context,
+        listeners: Listeners,
         *,
         host: str = "",
         plain_port: int = PLAIN_PORT,
         signed_port: int = SIGNED_PORT,
     ) -> None:
-        self._service = service
+        self._context = context
+        self._listeners = listeners
         self._host = host
         self._plain = _Port(plain_port, parse_plain, self._heard)
-        self._signed = _Port(signed_port, service.keyring.read_announcement, self._heard)
+        self._signed = _Port(signed_port, context.keyring.read_announcement, self._heard)
         self._announcing: asyncio.Task[None] | None = None
         self._failures: dict[str, str] = {}
         self._steering = asyncio.Lock()
@@ -110,7 +103,7 @@ class Lan:
                 elif not port.is_open:
                     await port.open(self._host)
                     if port.problem:
-                        self._service.hub.tell("lan-failed", detail=port.problem)
+                        self._context.hub.tell("lan-failed", detail=port.problem)
             if mode == ANNOUNCE and not self._is_closed:
                 self._announcing = asyncio.get_running_loop().create_task(self._announce())
 
@@ -127,7 +120,7 @@ class Lan:
 
     def _heard(self, announcement: Announcement) -> None:
         for address in announcement.addresses:
-            self._service.shell.deliver(
+            self._context.shell.deliver(
                 events.PeerSeen(
                     encode_address(address), announcement.peer, announcement.is_verified
                 )
@@ -141,21 +134,17 @@ class Lan:
 
     @property
     def _is_hidden(self) -> bool:
-        return self._service.route.proxy is not None
+        return self._context.route.proxy is not None
 
     def _networks(self) -> list[Network]:
         if self._is_hidden:
             return []
-        doors = self._service.doors
-        return [
-            each for each in own_networks() if doors is not None and doors.is_reached_at(each.host)
-        ]
+        return [each for each in own_networks() if self._listeners.is_reached_at(each.host)]
 
     def _announce_on(self, network: Network) -> tuple[str, str]:
         """Announce this peer once; return to whom, and why that failed, empty if it did not."""
-        doors, keyring = self._service.doors, self._service.keyring
-        assert doors is not None, "there are networks only for a peer that listens"
-        address = encode_address(NetAddress(network.host, doors.port, keyring.id))
+        keyring = self._context.keyring
+        address = encode_address(NetAddress(network.host, self._listeners.port, keyring.id))
         try:
             self._plain.send(encode_plain(address), network.broadcast)
             self._signed.send(keyring.sign_announcement(address), network.broadcast)
@@ -164,18 +153,18 @@ class Lan:
         return network.broadcast, ""
 
 
-def chosen_mode(service: "Service") -> str:
+def chosen_mode(context: Context) -> str:
     """Return the mode that is remembered, or the default."""
-    chosen = service.store.local.setting(SETTING)
+    chosen = context.store.local.setting(SETTING)
     return str(chosen) if chosen in MODES else LISTEN
 
 
-def status_of(service: "Service", lan: Lan | None) -> LanStatus:
+def status_of(context: Context, lan: Lan | None) -> LanStatus:
     """Return what is really done: a peer with a proxy only listens, whatever was chosen."""
-    mode = chosen_mode(service)
+    mode = chosen_mode(context)
     return LanStatus(
-        mode=LISTEN if mode == ANNOUNCE and service.route.proxy is not None else mode,
-        is_chosen=service.store.local.setting(SETTING) in MODES,
+        mode=LISTEN if mode == ANNOUNCE and context.route.proxy is not None else mode,
+        is_chosen=context.store.local.setting(SETTING) in MODES,
         is_open=lan is not None and lan.is_open,
         problems=lan.problems if lan is not None else (),
     )
@@ -277,46 +266,6 @@ class Throttle:
         self._count += 1
         self._by_sender[sender] = count + 1
         return True
-
-
-class _Own(Protocol):
-    """What psutil tells of one address."""
-
-    family: int
-    address: str
-    netmask: str | None
-
-
-def own_networks() -> list[Network]:
-    """Return the own addresses on private networks that know a broadcast."""
-    import psutil  # noqa: PLC0415 (slow, and only for who announces)
-
-    try:
-        addresses, states = psutil.net_if_addrs(), psutil.net_if_stats()
-    except (OSError, psutil.Error) as error:  # an interface went away while it was asked
-        log.warning("lan-interfaces", reason=str(error))
-        return []
-    able = (
-        name
-        for name, state in states.items()
-        # An empty text: this platform does not tell.
-        if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
-    )
-    return find_networks(addresses, able)
-
-
-def find_networks(addresses: Mapping[str, Sequence[_Own]], names: Iterable[str]) -> list[Network]:
-    """Return the private IPv4 networks of some interfaces: neither this machine nor the world."""
-    found = []
-    for name in names:
-        for own in addresses.get(name, ()):
-            if own.family != socket.AF_INET or not own.netmask:
-                continue
-            place = IPv4Interface(f"{own.address}/{own.netmask}")
-            if not place.is_private or place.is_loopback or place.network.prefixlen > 30:
-                continue
-            found.append(Network(own.address, str(place.network.broadcast_address)))
-    return found
 
 
 def _share(sock: socket.socket) -> None:

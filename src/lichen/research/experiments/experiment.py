@@ -10,8 +10,8 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from lichen import __version__
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.version import __version__
 
 Value = int | float | str
 Values = Mapping[str, Value]

@@ -13,7 +13,7 @@ from starlette.responses import HTMLResponse, JSONResponse, Response
 
 from lichen import web
 from lichen.node.errors import ApiError
-from lichen.node.meeting.qr import qr_svg
+from lichen.node.invites.qr import qr_svg
 from lichen.rooms.policy import NOTICES, moderates
 from lichen.rooms.server import Server
 from lichen.web.assets import Assets

@@ -16,11 +16,12 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 from starlette.types import Receive, Scope, Send
 
+from lichen.api.call import OwnCall
+from lichen.api.health import health_of
+from lichen.api.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
-from lichen.node.app import Binary, Item, Method, OwnCall
+from lichen.node.app import Binary, Item, Method
 from lichen.node.errors import ApiError, store_faults
-from lichen.node.operating.health import health_of
-from lichen.node.operating.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.node.page import OwnVisit
 from lichen.web.data.fetching import read_body
 from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json_response

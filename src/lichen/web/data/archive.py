@@ -22,12 +22,12 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_key_bytes, is_blob_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.feed.uris import to_uri
-from lichen.node.attachments.attaching import open_file
+from lichen.node.attachments.files import open_file
 from lichen.node.attachments.kinds import FIRST_BYTES, media_type
 from lichen.node.net.runs import encode_key_value
 from lichen.node.page import OwnVisit
-from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.names import own_fields_for
+from lichen.sdk.posts.entries import Entry, read_entry
 from lichen.store.blobs import Blobs
 from lichen.store.errors import BlobMissing
 from lichen.store.log import Log, Stored

@@ -16,10 +16,10 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent, Shown, Visit
-from lichen.node.posts.asking import feed_at, message_at
-from lichen.node.posts.entries import Entry, read_entry, title_of
 from lichen.people.circle import circle_of
 from lichen.people.faces import faces
+from lichen.sdk.posts.asking import feed_at, message_at
+from lichen.sdk.posts.entries import Entry, read_entry, title_of
 from lichen.store.log import Stored
 from lichen.store.log.values import Revised
 from lichen.text.lines import clean_line

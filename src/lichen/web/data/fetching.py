@@ -12,10 +12,10 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
+from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.message import FeedId
 from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.page import Answer, OwnVisit, Page, Upload
 from lichen.node.peer import Peer
 from lichen.web.data.onlooker import Onlooker, PublicOnlooker

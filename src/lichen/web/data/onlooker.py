@@ -12,11 +12,11 @@ from typing import NoReturn
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.app import App
-from lichen.node.drafts import PrivateDrafts
 from lichen.node.errors import ApiError
-from lichen.node.groups import Groups
 from lichen.node.peer import Peer
-from lichen.node.private import Opened, PrivateMessages
+from lichen.node.private.drafts import PrivateDrafts
+from lichen.node.private.groups import Groups
+from lichen.node.private.messages import Opened, PrivateMessages
 from lichen.node.service import Service
 from lichen.people.circle import BLOCKS, FOLLOWS, read_circle
 from lichen.store.desk import Desk
@@ -56,7 +56,7 @@ class _WithoutDrafts(PrivateMessages):
 
     @property
     def drafts(self) -> PrivateDrafts:
-        return PrivateDrafts(self._service.keyring, _StillDesk(self._service.store.local.desk))
+        return PrivateDrafts(self._context.keyring, _StillDesk(self._context.store.local.desk))
 
 
 class _Sealed(_WithoutDrafts):
@@ -76,7 +76,9 @@ class Onlooker(Peer):
 
     def __init__(self, service: Service, app: App) -> None:
         super().__init__(service, app.name, [view.name for view in app.views])
-        self._private = _WithoutDrafts(service, [view.name for view in app.private_views])
+        self._private = _WithoutDrafts(
+            service.context, [view.name for view in app.private_views], service.private_path
+        )
 
     @property
     def desk(self) -> Desk:
@@ -95,7 +97,7 @@ class PublicOnlooker(Onlooker):
     @property
     def private(self) -> PrivateMessages:
         """Return private messages that do not open; asking for their tables raises ApiError."""
-        return _Sealed(self._service)
+        return _Sealed(self._service.context)
 
     @property
     def groups(self) -> Groups:

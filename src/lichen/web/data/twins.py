@@ -22,7 +22,7 @@ from starlette.responses import Response
 
 from lichen.node.app import App
 from lichen.node.errors import ApiError
-from lichen.node.meeting.friend_links import GivenLink
+from lichen.node.invites.friend_links import GivenLink
 from lichen.node.net.runs import encode_for_program
 from lichen.node.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.store.log import Stored

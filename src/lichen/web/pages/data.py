@@ -8,10 +8,10 @@ from urllib.parse import unquote
 
 import msgspec
 
+from lichen.api import tokens
+from lichen.api.client import OfflineClient
 from lichen.feed.canonical import JsonValue
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.operating import tokens
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.saving import saving
 from lichen.web.data.onlooker import Onlooker

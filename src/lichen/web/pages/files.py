@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import feed_key_bytes
-from lichen.node.attachments.attaching import attach_files, open_file
+from lichen.node.attachments.files import attach_files, open_file
 from lichen.node.attachments.kinds import OTHER, is_shown, media_type
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, OwnVisit, Sent

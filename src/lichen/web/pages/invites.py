@@ -4,17 +4,17 @@ import asyncio
 from contextlib import suppress
 from urllib.parse import urlencode
 
+from lichen.api.client import OfflineClient
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import finish
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.meeting import inviting, joining
-from lichen.node.meeting.friend_links import GivenLink
-from lichen.node.meeting.qr import qr_svg
+from lichen.node.invites import join, rendezvous
+from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.qr import qr_svg
 from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
 from lichen.node.paths import segment_of
+from lichen.node.values import finish
 from lichen.text.lines import clean_line
 from lichen.web.pages.network import back_of, feed_named
 from lichen.words import N_
@@ -39,11 +39,11 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
     if not text and not may_act:
         return Shown("web/join.html", data)
     try:
-        invite = joining.read_invite(text)
+        invite = join.read_invite(text)
         question = await _question(visit, invite)
         if not may_act or (question and not visit.form.get("confirmed")):
             return Shown("web/join.html", data | question)
-        joined = await finish(joining.join(visit.service, invite))
+        joined = await finish(join.join(visit.service, invite))
     except ApiError as fault:
         for app in visit.service.apps:
             for page in app.pages:
@@ -71,8 +71,8 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
     return {
         "asks": asks,
         "peer": peer,
-        "claimed": clean_line(claimed, inviting.NAME_CHARACTERS_MAX),
-        "note": clean_line(note, inviting.TEXT_BYTES_MAX),
+        "claimed": clean_line(claimed, rendezvous.NAME_CHARACTERS_MAX),
+        "note": clean_line(note, rendezvous.TEXT_BYTES_MAX),
         "host": parse_net_address(place.address).host if place else "",
         "faces": await visit.peer.faces([peer]),
     }
@@ -81,15 +81,15 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
 async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
     """Show the form for a friend link, or first that there is no place to meet."""
     service = visit.service
-    suggested = await inviting.friends_aliases(service)
-    joined = joining.joined_in(visit.query, dict(visit.peer.standing().rooms))
+    suggested = await rendezvous.friends_aliases(service)
+    joined = join.joined_in(visit.query, dict(visit.peer.standing().rooms))
     named = [each.peer for each in (*suggested, joined) if each]
     data = {
         "joined": joined,
-        "outcome": joining.outcome,
-        "rooms": inviting.best_rooms(service),
-        "is_public": bool(inviting.own_addresses(service, is_local=False)),
-        "is_local": bool(inviting.own_addresses(service, is_local=True)),
+        "outcome": join.outcome,
+        "rooms": rendezvous.best_rooms(service),
+        "is_public": bool(rendezvous.own_addresses(service, is_local=False)),
+        "is_local": bool(rendezvous.own_addresses(service, is_local=True)),
         "suggested": suggested,
         "faces": await visit.peer.faces(named),
         "typed": dict(visit.form),
@@ -119,7 +119,7 @@ async def show_link(visit: OwnVisit) -> Answer:
     given = _given(visit)
     data = {
         "given": given,
-        "rooms": inviting.best_rooms(visit.service),
+        "rooms": rendezvous.best_rooms(visit.service),
         "faces": await visit.peer.faces([given.used_by] if given.used_by else []),
     }
     return Shown("web/invite.html", data | {"version": await _link_version(visit)})

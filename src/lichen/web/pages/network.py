@@ -5,18 +5,18 @@ from collections.abc import Iterable
 
 import msgspec
 
+from lichen.api.client import OfflineClient
+from lichen.api.invites import REASONS, Attendant, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
 from lichen.feed.tunnels import room_of
-from lichen.node.api.people import FAILURES, next_step
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.meeting.friend_links import GivenLink
-from lichen.node.meeting.joining import joined_in, outcome
-from lichen.node.meeting.methods import REASONS, Attendant, attendants_of, room_state
+from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.join import joined_in, outcome
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
+from lichen.node.net.failures import FAILURES, next_step
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.paths import feed_of
 from lichen.text.lines import clean_line
@@ -119,7 +119,7 @@ async def show_network(visit: OwnVisit) -> Answer:
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
             "lan": service.lan.mode,
-            "reachable": service.doors.addresses() if service.doors else [],
+            "reachable": service.listeners.addresses() if service.listeners else [],
             "version": version,
             "typed": visit.query.get("address", ""),
             "sync": await watch_sync(visit),

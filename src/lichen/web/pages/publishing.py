@@ -2,12 +2,12 @@
 
 A key that was used elsewhere publishes nothing until two peers were asked what it said last. The
 core sees to that; here a person can follow it, or say that no newer message exists.
-A pause (``node/pause.py``) is explained and ended here, too.
+A pause (``api/pause.py``) is explained and ended here, too.
 """
 
-from lichen.node.client import OfflineClient
+from lichen.api.client import OfflineClient
+from lichen.api.pause import SENTENCES, method_for
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
-from lichen.node.pause import SENTENCES, method_for
 from lichen.web.framing import waiting_state
 
 OVERRIDE_WORDS = SENTENCES["guard"]

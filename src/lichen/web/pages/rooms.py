@@ -2,11 +2,11 @@
 
 from contextlib import suppress
 
+from lichen.api.client import OfflineClient
+from lichen.api.invites import REASONS, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.meeting.methods import REASONS, attendants_of, room_state
-from lichen.node.meeting.rooms import JoinedRoom
+from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.paths import segment_of
 from lichen.web.pages.network import feed_named, rows_of

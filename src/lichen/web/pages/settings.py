@@ -3,11 +3,12 @@
 A form says one thing at a time; each field that is there is saved, others stay as they are.
 """
 
-from lichen.node.api.people import HOPS_MAX, explain_failure
-from lichen.node.client import OfflineClient
+from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
-from lichen.node.net.blob_room import quota_of
-from lichen.node.net.transports.proxying import find_problem, set_proxy
+from lichen.node.home import HOPS_MAX
+from lichen.node.net.blob_quota import quota_of
+from lichen.node.net.failures import explain_failure
+from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
 from lichen.web.access import SESSIONS_SETTING
 from lichen.web.framing import CHOICES, LANGUAGE_SETTING
@@ -47,7 +48,7 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
             "proxy_fault": proxy_fault,
             "proxy_typed": visit.form["proxy"] if proxy_fault else "",
             "room": room,
-            "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service)}),
+            "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
             "is_saved": "saved" in visit.query,
         },
@@ -76,7 +77,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
             service.store.local.set_setting(name, form[name])
     if "proxy" in form:
         try:
-            await set_proxy(service, form["proxy"])
+            await set_proxy(service.context, form["proxy"])
         except ApiError as error:
             return await _show(visit, error)
         return Moved("/settings?saved#proxy")

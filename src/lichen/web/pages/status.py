@@ -1,10 +1,10 @@
 """How the peer does: what the doctor finds, and how far the views are."""
 
-from lichen import __version__
+from lichen.api.client import OfflineClient
+from lichen.api.doctor import TITLES, examine
 from lichen.feed.canonical import JsonValue
-from lichen.node.api.doctor import TITLES, examine
-from lichen.node.client import OfflineClient
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.version import __version__
 from lichen.web.pages.network import fault_words
 from lichen.words import N_
 

@@ -12,7 +12,7 @@ from typing import Protocol
 from urllib.parse import parse_qs
 
 from lichen.feed.message import BlobId, MsgId
-from lichen.node.attachments.attaching import Facts, file_links
+from lichen.node.attachments.files import Facts, file_links
 from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.paths import blob_of, segment_of
 from lichen.text.pieces import readable_pieces

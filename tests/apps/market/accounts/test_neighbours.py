@@ -10,11 +10,12 @@ from typing import Any
 import pytest
 from commanding import run_command
 
+from lichen.api.client import OfflineClient
+from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.apps.market.accounts.gaps import open_in_group
 from lichen.apps.market.accounts.keeping import keep_feeds
 from lichen.feed.message import RawMessage
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Home, Settings
 from lichen.node.paths import segment_of
@@ -76,7 +77,7 @@ def play(visit: Any, tmp_path: Path) -> Play:
             people = [Neighbour(house.service)]
             for number in range(count):
                 settings = Settings(port=0, host="127.0.0.1")
-                service = Service(Home(tmp_path / str(number)), settings, all_apps())
+                service = Service(Home(tmp_path / str(number)), settings, all_apps(), LOCAL_API)
                 await service.open()
                 stack.push_async_callback(service.close)
                 people.append(Neighbour(service))

@@ -17,6 +17,7 @@ import pytest
 from commanding import run_command
 from rdflib import RDF, Graph, Literal, Namespace, URIRef
 
+from lichen.api.client import OfflineClient
 from lichen.apps.market.accounts.content import (
     encode_account,
     encode_answer,
@@ -30,7 +31,6 @@ from lichen.apps.market.offers import content as offers
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.feed.uris import to_uri
-from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.words import words_for
 

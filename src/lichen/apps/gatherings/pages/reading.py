@@ -19,7 +19,7 @@ from lichen.apps.gatherings.reading import (
 )
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.attaching import label_of
+from lichen.node.attachments.files import label_of
 from lichen.node.page import Answer, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
 from lichen.people.circle import BLOCKS, circle_of

@@ -9,7 +9,7 @@ from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 from lichen.words import N_
 
 

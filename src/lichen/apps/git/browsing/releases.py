@@ -17,7 +17,7 @@ from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.attaching import facts_of, shown_name
+from lichen.node.attachments.files import facts_of, shown_name
 from lichen.node.errors import ApiError
 from lichen.node.net.blobs import RAISE_LIMIT
 from lichen.node.page import Upload

@@ -12,8 +12,9 @@ from lichen.apps.git.issues.writing import Asked, parse_asked
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.repos.finding import open_repo
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, source, to_json
+from lichen.node.app import Call, answer, source
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.words import Phrase
 
 PIECE_CHARACTERS = 8_000

@@ -23,11 +23,11 @@ from lichen.apps.git.repos.writing import publish_to
 from lichen.apps.git.running import run_git
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import Options
-from lichen.node.posts.linking import Linked, link_text
+from lichen.node.values import to_json
+from lichen.sdk.posts.asking import Options
+from lichen.sdk.posts.linking import Linked, link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import clean_line
 from lichen.words import N_

@@ -14,16 +14,16 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from lichen.api.socket_client import running_peer
 from lichen.apps.git.remote import checks
 from lichen.apps.git.remote.receiving import receiving
-from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
 from lichen.node.logs import log
 from lichen.words import N_, language_of_environment, parse_phrase, words_for
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 def main() -> None:
@@ -85,8 +85,8 @@ async def _connect() -> AsyncIterator["Client"]:
             N_("There is no Lichen data in {path}.", path=home.directory),
             N_("Run lichen start first, or set LICHEN_HOME."),
         )
+    from lichen.api.client import open_client  # noqa: PLC0415
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and only if no peer runs)
-    from lichen.node.client import open_client  # noqa: PLC0415
 
     async with open_client(home, Settings(), all_apps()) as client:
         yield client

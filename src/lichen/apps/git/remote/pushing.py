@@ -14,9 +14,9 @@ from lichen.apps.git.repos.keeping import keep
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
 from lichen.apps.git.repos.reading import Repo
 from lichen.feed.message import FeedId
-from lichen.node.app import finish
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
+from lichen.node.values import finish
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 CHANGES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 

@@ -5,9 +5,9 @@ import asyncio
 from lichen.apps.groups import writing
 from lichen.apps.groups.pages.shared import message_at, path_of, show_choice, show_inviting
 from lichen.node.errors import ApiError
-from lichen.node.groups import Invitation
 from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.typed import chosen_in
+from lichen.node.private.groups import Invitation
+from lichen.sdk.forms import chosen_in
 
 
 async def begin(visit: Visit) -> Answer:

@@ -7,7 +7,7 @@ from lichen.apps.groups.pages.shared import group_at, path_of, show_inviting
 from lichen.apps.groups.reading import Group
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.typed import chosen_in
+from lichen.sdk.forms import chosen_in
 
 
 async def show(visit: Visit) -> Answer:

@@ -16,14 +16,14 @@ from lichen.apps.groups.reading import Group, Place, Thread
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.attachments.attaching import attach_files
+from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
-from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.typed import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
 from lichen.people.mentioning import Resolved
+from lichen.sdk.forms import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
+from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
 from lichen.text.beginning import first_words
 

@@ -12,13 +12,13 @@ from lichen.apps.groups.writing import folded
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_said
 from lichen.node.errors import ApiError
-from lichen.node.groups import INVITED_MAX
 from lichen.node.page import Answer, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
-from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
+from lichen.node.private.groups import INVITED_MAX
+from lichen.node.private.messages import Opened
 from lichen.people.choosing import people_called
+from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
 from lichen.words import Phrase
 
 

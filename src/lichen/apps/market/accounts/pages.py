@@ -15,9 +15,9 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
-from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
+from lichen.node.private.messages import Opened
 from lichen.people.choosing import people_called
+from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
 from lichen.words import N_
 
 NAMED_MAX = 3

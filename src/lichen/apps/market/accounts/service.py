@@ -11,8 +11,9 @@ from lichen.apps.market.accounts.rules import Account
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, answer, to_json
+from lichen.node.app import Call, answer
 from lichen.node.errors import ApiError
+from lichen.node.values import to_json
 from lichen.words import LANGUAGES, N_
 
 PAGE_MAX = 200

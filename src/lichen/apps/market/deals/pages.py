@@ -21,9 +21,9 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.paths import message_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
-from lichen.node.typed import chosen_in, number_in
+from lichen.node.private.messages import Opened
 from lichen.people.circle import circle_of
+from lichen.sdk.forms import chosen_in, number_in
 
 PAGE_DEALS = 30
 """Earlier deals on one page of Mine; the open ones are all shown."""

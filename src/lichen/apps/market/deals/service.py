@@ -10,8 +10,9 @@ from lichen.apps.market.accounts import reading as accounts
 from lichen.apps.market.deals import reading, things, writing
 from lichen.apps.market.offers.reading import open_offer
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, finish, source, to_json
+from lichen.node.app import Call, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.values import finish, to_json
 from lichen.words import LANGUAGES, N_
 
 

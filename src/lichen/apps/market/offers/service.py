@@ -9,8 +9,9 @@ from lichen.apps.market.offers.content import KINDS, Offer
 from lichen.apps.market.offers.finding import LISTS, Filter, find_matches, list_offers
 from lichen.apps.market.offers.reading import due_offers, folded, open_offer
 from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, finish, source, to_json
+from lichen.node.app import Call, answer, source
 from lichen.node.errors import ApiError
+from lichen.node.values import finish, to_json
 from lichen.words import LANGUAGES, N_
 
 PAGE_MAX = 200

@@ -28,7 +28,7 @@ from lichen.apps.market.offers.reading import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.attaching import facts_of
+from lichen.node.attachments.files import facts_of
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.node.times import parse_day

@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.people.hiding.rules import BLOCK, NAMED_MAX, Cause
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 @command(

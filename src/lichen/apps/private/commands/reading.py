@@ -18,7 +18,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.people.rules import believable_ms
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 LIMIT_DEFAULT = 30
 

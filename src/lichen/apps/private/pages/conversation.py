@@ -17,13 +17,13 @@ from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.attachments.attaching import attach_files
+from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
-from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
-from lichen.node.typed import WORD_CHARACTERS_MAX, new_word, number_in
 from lichen.people.mentioning import Resolved, resolve
+from lichen.sdk.forms import WORD_CHARACTERS_MAX, new_word, number_in
+from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
 
 

@@ -8,7 +8,7 @@ from lichen.apps.private.pages.paths import path_of
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.typed import number_in
+from lichen.sdk.forms import number_in
 
 DRAFTS_LISTED_MAX = 20
 

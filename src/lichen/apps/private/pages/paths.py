@@ -9,7 +9,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Visit
 from lichen.node.paths import feed_of, segment_of
 from lichen.node.peer import Peer
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
 
 BETWEEN = "."
 """What stands between people in the address of a conversation."""

@@ -19,7 +19,7 @@ from lichen.feed.refs import is_blob_id
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 @command(

@@ -26,7 +26,7 @@ from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue, encode_compact
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 
 @command(

@@ -21,8 +21,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import message_of
-from lichen.node.posts.entries import read_entry
 from lichen.people.circle import Circle, circle_of
+from lichen.sdk.posts.entries import read_entry
 from lichen.text.references import channel_meant
 
 WELCOMED = "welcomed"

@@ -2,9 +2,9 @@
 
 from lichen.feed.message import FeedId
 from lichen.node.page import Visit
-from lichen.node.posts.asking import feed_at as feed_at  # noqa: PLC0414 (released here)
-from lichen.node.posts.asking import message_at as message_at  # noqa: PLC0414 (released here)
-from lichen.node.posts.asking import number_in as number_in  # noqa: PLC0414 (released here)
+from lichen.sdk.posts.asking import feed_at as feed_at  # noqa: PLC0414 (released here)
+from lichen.sdk.posts.asking import message_at as message_at  # noqa: PLC0414 (released here)
+from lichen.sdk.posts.asking import number_in as number_in  # noqa: PLC0414 (released here)
 
 
 def viewer_of(visit: Visit) -> FeedId:

@@ -13,7 +13,7 @@ from lichen.apps.social.service import set_name
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.meeting.joining import joined_in, outcome
+from lichen.node.invites.join import joined_in, outcome
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.people.circle import circle_of
 from lichen.people.faces import Face

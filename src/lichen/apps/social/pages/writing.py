@@ -24,13 +24,13 @@ from lichen.apps.social.service import vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id, normalize_channel
-from lichen.node.attachments.attaching import attach_files, file_mentions, text_in
+from lichen.node.attachments.files import attach_files, file_mentions, text_in
 from lichen.node.errors import ApiError
-from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.people.mentioning import Choices, Resolved
+from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
 from lichen.store.records import Records
 

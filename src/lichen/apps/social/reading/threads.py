@@ -12,9 +12,9 @@ from lichen.apps.social.reading.subjects import titled
 from lichen.apps.social.rules import heads, sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.people.circle import Circle, as_hex, as_marks, circle_of
 from lichen.people.hiding.rules import Cause
+from lichen.sdk.posts.entries import title_of as title_of  # noqa: PLC0414 (released here)
 from lichen.store.log import Stored, feed_mark, message_mark
 from lichen.store.records import Records
 

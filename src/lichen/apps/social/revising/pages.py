@@ -6,9 +6,9 @@ from lichen.apps.social.revising.service import check_revisable, delete, edit, v
 from lichen.feed.revisions import DELETION, EDIT
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
-from lichen.node.posts.asking import Options, find_entry, message_at, number_in
-from lichen.node.posts.entries import Entry
-from lichen.node.posts.forms import TextForm, Typed
+from lichen.sdk.posts.asking import Options, find_entry, message_at, number_in
+from lichen.sdk.posts.entries import Entry
+from lichen.sdk.posts.forms import TextForm, Typed
 
 
 async def show_editing(visit: Visit) -> Answer:

@@ -8,12 +8,13 @@ import msgspec
 from lichen.apps.social.publishing import Options, Published, acting, publish
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
-from lichen.node.app import Call, Item, Method, source, to_json
+from lichen.node.app import Call, Item, Method, source
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import find_entry
-from lichen.node.posts.entries import Entry, read_entry
-from lichen.node.posts.linking import link_text
+from lichen.node.values import to_json
+from lichen.sdk.posts.asking import find_entry
+from lichen.sdk.posts.entries import Entry, read_entry
+from lichen.sdk.posts.linking import link_text
 from lichen.store.views.queries import EVERYTHING
 from lichen.words import N_
 

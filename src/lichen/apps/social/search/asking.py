@@ -19,7 +19,7 @@ from lichen.apps.social.search.reading import (
 )
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.private import PrivateMessages
+from lichen.node.private.messages import PrivateMessages
 from lichen.people.circle import Circle, circle_of
 from lichen.store.records import Records
 from lichen.words import N_, N_many, Phrase

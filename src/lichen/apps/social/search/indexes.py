@@ -6,7 +6,7 @@ import msgspec
 
 from lichen.apps.social.reading.entries import Entry, read_entry
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
-from lichen.node.private import PrivateMessages
+from lichen.node.private.messages import PrivateMessages
 from lichen.store.log import Stored
 from lichen.store.views.queries import Views
 

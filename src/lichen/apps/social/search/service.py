@@ -9,10 +9,11 @@ from lichen.apps.social.search.query import Complaint
 from lichen.apps.social.search.reading import LIMIT_DEFAULT, LIMIT_MAX, Found, parse_cursor
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.canonical import JsonValue, parse_json
-from lichen.node.app import Call, Method, answer, to_json
+from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
+from lichen.node.values import to_json
 from lichen.people.view import NamesView
 from lichen.store.log import Log
 from lichen.words import N_

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import platformdirs
 
+from lichen.api.ssb_server.folder import refuse_other_server
 from lichen.cli.command import usage_error
 from lichen.cli.commands.files import import_news, warn_or_log
 from lichen.cli.commands.identity import read_secret, take_identity, warn_if_exposed
@@ -27,10 +28,9 @@ from lichen.node.home import (
     make_private_directory,
     write_secret,
 )
-from lichen.node.moving.config import read_config, served_folder
-from lichen.node.moving.folder import can_import, is_ssb_folder, without_server
-from lichen.node.moving.predecessor import WAITING, fork_warning, never_again, owner_of
-from lichen.node.moving.serving import refuse_other_server
+from lichen.node.migration.config import read_config, served_folder
+from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
+from lichen.node.migration.predecessor import WAITING, never_again, owner_of
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
 
@@ -58,7 +58,7 @@ async def move_in(session: Session, as_ssb_server: bool) -> tuple[Session, str |
 def warn_at_start(out: Output, service: Service) -> None:
     """Say what somebody who comes from ssb-server has to know."""
     served, home = service.settings.ssb_folder, service.home
-    first = fork_warning(service)
+    first = service.predecessors.fork_warning()
     # A served folder has the secret, also if ssb-server never ran there.
     if warning := first or (served and never_again(served)):
         warn_or_log(out, WORDS.tell(warning))
@@ -68,10 +68,10 @@ def warn_at_start(out: Output, service: Service) -> None:
         if first and home != find_home():
             command = shlex.join(["lichen", "allow-publishing", "--home", str(home.directory)])
             out.warning(f"  {command}")
-    if served and service.doors:
+    if served and service.listeners:
         folder = Path(served)
         port = read_config(folder).listening.get("port", PORT_DEFAULT)
-        if port != service.doors.port:
+        if port != service.listeners.port:
             words = _("Programs will try port {port}. Set the port of this peer in {path}.")
             warn_or_log(out, words.format(port=port, path=folder / "config"))
 

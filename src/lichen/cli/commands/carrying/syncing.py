@@ -26,7 +26,7 @@ from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 TIMEOUT_S_MAX = 86_400
 """A day: for longer, a peer is started."""
@@ -87,8 +87,8 @@ async def sync_command(
     code is 0 if you are up to date and enough peers have your newest message, 5 if no peer was
     reached, and 3 otherwise.
     """
+    from lichen.api.online import online_client  # noqa: PLC0415
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.node.carrying.online import online_client  # noqa: PLC0415
 
     log_to_stderr("warning")
     out, deadline = session.out, time.monotonic() + timeout_s
@@ -145,7 +145,7 @@ def _show_peers(out: Output, report: JsonValue, names: Names) -> None:
 
 
 def _unreached(reason: str) -> str:
-    from lichen.node.api.people import explain_failure  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.net.failures import explain_failure  # noqa: PLC0415 (slow, and not for --help)
 
     if reason == "no-address":
         return _("not reached: no address is known")

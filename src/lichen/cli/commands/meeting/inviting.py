@@ -16,7 +16,7 @@ from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.meeting.qr import qr_lines, qr_svg
+from lichen.node.invites.qr import qr_lines, qr_svg
 
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 _STATES = {

@@ -35,7 +35,7 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
     Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
     pub you follow each other, which is public. The peer must be running.
     """
-    from lichen.node.meeting.joining import outcome  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
 
     text = _read(" ".join(words))
     invite = parse_invite(text)

@@ -61,7 +61,7 @@ async def who_command(session: Session, room: str) -> None:
 
     People you follow are connected automatically. For others use lichen join ADDRESS.
     """
-    from lichen.node.meeting.methods import REASONS  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.invites import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
     def row(each: JsonValue, names: Names) -> list[str]:
         reason = WORDS.tell(REASONS[text_member(each, "reason")])

@@ -41,7 +41,7 @@ async def ask_health(session: Session, *, ready: bool = False) -> str:
 
 
 async def _ask(session: Session, *, ready: bool) -> JsonValue:
-    from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     try:
         async with asyncio.timeout(ANSWER_S_MAX), running_peer(session.home) as peer:

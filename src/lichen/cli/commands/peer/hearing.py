@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
     from lichen.node.hub import Notice
 
 WAITING_MAX = 1000

@@ -53,7 +53,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     import msgspec  # noqa: PLC0415 (slow, and not for --help)
 
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.node.running import run_service  # noqa: PLC0415
+    from lichen.daemon import run_service  # noqa: PLC0415
     from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
 
     folder = None
@@ -103,7 +103,7 @@ class _Run:
         self._telling = [asyncio.get_running_loop().create_task(self._tell(service))]
 
     async def _tell(self, service: "Service") -> None:
-        from lichen.node.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
 
         try:
             await _introduce(self._out, service)
@@ -143,15 +143,15 @@ async def _pour(out: Output, line: bytes) -> None:
 
 
 async def _introduce(out: Output, service: "Service") -> None:
-    from lichen.node.pause import pause_json  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.values import pause_json  # noqa: PLC0415 (slow, and not for --help)
 
-    if service.predecessors or service.settings.ssb_folder:
+    if service.predecessors.known or service.settings.ssb_folder:
         from lichen.cli.commands.carrying.moving import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
     pause = pause_json(service.store.pause)
     warn_of_pause(out, {"paused": pause})
-    addresses = service.doors.addresses() if service.doors is not None else []
+    addresses = service.listeners.addresses() if service.listeners is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {
             "topic": "started",

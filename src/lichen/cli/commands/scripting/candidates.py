@@ -19,7 +19,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
-    from lichen.node.client import Client
+    from lichen.api.client import Client
 
 WAIT_S_MAX = 3.0
 """For names: the shell takes no key meanwhile."""

@@ -4,6 +4,7 @@ import re
 
 import click
 
+from lichen.api.saved_settings import SAVED, read_saved
 from lichen.cli import settings
 from lichen.cli.command import command, section, usage_error
 from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
@@ -13,7 +14,6 @@ from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import store_faults
 from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
-from lichen.node.neighbours.saved import SAVED, read_saved
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
 from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 
-from lichen import __version__
 from lichen.cli.command import command, usage_error
 from lichen.cli.commands.scripting.candidates import Position, summaries
 from lichen.cli.exits import Exit
@@ -16,6 +15,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
 from lichen.store.errors import DISK_FULL, reason_of
+from lichen.version import __version__
 from lichen.words import phrase_of
 
 HELPER = "git-remote-ssb"

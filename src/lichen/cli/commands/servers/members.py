@@ -34,7 +34,7 @@ _feed = click.argument("feed", metavar="ID")
 @click.option("--qr", "has_qr", is_flag=True, help=_("QR code for a phone"))
 def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bool) -> None:
     """Make an invite. It is shown only once."""
-    from lichen.node.meeting.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
 
     with book_of(session) as book:
         site = book.settings.site

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
+from lichen.node.net.monitor import WORLD, way_to
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.transport import AnyAddress, Place, Transport
-from lichen.node.net.watch import WORLD, way_to
 from lichen.words import N_
 
 EVERY_IPV4 = "0.0.0.0"  # noqa: S104 (a peer is there to be reached)

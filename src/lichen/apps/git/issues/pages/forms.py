@@ -23,8 +23,8 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, digest_of
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import Options, message_at
-from lichen.node.posts.forms import TextForm, Typed
+from lichen.sdk.posts.asking import Options, message_at
+from lichen.sdk.posts.forms import TextForm, Typed
 from lichen.text.lines import split_commas
 
 

@@ -19,8 +19,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.page import Shown, Visit, digest_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import message_at, number_in
-from lichen.node.private import Opened
+from lichen.node.private.messages import Opened
+from lichen.sdk.posts.asking import message_at, number_in
 from lichen.store.views.queries import EVERYTHING
 
 ISSUES_SHOWN_MAX = 50

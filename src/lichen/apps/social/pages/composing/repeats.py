@@ -8,8 +8,8 @@ from lichen.apps.social.pages.drafts import ANSWERS, TEXT, WARNING
 from lichen.apps.social.reading.entries import read_entry
 from lichen.feed.message import MsgId
 from lichen.feed.refs import normalize_channel
-from lichen.node.mentions import choices_in
 from lichen.node.page import Visit, digest_of
+from lichen.sdk.mentions import choices_in
 from lichen.text.names import unlink_names
 
 NUMBER_DIGITS_MAX = 16

@@ -13,7 +13,7 @@ from lichen.apps.social.pages.composing import repeats
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.node.attachments.attaching import share_files
+from lichen.node.attachments.files import share_files
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
 from lichen.node.paths import segment_of

@@ -1,0 +1,377 @@
+"""The doctor: examines the data directory and the running peer, and names a remedy for each fault.
+
+Nothing private is in a finding, so that a whole report may be pasted for somebody who helps.
+"""
+
+import asyncio
+import shlex
+import shutil
+import stat
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import apsw
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.node.apps import failed_folds, left_out_of
+from lichen.node.home import keeps_permissions
+from lichen.node.net.failures import explain_failure
+from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
+from lichen.node.net.transports.proxy import find_problem
+from lichen.store.errors import DAMAGED, DAMAGES, HEAL, READ_ONLY, StoreError, StoreReadFailed
+from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
+from lichen.version import __version__
+from lichen.words import N_, N_many, phrase_of
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+FREE_BYTES_LOW = 1 << 30
+CLOCK_YEAR_MIN = 2026
+
+
+class Finding(msgspec.Struct, frozen=True):
+    """One thing examined, in phrases, and whom it is about.
+
+    ``verdict``: ``ok``, ``warn`` or ``fail``.
+    """
+
+    check: str
+    verdict: str
+    words: str
+    remedy: str = ""
+    feeds: tuple[FeedId, ...] = ()
+
+
+async def examine(service: "Service", *, is_thorough: bool = True) -> list[Finding]:
+    """Examine everything. What takes long is done in a thread; the core is asked in the loop.
+
+    ``is_thorough``: read the whole log, which takes some seconds for each million messages.
+    """
+    findings: list[Finding] = []
+    for check in CHECKS:
+        if check is _log:
+            findings += await asyncio.to_thread(
+                lambda: list(_log(service, is_thorough=is_thorough))
+            )
+        else:
+            findings += check(service)
+    return findings + await _proxy(service)
+
+
+async def _proxy(service: "Service") -> list[Finding]:
+    if service.route.proxy is None:
+        return []
+    problem = await find_problem(service.route.proxy)
+    if problem is None:
+        return [Finding("proxy", "ok", N_("The proxy answers. All outgoing connections use it."))]
+    words = N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem))
+    remedy = N_("Start the proxy, correct its address, or run: lichen proxy off")
+    return [Finding("proxy", "fail", words, remedy)]
+
+
+def _versions(service: "Service") -> Iterator[Finding]:
+    words = f"Lichen {__version__}, SQLite {apsw.sqlite_lib_version()}, {service.home.directory}"
+    yield Finding("version", "ok", words)
+
+
+def _apps(service: "Service") -> Iterator[Finding]:
+    for each in left_out_of(service):
+        yield Finding("apps", "warn", each.words, each.remedy)
+
+
+def _secret(service: "Service") -> Iterator[Finding]:
+    path = service.home.secret
+    if not path.exists():
+        gone = N_(
+            "Your secret file {path} is missing; this peer only runs until it is stopped.",
+            path=path,
+        )
+        yield Finding("secret", "fail", gone, N_("Restore it from a copy."))
+        return
+    quoted, mode = shlex.quote(str(path)), stat.S_IMODE(path.stat().st_mode)
+    if mode & 0o077 and keeps_permissions(path):
+        yield Finding(
+            "secret", "fail", N_("Other users can read your secret file."), f"chmod 600 {quoted}"
+        )
+    else:
+        words = N_("You are {id}; only you can read your secret key.", id=service.keyring.id)
+        yield Finding("secret", "ok", words)
+
+
+def _clock(service: "Service") -> Iterator[Finding]:
+    now_ms, now = time.time() * 1000, time.strftime("%Y-%m-%d %H:%M", time.gmtime())
+    wrong, dated_ahead = "", 0
+    with suppress(StoreError):  # the log cannot be read, which is told below
+        wrong = _clock_fault(service, now_ms, now)
+        dated_ahead = own_from_future(service.store.log, service.keyring.id, now_ms)
+    if wrong:
+        yield Finding("clock", "warn", wrong, N_("Correct its date and time."))
+    if dated_ahead:
+        words = N_many(
+            "It is {time} UTC, and {n} of your newest messages is dated later than that.",
+            "It is {time} UTC, and {n} of your newest messages are dated later than that.",
+            dated_ahead,
+            time=now,
+        )
+        remedy = N_(
+            "Check the date and time of this computer, and correct them if needed. Published "
+            "messages keep their date; new ones will have the right one."
+        )
+        yield Finding("clock", "warn", words, remedy)
+    elif not wrong:
+        yield Finding("clock", "ok", N_("It is {time} UTC.", time=now))
+
+
+def _clock_fault(service: "Service", now_ms: float, now: str) -> str:
+    """Return what seems to be wrong with the clock beside what others claim; empty for nothing."""
+    messages, own = service.store.log, service.keyring.id
+    year = now[:4]
+    if int(year) < CLOCK_YEAR_MIN:
+        return N_(
+            "The clock of this computer says it is the year {year}; your messages will have "
+            "that date.",
+            year=year,
+        )
+    if is_behind(messages, own, now_ms):
+        return N_(
+            "The clock of this computer says {time} UTC, but most of the people heard from "
+            "last wrote later than that.",
+            time=now,
+        )
+    ahead = round(ahead_ms(messages, own, now_ms) / 60_000)
+    if ahead:
+        return N_many(
+            "The clock of this computer seems to be {n} minute ahead of others.",
+            "The clock of this computer seems to be {n} minutes ahead of others.",
+            ahead,
+        )
+    return ""
+
+
+def free_bytes(service: "Service") -> int:
+    """Return how much room is left where the data lies; 0 if that cannot be told."""
+    try:
+        return shutil.disk_usage(service.home.directory).free
+    except OSError:
+        return 0
+
+
+def _feed_limit(service: "Service") -> Iterator[Finding]:
+    if feeds := service.feed_limit.feeds():
+        words = N_many(
+            "{n} feed has reached the limit per feed; no more of it is fetched.",
+            "{n} feeds have reached the limit per feed; no more of them are fetched.",
+            len(feeds),
+        )
+        remedy = N_("Follow the author, raise the limit, or remove the feed. See: lichen storage")
+        yield Finding("feed-limit", "warn", words, remedy, tuple(feeds))
+
+
+def _disk(service: "Service") -> Iterator[Finding]:
+    free, trouble = free_bytes(service), service.store.trouble
+    words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
+    remedy = N_("Free up disk space; otherwise, nothing new can be stored.")
+    if trouble is not None:
+        failing = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
+        if trouble.reason == READ_ONLY:
+            remedy = N_("Make the folder writable for you, or choose another one with --home.")
+        yield Finding("disk", "fail", failing, HEAL if trouble.reason in DAMAGES else remedy)
+    elif free < FREE_BYTES_LOW:
+        yield Finding("disk", "warn", words, remedy)
+    else:
+        yield Finding("disk", "ok", words)
+
+
+def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
+    store = service.store
+    forked = store.log.forked() - {service.keyring.id}  # the check of publishing reports that
+    words = N_(
+        "Messages {messages}, feeds {feeds}.",
+        messages=store.log.count(),
+        feeds=len(store.log.clock()),
+    )
+    damage = store.log.damage() if is_thorough else ""
+    if damage:
+        store.faults.note_fault(StoreReadFailed(DAMAGED))
+    damage = damage or phrase_of(store.faults.damage)
+    if damage:
+        words = N_("Data on disk is damaged: {words}.", words=damage)
+        yield Finding("log", "fail", words, HEAL)
+    elif forked:
+        yield Finding(
+            "log",
+            "warn",
+            N_(
+                "{count} Forked, so new messages are not accepted: {feeds}.",
+                count=words,
+                feeds=", ".join(sorted(forked)),
+            ),
+            N_("Contact the person in another way; usually, two devices share a secret key."),
+        )
+    else:
+        yield Finding("log", "ok", words)
+
+
+def _signatures(service: "Service") -> Iterator[Finding]:
+    waiting = service.store.log.unaudited_count()
+    if not waiting:
+        words = N_("Every signature is checked.")
+    else:
+        pace = service.auditing()
+        words = N_many(
+            "{n} message is waiting for its signature check and is not passed on until then; "
+            "{rate} are checked per second.",
+            "{n} messages are waiting for their signature checks and are not passed on until "
+            "then; {rate} are checked per second.",
+            waiting,
+            rate=0 if pace is None else round(pace.rate),
+        )
+    yield Finding("signatures", "ok", words)
+
+
+def _trust(service: "Service") -> Iterator[Finding]:
+    doubted = distrusted_peers(service)
+    if doubted:
+        words = N_many(
+            "{n} peer once sent messages with invalid signatures. Since then, everything it "
+            "sends is fully checked, so that nothing false gets in.",
+            "{n} peers once sent messages with invalid signatures. Since then, everything they "
+            "send is fully checked, so that nothing false gets in.",
+            len(doubted),
+        )
+        remedy = N_(
+            "They may have a faulty disk or program: tell them, and once it is fixed, trust "
+            "them again: lichen trust ID. If you think it was on purpose, block them."
+        )
+        yield Finding("trust", "warn", words, remedy, doubted)
+
+
+def distrusted_peers(service: "Service") -> tuple[FeedId, ...]:
+    """Return the peers that once passed on what was not signed, but for those blocked since."""
+    core = service.shell.core
+    said = core.graph.edges(service.keyring.id)
+    return tuple(peer for peer in core.snapshot().distrusted if said.get(peer) != -1)
+
+
+def _views(service: "Service") -> Iterator[Finding]:
+    failed = [Finding("views", "warn", *each) for each in failed_folds(service)]
+    yield from failed
+    for progress in service.store.views.progress():
+        behind = progress.total - progress.folded
+        if behind:
+            yield Finding(
+                "views",
+                "warn",
+                N_(
+                    "{view}: {count} messages are not indexed yet.",
+                    view=progress.title,
+                    count=behind,
+                ),
+                N_("Wait: a running peer does this automatically."),
+            )
+            return
+    if not failed:
+        yield Finding("views", "ok", N_("All views are up to date."))
+
+
+def _blobs(service: "Service") -> Iterator[Finding]:
+    blobs = service.store.blobs
+    words = N_(
+        "{count} pictures and other blobs, {size} MiB.",
+        count=blobs.count,
+        size=round(blobs.total_bytes / (1 << 20), 1),
+    )
+    yield Finding("blobs", "ok", words)
+
+
+def _guard(service: "Service") -> Iterator[Finding]:
+    if pause := service.store.pause:
+        yield Finding("publishing", "fail", pause.message, pause.hint)
+    elif service.shell.is_guarded:
+        yield Finding(
+            "publishing",
+            "warn",
+            N_("Publishing waits until two peers have been asked for newer messages of yours."),
+            N_("Connect to peers that know you, or: lichen allow-publishing"),
+        )
+    else:
+        yield Finding("publishing", "ok", N_("You can publish."))
+
+
+def _network(service: "Service") -> Iterator[Finding]:
+    if service.listeners is None:
+        yield Finding("network", "warn", N_("No peer is running."), N_("Start it: lichen start"))
+        return
+    count = len(service.shell.core.snapshot().peers)
+    addresses = ", ".join(service.listeners.addresses())
+    if count:
+        words = N_many(
+            "{n} peer is connected. Reachable at {addresses}",
+            "{n} peers are connected. Reachable at {addresses}",
+            count,
+            addresses=addresses,
+        )
+        yield Finding("network", "ok", words)
+    else:
+        yield Finding(
+            "network",
+            "warn",
+            N_("No connected peers. Reachable at {addresses}", addresses=addresses),
+            N_("Connect to somebody: lichen connect ADDRESS"),
+        )
+
+
+def _lan(service: "Service") -> Iterator[Finding]:
+    status = service.lan
+    for words in status.problems:
+        remedy = N_("Fix that, or turn local discovery off: lichen lan off")
+        yield Finding("lan", "warn", words, remedy)
+    if not status.problems:
+        yield Finding("lan", "ok", _LAN_WORDS[status.mode])
+
+
+_LAN_WORDS = {
+    ANNOUNCE: N_("Peers on the local network can see this one."),
+    LISTEN: N_("This peer can see others on the local network, but they cannot see it."),
+    OFF: N_("Local discovery is off."),
+}
+
+TITLES = {
+    "version": N_("Version"),
+    "apps": N_("Apps"),
+    "secret": N_("Secret key"),
+    "clock": N_("Clock"),
+    "disk": N_("Disk"),
+    "feed-limit": N_("Limit per feed"),
+    "log": N_("Log"),
+    "signatures": N_("Signatures"),
+    "trust": N_("Trust"),
+    "views": N_("Tables"),
+    "blobs": N_("Pictures"),
+    "publishing": N_("Writing"),
+    "network": N_("Network"),
+    "lan": N_("On this Wi-Fi"),
+    "proxy": N_("Proxy"),
+}
+"""What each check is called for people."""
+
+CHECKS: tuple[Callable[["Service"], Iterator[Finding]], ...] = (
+    _versions,
+    _apps,
+    _secret,
+    _clock,
+    _disk,
+    _feed_limit,
+    _log,
+    _signatures,
+    _trust,
+    _views,
+    _blobs,
+    _guard,
+    _network,
+    _lan,
+)

@@ -1,0 +1,122 @@
+"""The methods of this package for local programs. Streams end with a record that has ``done``."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import aclosing
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar
+
+import msgspec
+
+from lichen.api.call import OwnCall
+from lichen.feed.canonical import JsonValue
+from lichen.feed.refs import is_feed_id
+from lichen.node.app import Item, Method, answer, source
+from lichen.node.errors import ApiError
+from lichen.node.home import HOPS_DEFAULT
+from lichen.node.net.connect import refuse_blocked, require_running
+from lichen.node.offline.bundle_reader import Unpacking
+from lichen.node.offline.bundle_writer import Packing
+from lichen.node.offline.clock import kept_feeds, network_of, own_clock, refuse_other_network
+from lichen.node.offline.formats import Clock, broken_fault, read_clock, read_head, write_clock
+from lichen.node.offline.steps import in_threads
+from lichen.node.offline.sync import Goal, Once
+from lichen.node.values import pause_json, to_json
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+Options = TypeVar("Options")
+
+
+class _FileOptions(msgspec.Struct, frozen=True):
+    path: str
+    force: bool = False
+
+
+class _MakeOptions(_FileOptions, frozen=True):
+    clock: str | None = None
+    recipient: str | None = None
+    blobs: bool = True
+
+
+def _options(call: OwnCall, kind: type[Options]) -> Options:
+    try:
+        return msgspec.convert(call.options(), kind, strict=False)
+    except msgspec.ValidationError as error:
+        raise ApiError("usage", N_("An option is not valid: {reason}.", reason=error)) from error
+
+
+async def sync(call: OwnCall) -> AsyncIterator[Item]:
+    """Exchange messages once, and tell who has the own feed: ``{timeout, replicas, peers}``."""
+    require_running(call.service.context)
+    async with aclosing(Once(call.service, _options(call, Goal)).run()) as reports:
+        async for report in reports:
+            yield to_json(report)
+
+
+async def make_clock(call: OwnCall) -> JsonValue:
+    """Write what this peer has and wants into a file: ``{path, force}``."""
+    options = _options(call, _FileOptions)
+    clock = await asyncio.to_thread(own_clock, call.service, await kept_feeds(call.service))
+    await asyncio.to_thread(write_clock, Path(options.path), clock, is_replacing=options.force)
+    return {"file": options.path, "feeds": len(clock.feeds), "blobs": len(clock.blobs)}
+
+
+async def make_bundle(call: OwnCall) -> AsyncIterator[Item]:
+    """Write what a friend lacks into a file: ``{path, clock | recipient, blobs, force}``."""
+    service, options = call.service, _options(call, _MakeOptions)
+    friend = await asyncio.to_thread(_friends_clock, service, options)
+    refuse_blocked(service.context, friend.id)
+    await asyncio.wrap_future(service.store.wait_audited())
+    packing = Packing(service, Path(options.path), friend, await kept_feeds(service))
+    work = packing.run(has_blobs=options.blobs, is_replacing=options.force)
+    async with aclosing(in_threads(work)) as steps:
+        async for packed in steps:
+            yield to_json(packed)
+
+
+def _friends_clock(service: "Service", options: _MakeOptions) -> Clock:
+    hint = N_("Your friend makes one with: lichen bundle clock FILE")
+    if options.clock is None and is_feed_id(options.recipient):
+        return Clock("lichen-clock 1", options.recipient, network_of(service), HOPS_DEFAULT)
+    if options.clock is None or options.recipient is not None:
+        words = N_("Give either the name of your friend (--for) or their clock file (--clock).")
+        raise ApiError("usage", words, hint)
+    clock = read_clock(Path(options.clock))
+    refuse_other_network(service, clock, Path(options.clock))
+    if clock.id == service.keyring.id:
+        raise ApiError("usage", N_("{path} has your own clock.", path=options.clock), hint)
+    return clock
+
+
+async def read_bundle(call: OwnCall) -> AsyncIterator[Item]:
+    """Take messages and blobs from a bundle: ``{path, force}``; ``force`` if it is for another."""
+    service, options = call.service, _options(call, _FileOptions)
+    path = Path(options.path)
+    head = await asyncio.to_thread(read_head, path)
+    refuse_other_network(service, head.clock, path)
+    if head.recipient != service.keyring.id and not options.force:
+        raise ApiError(
+            "refused",
+            N_("{path} was made for somebody else: {id}", path=path, id=head.recipient),
+            N_("Ask for a bundle of your own, or take what fits with --force."),
+        )
+    unpacking = Unpacking(service, path, head)
+    async with aclosing(unpacking.run()) as steps:
+        async for tally in steps:
+            tally.paused = pause_json(service.store.pause)
+            yield to_json(tally)
+    tally = unpacking.tally
+    if tally.is_broken:
+        is_partly = tally.accepted or tally.duplicates or tally.blobs
+        raise broken_fault(path, "partly-done" if is_partly else "invalid")
+
+
+METHODS: dict[str, Method] = {
+    "lichen.sync": source(sync),
+    "lichen.makeClock": answer(make_clock),
+    "lichen.makeBundle": source(make_bundle),
+    "lichen.readBundle": source(read_bundle),
+}

@@ -1,0 +1,56 @@
+"""The choices that a peer remembers about whom it talks to: read, changed and forgotten by name."""
+
+import asyncio
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from lichen.feed.canonical import JsonValue, parse_json
+from lichen.node.errors import ApiError
+from lichen.node.home import HOPS_DEFAULT
+from lichen.store.errors import opening
+from lichen.store.keeping.files import LOCAL_FILE
+from lichen.store.looking import open_to_read
+from lichen.store.schema import is_absent
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.api.call import OwnCall
+
+SAVED: dict[str, tuple[str, JsonValue]] = {
+    "hops": ("lichen.setHops", HOPS_DEFAULT),
+    "lan": ("lichen.lan", "listen"),
+    "proxy": ("lichen.proxy", "off"),
+    "metered": ("lichen.metered", False),
+    "pubs": ("lichen.pubs", True),
+    "tell_strangers": ("lichen.tellStrangers", False),
+}
+"""By name: the method that changes the setting, and its default."""
+
+
+def read_saved(directory: Path) -> dict[str, JsonValue]:
+    """Return what was chosen. Takes no lock and makes nothing. Raises ``StoreError``."""
+    path = directory / LOCAL_FILE
+    if is_absent(path):
+        return {}
+    with opening(path), closing(open_to_read(path)) as db:
+        return {
+            name: parse_json(value.encode())
+            for name in SAVED
+            for (value,) in db.execute("SELECT value FROM settings WHERE name = ?", (name,))
+        }
+
+
+async def save_setting(call: "OwnCall") -> JsonValue:
+    """Apply and save a setting: ``name, value``. With null, it has its default again."""
+    from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for reading)
+
+    name, value = (*call.args, None, None)[:2]
+    if not isinstance(name, str) or name not in SAVED:
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(SAVED)))
+    method, default = SAVED[name]
+    await OfflineClient(call.service).call(method, default if value is None else value)
+    local = call.service.store.local
+    kept = None if value is None else local.setting(name)
+    await asyncio.wrap_future(local.set_setting(name, kept, is_durable=True))
+    return True

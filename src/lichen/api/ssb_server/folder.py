@@ -1,0 +1,97 @@
+"""What programs expect in the folder of a running ssb-server: manifest, socket, secret, config.
+
+An existing secret or config is never changed. The socket is a link to the peer's own.
+"""
+
+import fcntl
+import json
+import socket
+from collections.abc import AsyncIterator, Iterator
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, BinaryIO
+
+from lichen.api.client import OfflineClient
+from lichen.node.errors import cannot_write
+from lichen.node.home import Home, write_secret
+from lichen.node.logs import log
+from lichen.node.migration.config import encode_config
+from lichen.node.migration.folder import CONFIG_FILE, in_use, without_server
+from lichen.store.binding import read_binding
+from lichen.store.disk import make_folder, new_file
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+MANIFEST_FILE, SOCKET_FILE = "manifest.json", "socket"
+ANSWER_S_MAX = 1.0
+"""A socket of this machine accepts or refuses at once."""
+
+
+def refuse_other_server(folder: Path) -> None:
+    """Raise ApiError if a server listens on the socket of a folder."""
+    with suppress(OSError), socket.socket(socket.AF_UNIX) as probe:
+        probe.settimeout(ANSWER_S_MAX)
+        probe.connect(str((folder / SOCKET_FILE).resolve()))
+        raise in_use(folder)
+
+
+@asynccontextmanager
+async def serving(service: "Service") -> AsyncIterator[None]:
+    """Listen as the server of ``settings.ssb_folder``. Without one, only add the manifest."""
+    manifest = json.dumps(await OfflineClient(service).call("manifest"), indent=2).encode()
+    served, home = service.settings.ssb_folder, service.home
+    folder = Path(served or home.directory)
+    with without_server(folder), ExitStack() as stack:
+        if served:
+            stack.enter_context(_lock_secret(service, folder))
+            with _if_possible(folder / SOCKET_FILE) as link:
+                if link.is_symlink() or link.is_socket():
+                    link.unlink()
+                link.symlink_to(home.socket)
+                stack.callback(link.unlink, missing_ok=True)
+        with _if_possible(folder / MANIFEST_FILE) as path:
+            _replace(path, manifest)
+        await service.listen()
+        with _if_possible(folder / CONFIG_FILE) as path:
+            assert service.listeners is not None, "it listens"
+            if served and not path.exists() and (bound := read_binding(home.directory)):
+                _replace(path, encode_config(service.settings.host, service.listeners.port, bound))
+        yield
+
+
+def _lock_secret(service: "Service", folder: Path) -> BinaryIO:
+    """Return the secret file, locked against a Lichen with another data directory."""
+    home = Home(folder)
+    try:
+        make_folder(folder)
+        if not home.secret.exists():
+            write_secret(home, service.keyring.identity)
+        secret = home.secret.open("rb")
+    except OSError as error:
+        raise cannot_write(folder, error) from error
+    try:
+        fcntl.flock(secret, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError as error:
+        secret.close()
+        raise in_use(folder) from error
+    except OSError:
+        pass  # the disk has no locks
+    return secret
+
+
+@contextmanager
+def _if_possible(path: Path) -> Iterator[Path]:
+    """Let a peer start also on a disk that is full or has no links."""
+    try:
+        yield path
+    except OSError as error:
+        log.warning("not-written", path=str(path), reason=error.strerror)
+
+
+def _replace(path: Path, data: bytes) -> None:
+    scratch = path.with_name(f"{path.name}.new")
+    scratch.unlink(missing_ok=True)
+    with new_file(scratch) as file:
+        file.write(data)
+    scratch.replace(path)

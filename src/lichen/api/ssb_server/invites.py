@@ -1,0 +1,69 @@
+"""The methods of ssb-invite. A code is kept with the friend links, and is listed with them."""
+
+import os
+from base64 import b64encode
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.api.call import OwnCall
+from lichen.api.ssb_server.calls import arguments, parse_count
+from lichen.api.ssb_server.server import addresses_in
+from lichen.feed.addresses import NetAddress, encode_address, is_host, parse_net_address
+from lichen.feed.canonical import JsonValue
+from lichen.node.app import Encoded, Item
+from lichen.node.errors import ApiError
+from lichen.node.invites import join, rendezvous
+from lichen.node.net.connect import require_running
+from lichen.node.net.runs import encode_key_value
+from lichen.node.values import finish
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+
+async def create(call: OwnCall) -> JsonValue:
+    """Return a code whose users are followed: ``uses``, or ``{uses, note, external, modern}``."""
+    service = call.service
+    uses, note, external, modern = arguments(call, "uses", "note", "external", "modern")
+    count = parse_count("uses", uses, 1) or 1
+    require_running(service.context)
+    if service.shell.guests is None or service.shell.guests.host is not service.friend_links:
+        raise ApiError("refused", N_("A pub makes its invites with: lichen pub invite"))
+    note = clean_line(note if isinstance(note, str) else "", rendezvous.NAME_CHARACTERS_MAX)
+    rendezvous.check_link(service, rendezvous.DAYS_MAX, note)
+    place, seed = _place(service, external, "ws" if modern else "net"), os.urandom(32)
+    start = f"{encode_address(place)}:" if modern else f"{place.host}:{place.port}:{place.key}~"
+    code = start + b64encode(seed).decode()
+    await service.friend_links.add(seed, code, note, rendezvous.DAYS_MAX, 1 if modern else count)
+    return code
+
+
+def _place(service: "Service", external: JsonValue, transport: str) -> NetAddress:
+    """Return the own address that most people can reach, with this transport if there is one."""
+    scopes = ("public", "local", "device")
+    found = [parse_net_address(each) for scope in scopes for each in addresses_in(service, scope)]
+    if not found or (service.route.proxy and not external):  # it would reveal what a proxy hides
+        words = N_("There is no place to meet: you are in no room and have no public address.")
+        raise ApiError("unreachable", words)
+    place = min(found, key=lambda each: each.transport != transport)
+    if not external:
+        return place
+    if not isinstance(external, str) or not is_host(external):
+        raise ApiError(
+            "usage", N_("{address} is not a valid peer address.", address=repr(external))
+        )
+    return msgspec.structs.replace(place, host=external)
+
+
+async def accept(call: OwnCall) -> Item:
+    """Use an invite; return the ``contact`` and ``pub`` messages that were published for it."""
+    (text,), log, own = arguments(call, "invite"), call.service.store.log, call.peer.id
+    before = log.received(own)
+    # An invite works once, so this goes on even if the caller leaves.
+    joined = await finish(join.join(call.service, join.read_invite(str(text or ""))))
+    new = (log.at(own, sequence + 1) for sequence in range(before, log.received(own)))
+    about = [encode_key_value(each) for each in new if each and joined.peer.encode() in each.data]
+    return Encoded(b"[%b]" % b",".join(about))

@@ -1,0 +1,114 @@
+"""What the server says of itself: addresses, permissions, version and progress.
+
+Positions in the log are numbers of receipt, where ssb-server has offsets in its file.
+"""
+
+from ipaddress import ip_address
+from typing import TYPE_CHECKING
+
+from lichen.api.call import OwnCall
+from lichen.api.ssb_server.calls import arguments
+from lichen.api.ssb_server.gossip import known_peers
+from lichen.feed.addresses import AddressError, is_ip, parse_net_address
+from lichen.feed.canonical import JsonValue
+from lichen.feed.refs import feed_key_bytes, is_feed_id
+from lichen.node.errors import ApiError, ServerError
+from lichen.node.net.connect import refuse_blocked
+from lichen.version import __version__
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+
+async def version(_call: OwnCall) -> JsonValue:
+    """Return the version of Lichen."""
+    return __version__
+
+
+async def auth(call: OwnCall) -> JsonValue:
+    """Return the permissions of a key: all for the own one, no special ones for others."""
+    (feed,) = arguments(call, "id")
+    if feed == call.peer.id:
+        return {"allow": None, "deny": None}
+    try:
+        if is_feed_id(feed):
+            refuse_blocked(call.service.context, feed)
+    except ApiError as fault:
+        raise ServerError(fault, "Error", "client is blocked") from None
+    return False
+
+
+async def address(call: OwnCall) -> JsonValue:
+    """Return the addresses for the scope ``device``, ``local``, ``private`` or ``public``."""
+    service, scope = call.service, arguments(call, "scope")[0] or "device"
+    found = addresses_in(service, str(scope))
+    if scope == "device" and service.listeners:
+        found.append(f"unix:{service.home.socket}~noauth")
+    return ";".join(found) or None
+
+
+def addresses_in(service: "Service", scope: str) -> list[str]:
+    """Return the network addresses that can be reached from a scope."""
+    found = service.listeners.addresses() if service.listeners else []
+    return [each for each in found if scope in _scopes(parse_net_address(each).host)]
+
+
+def _scopes(host: str) -> tuple[str, ...]:
+    number = ip_address(host) if is_ip(host) else None
+    if host == "localhost" or (number and number.is_loopback):
+        return ("device",)
+    near = ("device", "local", "private")
+    return near if number and not number.is_global else (*near, "public")
+
+
+async def parse_address(call: OwnCall) -> JsonValue:
+    """Return transport and key of each part of an address; null for a part that is not valid."""
+    (text,) = arguments(call, "address")
+    if not isinstance(text, str):
+        raise ApiError("usage", N_("{name} must be a text.", name="address"))
+    return [_parse_part(part) for part in text.split(";")]
+
+
+def _parse_part(text: str) -> JsonValue:
+    try:
+        part = parse_net_address(text)
+    except AddressError:
+        return None
+    secrets = {"key": feed_key_bytes(part.key), "seed": part.seed}
+    return [
+        {"name": part.transport, "host": part.host, "port": part.port},
+        {name: {"type": "Buffer", "data": [*data]} for name, data in secrets.items() if data},
+    ]
+
+
+async def progress(call: OwnCall) -> JsonValue:
+    """Return ``{start, current, target}`` of the views, and of replication while it is behind."""
+    return _progress(call.service)
+
+
+def _progress(service: "Service") -> JsonValue:
+    def steps(current: int, target: int) -> JsonValue:
+        return {"start": current if current == target else 0, "current": current, "target": target}
+
+    log = service.store.log
+    found = {"indexes": steps(min(_views(service).values()), log.last_no or -1), "ooo": steps(0, 0)}
+    if behind := service.shell.core.snapshot().messages_behind:
+        found["ebt"] = steps(log.count(), log.count() + behind)
+    return found
+
+
+def _views(service: "Service") -> dict[str, int]:
+    last_no = service.store.log.last_no
+    return {each.name: (last_no - each.behind) or -1 for each in service.store.views.progress()}
+
+
+def status_members(service: "Service") -> dict[str, JsonValue]:
+    """Return the members that ``status`` has in ssb-server."""
+    since, views = service.store.log.last_no or -1, _views(service)
+    return {
+        "progress": _progress(service),
+        "sync": {"since": since, "plugins": {**views}, "sync": min(views.values()) == since},
+        "gossip": {peer: entry for peer, entry in known_peers(service).items() if "state" in entry},
+        "ooo": {},
+    }

@@ -1,0 +1,157 @@
+"""Ordered indexes over the public messages and the private ones that are given unasked.
+
+An index is built when a program first needs it, so that it costs other people nothing. It is two
+late views with the same rows: of public messages in views.db, of opened ones in private.db.
+"""
+
+# ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
+
+import asyncio
+import math
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import lru_cache, partial
+from typing import cast
+
+import apsw
+import msgspec
+import orjson
+
+from lichen.api.ssb_server.streams.engine import page_sizes
+from lichen.api.ssb_server.streams.visibility import is_given
+from lichen.store.log import link_mark
+from lichen.store.store import Store
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.queries import Views
+from lichen.store.views.rows import LATE, FoldRow
+from lichen.words import N_
+
+Place = float | bytes
+"""What orders the entries of a part, before the order of receipt. A part has one kind of them."""
+Entries = Callable[[FoldRow], Iterable[tuple[str, Place]]]
+"""Gives the parts in which a message is listed, and its place in each."""
+Hit = tuple[Place, int]
+"""A place and a ``received_no``."""
+HIGHEST = b"\xff"
+"""Above all numbers, and all text in UTF-8."""
+
+
+class Span(msgspec.Struct, frozen=True):
+    """What to read of a part: places from ``low`` to ``high``, both included."""
+
+    part: str
+    low: Place = -math.inf
+    high: Place = HIGHEST
+    reverse: bool = False
+
+
+class Index:
+    """Lists of messages, called parts. A part is stored as a hash of its name."""
+
+    def __init__(self, name: str, version: int, entries: Entries, *, opens: bool = True) -> None:
+        """``version`` counts up with ``entries``. Without ``opens`` no message is decrypted."""
+        self._opens = opens
+        self._public = _Half(f"{LATE}{name}", version, entries, is_private=False)
+        self._private = _Half(f"{LATE}{name}_private", version, entries, is_private=True)
+
+    async def ready(self, store: Store, last: int) -> None:
+        """Wait until the index holds the log up to a ``received_no``."""
+        halves = self._halves(store)
+        for views, half in halves:
+            try:
+                views.folded(half.name)
+            except KeyError:
+                await asyncio.wrap_future(store.add_view(half, half.file))
+        if not all(views.shows(half.name, last) for views, half in halves):
+            await asyncio.wrap_future(store.wait_folded(*(half.name for _, half in halves)))
+
+    def pages(self, store: Store, span: Span, after: int, last: int) -> Iterator[list[Hit]]:
+        """Yield in order the entries of messages with ``after < received_no <= last``.
+
+        Pages are empty while the index is rebuilt. No transaction stays open between two pages.
+        """
+        at = (span.high, last + 1) if span.reverse else (span.low, after)
+        halves, sizes = self._halves(store), page_sizes()
+        while halves:
+            size, hits, with_entries = next(sizes), list[Hit](), []
+            for views, half in halves:
+                read = partial(half.page, views, span, at, (after, last), size)
+                while (found := views.if_shown(half.name, last, read)) is None:
+                    yield []
+                if found:
+                    hits += found
+                    with_entries.append((views, half))
+            halves = with_entries if len(hits) >= size else []
+            if page := sorted(hits, reverse=span.reverse)[:size]:
+                yield page
+                at = page[-1]
+
+    def _halves(self, store: Store) -> list[tuple[Views, "_Half"]]:
+        private = store.further.get(PRIVATE_FILE) if self._opens else None
+        return [(store.views, self._public), *([(private, self._private)] if private else [])]
+
+
+class _Half:
+    """The view of an index in one file."""
+
+    title = N_("Index for other programs")
+
+    def __init__(self, name: str, version: int, entries: Entries, *, is_private: bool) -> None:
+        self.name = name
+        self.version = version
+        self.file = PRIVATE_FILE if is_private else None
+        self._entries = entries
+        self.schema = f"""
+            CREATE TABLE {name}(
+                part INTEGER NOT NULL, place ANY NOT NULL, received_no INTEGER NOT NULL,
+                PRIMARY KEY(part, place, received_no)) STRICT, WITHOUT ROWID;
+            CREATE TABLE {name}_times(received_no INTEGER PRIMARY KEY, received_ms REAL NOT NULL);
+            """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """List each message. A place may follow from a time of receipt, which can be corrected."""
+        times = {row.received_no: row.received_ms for row in rows}
+        known = db.execute(
+            f"SELECT received_no, received_ms FROM {self.name}_times"
+            " WHERE received_no BETWEEN ? AND ?",
+            (min(times), max(times)),
+        )
+        if moved := [number for number, at_ms in known if times.get(number, at_ms) != at_ms]:
+            self.unfold(db, moved)
+        db.executemany(f"INSERT OR IGNORE INTO {self.name}_times VALUES(?,?)", times.items())
+        db.executemany(
+            f"INSERT OR IGNORE INTO {self.name} VALUES(?,?,?)",
+            [
+                (_mark(part), place, row.received_no)
+                for row in rows
+                if self.file is None or is_given(row)
+                for part, place in self._entries(row)
+            ],
+        )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Forget messages, whose entries are found by going through all."""
+        for table in (self.name, f"{self.name}_times"):
+            db.execute(
+                f"DELETE FROM {table} WHERE received_no IN (SELECT value FROM json_each(?))",
+                (orjson.dumps(list(numbers)).decode(),),
+            )
+
+    def page(
+        self, views: Views, span: Span, at: Hit, among: tuple[int, int], size: int
+    ) -> list[Hit]:
+        """Return the entries of this file that follow ``at``."""
+        after, last = among
+        beyond, until, order = ("<", ">", "DESC") if span.reverse else (">", "<", "ASC")
+        sql = (
+            f"SELECT place, received_no FROM {self.name} WHERE part = ?"
+            f" AND (place, received_no) {beyond} (?, ?) AND (place, received_no) {until} (?, ?)"
+            " AND +received_no > ? AND +received_no <= ?"
+            f" ORDER BY place {order}, received_no {order} LIMIT ?"
+        )
+        end = (span.low, after) if span.reverse else (span.high, last + 1)
+        return cast("list[Hit]", views.read(sql, (_mark(span.part), *at, *end, after, last, size)))
+
+
+@lru_cache(maxsize=1_000)
+def _mark(part: str) -> int:
+    return link_mark(part.encode("utf-8", "replace").decode())

@@ -1,0 +1,289 @@
+"""Lichen's own streams of messages, under ``lichen.``: every item is a message or a link.
+
+Options are named as in ``ssb-db`` (createLogStream, createUserStream, createHistoryStream,
+messagesByType, links): ``limit``, ``reverse``, ``live``, ``old``, ``keys``, ``values``, ``gt``,
+``gte``, ``lt``, ``lte``. Bounds of the log are receive times (ms), those of a feed are sequences.
+``createLogStream`` also takes ``type`` and ``author``. With ``private`` the messages that the owner
+can read are opened, in a thread. A message whose signature is not checked yet
+says ``audited: false`` beside its key.
+"""
+
+import asyncio
+import math
+from collections.abc import AsyncIterator, Callable
+from functools import partial
+
+import msgspec
+
+from lichen.api.call import OwnCall
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.node import limits
+from lichen.node.app import Encoded, Item
+from lichen.node.errors import ApiError
+from lichen.node.net.runs import encode_for_program
+from lichen.node.private.boxes import open_stored
+from lichen.store.log import Log, Stored
+from lichen.store.views.base import IndexView
+from lichen.store.views.queries import EVERYTHING, Found, Page
+from lichen.words import N_
+
+Fetch = Callable[[Page], list[Stored]]
+
+
+class _Wish(msgspec.Struct, frozen=True):
+    """The options that all streams share, checked."""
+
+    limit: int
+    reverse: bool
+    live: bool
+    old: bool
+    keys: bool
+    values: bool
+    is_private: bool
+
+    def encode(self, messages: Log, stored: Stored) -> JsonValue | Encoded:
+        """Return a message in the form asked for."""
+        if not self.values:
+            return stored.key
+        return Encoded(encode_for_program(messages, stored) if self.keys else stored.data)
+
+
+def _wish(options: dict[str, JsonValue]) -> _Wish:
+    limit = options.get("limit")
+    if limit is not None and (not isinstance(limit, int) or isinstance(limit, bool)):
+        raise ApiError("usage", N_("{name} must be a whole number.", name="limit"))
+    return _Wish(
+        limit=limit if isinstance(limit, int) and limit >= 0 else EVERYTHING,
+        reverse=bool(options.get("reverse", False)),
+        live=bool(options.get("live", False)),
+        old=bool(options.get("old", True)),
+        keys=bool(options.get("keys", True)),
+        values=bool(options.get("values", True)),
+        is_private=options.get("private") is True,
+    )
+
+
+def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
+    """Stream the whole log in the order received, or one author's or one type's part of it."""
+    options = call.options()
+    kind, author = _text(options, "type"), _text(options, "author")
+    views, log = call.service.store.views, call.service.store.log
+    is_folded = True
+    if author is not None:
+        fetch: Fetch = lambda page: views.by_author(_feed(author), page, kind=kind)  # noqa: E731
+        _feed(author)
+        is_folded = kind is not None
+    elif kind is not None:
+        fetch = lambda page: views.by_type(kind, page)  # noqa: E731
+    else:
+        is_folded = False
+
+        def fetch(page: Page) -> list[Stored]:
+            if page.newest_first:
+                found = log.before(page.before, page.limit)
+                return [stored for stored in found if stored.received_no > page.after]
+            found = log.since(page.after, page.limit)
+            return [stored for stored in found if stored.received_no < page.before]
+
+    return _stream(call, fetch, is_folded=is_folded)
+
+
+def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
+    """Stream the messages of one content type: ``{type, ...}`` or the type alone."""
+    first = call.args[0] if call.args else None
+    kind = first if isinstance(first, str) else _text(call.options(), "type")
+    if kind is None:
+        raise ApiError("usage", N_("{method} takes a type.", method="messagesByType"))
+    views = call.service.store.views
+    return _stream(call, lambda page: views.by_type(kind, page), is_folded=True)
+
+
+async def _stream(call: OwnCall, fetch: Fetch, *, is_folded: bool) -> AsyncIterator[Item]:
+    """Send the old part in pages, then what is new as it comes."""
+    wish = _wish(call.options())
+    call.service.store.follow_clock()
+    page = _bounds(call)
+    if not wish.old:
+        page = Page(after=call.service.store.log.last_no)
+    page = msgspec.structs.replace(page, newest_first=wish.reverse and not wish.live)
+    left = wish.limit
+    is_caught_up = False
+    while left:
+        growth = call.service.hub.growth()
+        page = msgspec.structs.replace(page, limit=min(left, limits.LOCAL_STREAM_ITEMS))
+        read = partial(_read, call, wish, partial(fetch, page))
+        if is_folded:
+            found = await _from_index(call, wish, page, read)
+        else:
+            found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+        for stored in found:
+            yield wish.encode(call.service.store.log, stored)
+        left -= len(found)
+        is_caught_up = not found
+        if found:
+            last = found[-1].received_no
+            name = "before" if page.newest_first else "after"
+            page = msgspec.structs.replace(page, **{name: last})
+        elif wish.live:
+            await growth.wait()
+        else:
+            return
+
+
+async def _from_index(call: OwnCall, wish: _Wish, page: Page, read: Callable[[], Found]) -> Found:
+    """Wait for the views, and read: some of the newest are shown as soon as these are in.
+
+    Else all has to be in, for whoever goes on after the last number misses what comes before it.
+    """
+    store = call.service.store
+    if page.newest_first and wish.limit != EVERYTHING:
+        await call.peer.folded()
+        return await asyncio.to_thread(read)
+    while True:
+        last = store.log.last_no
+        await asyncio.wrap_future(store.wait_folded())
+        found = await asyncio.to_thread(store.views.if_shown, IndexView.name, last, read)
+        if found is not None:
+            return found
+
+
+def _read(call: OwnCall, wish: _Wish, fetch: Callable[[], list[Stored]]) -> list[Stored]:
+    keyring = call.service.keyring
+    return [open_stored(keyring, each) for each in fetch()] if wish.is_private else fetch()
+
+
+async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
+    """Read in a thread; at once where only what was just written is asked for."""
+    return read() if is_quick else await asyncio.to_thread(read)
+
+
+def _bounds(call: OwnCall) -> Page:
+    log, options = call.service.store.log, call.options()
+    after, before = 0, EVERYTHING
+    for name, is_inclusive in (("gt", False), ("gte", True)):
+        if (bound := _number(options, name)) is not None:
+            after = log.last_no_at(math.nextafter(bound, -math.inf) if is_inclusive else bound)
+    for name, is_inclusive in (("lt", False), ("lte", True)):
+        if (bound := _number(options, name)) is not None:
+            last = log.last_no_at(bound if is_inclusive else math.nextafter(bound, -math.inf))
+            before = last + 1
+    return Page(after=after, before=before)
+
+
+def create_user_stream(call: OwnCall) -> AsyncIterator[Item]:
+    """Stream one feed in the order of its sequence: ``{id, ...}``."""
+    options = call.options()
+    first = _number(options, "gte")
+    if (bound := _number(options, "gt")) is not None:
+        first = math.floor(bound) + 1
+    last = _number(options, "lte")
+    if (bound := _number(options, "lt")) is not None:
+        last = math.ceil(bound) - 1
+    return _stream_feed(
+        call, max(1, math.ceil(first or 1)), EVERYTHING if last is None else math.floor(last)
+    )
+
+
+def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
+    """Stream one feed from a sequence on: ``{id, seq | sequence, ...}``, the sequence included."""
+    if call.args and isinstance(call.args[0], str):
+        names = ("id", "seq", "live")
+        options: dict[str, JsonValue] = dict(zip(names, call.args, strict=False))
+        call = OwnCall(call.service, [options])
+    first = _number(call.options(), "sequence") or _number(call.options(), "seq") or 1
+    return _stream_feed(call, max(1, math.ceil(first)), EVERYTHING)
+
+
+async def _stream_feed(call: OwnCall, first: int, last: int) -> AsyncIterator[Item]:
+    wish, feed, log = _wish(call.options()), _feed(call.options().get("id")), call.service.store.log
+    left = wish.limit
+    if not wish.old:
+        first = max(first, log.received(feed) + 1)
+    is_reverse = wish.reverse and not wish.live
+    last = min(last, log.received(feed)) if not wish.live else last
+    is_caught_up = False
+    while left:
+        growth = call.service.hub.growth()
+        count = min(left, limits.LOCAL_STREAM_ITEMS)
+        start = max(first, last - count + 1) if is_reverse else first
+        end = min(last, start + count - 1)
+        read = partial(_read, call, wish, partial(log.run, feed, start, end, EVERYTHING))
+        found = await _run(read, is_quick=is_caught_up and not wish.is_private)
+        is_caught_up = not found
+        for stored in reversed(found) if is_reverse else found:
+            yield wish.encode(log, stored)
+        left -= len(found)
+        if is_reverse:
+            last = start - 1
+        else:
+            first += len(found)
+        if first > last:
+            return
+        if not found:
+            if not wish.live:
+                return
+            await growth.wait()
+
+
+async def links(call: OwnCall) -> AsyncIterator[Item]:
+    """Stream links: ``{dest, source, rel, values, limit, reverse}``; ``dest`` is an id."""
+    options = call.options()
+    wish = _wish(options)
+    target, source, rel = (_text(options, name) for name in ("dest", "source", "rel"))
+    if target is None or len(target) == 1:
+        raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
+    store = call.service.store
+    page = Page(newest_first=wish.reverse)
+    left = wish.limit
+    with_value = bool(options.get("values", False))
+    while left and (
+        found := await _from_index(call, wish, page, partial(store.views.links_to, target, page))
+    ):
+        for link in found:
+            stored = link.source
+            if (source not in {None, "@", stored.feed}) or rel not in {None, link.rel}:
+                continue
+            if left == 0:
+                return
+            left -= 1
+            item: dict[str, JsonValue] = {
+                "source": stored.feed,
+                "rel": link.rel,
+                "dest": target,
+                "key": stored.key,
+            }
+            if with_value:
+                item["value"] = msgspec.json.decode(stored.data)
+            if not store.log.is_checked(stored):
+                item["audited"] = False
+            yield item
+        name = "before" if page.newest_first else "after"
+        page = msgspec.structs.replace(page, **{name: found[-1].source.received_no})
+
+
+def _text(options: dict[str, JsonValue], name: str) -> str | None:
+    value = options.get(name)
+    if value is not None and not isinstance(value, str):
+        raise ApiError("usage", N_("{name} must be a text.", name=name))
+    return value
+
+
+def _number(options: dict[str, JsonValue], name: str) -> float | None:
+    value = options.get(name)
+    if value is None:
+        return None
+    if not isinstance(value, int | float) or isinstance(value, bool):
+        raise ApiError("usage", N_("{name} must be a number.", name=name))
+    return max(-EVERYTHING, min(value, EVERYTHING))
+
+
+def _feed(value: JsonValue) -> FeedId:
+    if not isinstance(value, str) or not is_feed_id(value):
+        raise ApiError(
+            "usage",
+            N_("{id} is not a feed id.", id=repr(value)),
+            N_("Expected format: @…=.ed25519"),
+        )
+    return FeedId(value)

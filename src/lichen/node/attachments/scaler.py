@@ -1,0 +1,268 @@
+"""Makes pictures small and upright, with colours that every screen shows alike (sRGB).
+
+``python -m lichen.node.attachments.scaler KIND`` reads a picture from standard input and writes
+the small one to standard output: with ``face`` a square one, with ``picture`` all of it, moving if
+it moves, and as a PDF if it has several pages. It is a process of its own with little memory and
+time: a file made to harm whoever looks at it ends this process, not the peer.
+"""
+
+import sys
+from contextlib import suppress
+from io import BytesIO
+from typing import TYPE_CHECKING, Final
+
+from lichen.node.attachments.kinds import TALL_RATIO_MIN
+
+if TYPE_CHECKING:
+    from PIL import Image
+
+SIDE_PIXELS_MAX: Final = 512
+"""Both sides of a face; four times what is shown."""
+PICTURE_PIXELS_MAX: Final = 1600
+"""The longer side of a picture; twice the width of a page."""
+WIDE_RATIO_MIN: Final = 4
+"""Width by height beyond which a picture is long. Of a long one the shorter side is limited."""
+LONG_AREA_MAX: Final = 25_000_000
+"""Pixels of a long picture, which a browser has to hold at once."""
+LONG_PIXELS_MAX: Final = 32_000
+"""Its longer side; browsers refuse much more."""
+WEBP_PIXELS_MAX: Final = 16_383
+"""The longest side that the format allows."""
+PAGE_INCHES: Final = 8.27
+"""The width of A4, for the pages of a PDF."""
+MOVING_PIXELS_MAX: Final = 1000
+"""The longer side of one that moves."""
+MOVING_UNPACKED_MAX: Final = 100_000_000
+"""Pixels of all its frames together, which are held at once, 4 bytes for each."""
+PIXELS_MAX: Final = 300_000_000
+"""Of a photograph that can be unpacked at a smaller size; telephones take up to 200 million."""
+UNPACKED_PIXELS_MAX: Final = 110_000_000
+"""Of a picture that has to be unpacked whole, which takes 4 bytes for each."""
+DRAWN_BYTES_MAX: Final = 600_000
+"""A drawing stays exact up to this size; a larger one is packed like a photograph."""
+BYTES_MAX: Final = 5_000_000
+"""Of what is returned: more does not fit into a blob."""
+QUALITY: Final = 85
+KINDS: Final = ("PNG", "JPEG", "GIF", "WEBP", "AVIF")
+MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
+MOVING_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
+FRAME_MS: Final = 100
+"""How long a frame is shown that says nothing of it, as browsers do."""
+TOO_LARGE: Final = 3
+"""The exit code for a picture beyond these limits; any other but 0 is for one that is none."""
+_ORIENTATION, _SUBFILE = 0x0112, 0x00FE
+_NO_PAGE = 0b101
+
+
+class PictureTooLargeError(Exception):
+    """A picture would take too much memory."""
+
+
+def shrink(data: bytes) -> bytes:
+    """Return a picture as a small square one, without anything but its pixels.
+
+    Raises ``PictureTooLargeError``, or what Pillow does with a file that it cannot read.
+    """
+    from PIL import Image, ImageOps  # noqa: PLC0415 (slow, and rarely needed)
+
+    Image.MAX_IMAGE_PIXELS = None  # the limits are ours
+    with Image.open(BytesIO(data), formats=KINDS) as opened:
+        image = _unpack(opened, SIDE_PIXELS_MAX)
+        side = min(*opened.size, SIDE_PIXELS_MAX)
+        square = _made_plain(ImageOps.fit(image, (side, side)), opened)
+    return _save(square, "PNG" if square.mode == "RGBA" else "JPEG", optimize=True)
+
+
+def shrink_whole(data: bytes) -> bytes:
+    """Return a picture with all that it shows, small enough for a message, and nothing else.
+
+    Raises as ``shrink`` does.
+    """
+    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
+
+    Image.MAX_IMAGE_PIXELS = None  # the limits are ours
+    with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
+        if opened.format in MOVING_KINDS and getattr(opened, "n_frames", 1) > 1:
+            return _shrink_moving(opened)
+        if opened.format == "TIFF" and len(pages := _pages_of(opened)) > 1:
+            return _as_pdf(opened, pages)
+        small = _made_small(opened)
+        is_drawn = opened.format not in {"JPEG", "MPO"}
+    while len(made := _pack(small, is_drawn=is_drawn)) > BYTES_MAX:
+        small = _scaled(small, 0.9 * (BYTES_MAX / len(made)) ** 0.5)
+    return made
+
+
+def _made_small(opened: "Image.Image") -> "Image.Image":
+    """Return the current frame scaled and plain. A long picture stays wide enough to be read."""
+    image = _unpack(opened, PICTURE_PIXELS_MAX)
+    short, long = sorted(image.size)
+    is_tall = (image.height == long) != _is_turned(opened)
+    if long > short * (TALL_RATIO_MIN if is_tall else WIDE_RATIO_MIN):
+        by_area = (LONG_AREA_MAX / (short * long)) ** 0.5
+        scale = min(PICTURE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, by_area)
+    else:
+        scale = PICTURE_PIXELS_MAX / long
+    return _made_plain(_scaled(image, min(scale, 1)), opened)
+
+
+def _is_turned(opened: "Image.Image") -> bool:
+    """Tell whether a picture is stored lying on its side."""
+    with suppress(Exception):  # a picture can be shown without what is beside it
+        return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
+    return False
+
+
+def _scaled(image: "Image.Image", scale: float) -> "Image.Image":
+    return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
+
+
+def _pack(small: "Image.Image", *, is_drawn: bool) -> bytes:
+    has_gaps = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
+    if has_gaps and max(small.size) > WEBP_PIXELS_MAX:
+        return _save(small, "PNG")
+    if is_drawn:
+        exact = _save(small if has_gaps else small.convert("RGB"), "PNG")
+        if len(exact) <= DRAWN_BYTES_MAX:
+            return exact
+    if has_gaps:
+        return _save(small, "WEBP", quality=QUALITY)
+    return _save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
+
+
+def _pages_of(opened: "Image.Image") -> list[int]:
+    """Return which frames of a TIFF are pages, and neither previews nor masks; go to the first."""
+    from PIL import ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
+
+    frames = ImageSequence.Iterator(opened)
+    pages = [each.tell() for each in frames if not each.getexif().get(_SUBFILE, 0) & _NO_PAGE]
+    opened.seek(pages[0] if pages else 0)
+    return pages
+
+
+def _as_pdf(opened: "Image.Image", pages: list[int]) -> bytes:
+    """Return the pages of a scan as one file; only one of them is in memory at a time."""
+    out = BytesIO()
+    for number in pages:
+        opened.seek(number)
+        page = _as_page(opened)
+        across, down = opened.info.get("dpi", (1, 1))  # the pixels of a fax are not square
+        dpi = page.width / PAGE_INCHES
+        page.save(
+            out, "PDF", append=number != pages[0], creationDate=None, modDate=None,
+            dpi=(dpi, dpi * down / across if across > 0 and down > 0 else dpi),
+        )  # fmt: skip
+        if out.tell() > BYTES_MAX:
+            raise PictureTooLargeError
+    return out.getvalue()
+
+
+def _as_page(opened: "Image.Image") -> "Image.Image":
+    from PIL import Image  # noqa: PLC0415 (slow, and rarely needed)
+
+    if opened.mode == "1" and opened.width * opened.height <= UNPACKED_PIXELS_MAX:
+        # Black and white is smaller in full size than scaled down to grey.
+        return Image.frombytes("1", opened.size, opened.tobytes())
+    small = _made_small(opened).convert("RGBA")
+    return Image.alpha_composite(Image.new("RGBA", small.size, "white"), small).convert("RGB")
+
+
+def _shrink_moving(opened: "Image.Image") -> bytes:
+    """Return a moving picture with all its frames."""
+    from PIL import ImageOps, ImageSequence  # noqa: PLC0415 (slow, and rarely needed)
+
+    frames_count: int = getattr(opened, "n_frames", 1)
+    if opened.width * opened.height > UNPACKED_PIXELS_MAX:
+        raise PictureTooLargeError
+    side = min(
+        MOVING_PIXELS_MAX, max(opened.size), int((MOVING_UNPACKED_MAX / frames_count) ** 0.5)
+    )
+    if side < 1:
+        raise PictureTooLargeError
+    frames, durations = [], []
+    for frame in ImageSequence.Iterator(opened):
+        small = ImageOps.contain(frame.convert("RGBA"), (side, side))
+        # WebP says it only of a frame that was unpacked.
+        durations.append(int(frame.info.get("duration") or FRAME_MS))
+        small.info.clear()
+        frames.append(small)
+    # Without a word on it a GIF is played once; 0 means for ever in all formats.
+    times = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
+    while True:
+        made = _save(
+            frames[0], "WEBP", save_all=True, append_images=frames[1:], duration=durations,
+            loop=times, quality=QUALITY, method=2, allow_mixed=True,
+        )  # fmt: skip
+        if len(made) <= BYTES_MAX or side < SIDE_PIXELS_MAX // 4:
+            return made
+        side //= 2
+        frames = [ImageOps.contain(frame, (side, side)) for frame in frames]
+
+
+def _unpack(opened: "Image.Image", side: int) -> "Image.Image":
+    """Unpack a picture, if it takes no more memory than it may, in a mode that can be scaled."""
+    pixels = opened.width * opened.height
+    # A photograph unpacks at an eighth of its size, unless it came in several passes.
+    opened.draft(None, (2 * side, 2 * side))
+    unpacked = pixels if "progressive" in opened.info else opened.width * opened.height
+    if pixels > PIXELS_MAX or unpacked > UNPACKED_PIXELS_MAX:
+        raise PictureTooLargeError
+    has_gaps = opened.has_transparency_data
+    image = opened
+    if image.mode.startswith("I;16"):
+        image = image.point(lambda value: value / 256).convert("L")
+    if image.mode not in ({"RGBA"} if has_gaps else {"L", "RGB", "CMYK"}):
+        image = image.convert("RGBA" if has_gaps else "RGB")
+    return image
+
+
+def _made_plain(image: "Image.Image", opened: "Image.Image") -> "Image.Image":
+    """Return a scaled picture upright, in the colours that are meant, with nothing beside it."""
+    from PIL import ImageOps  # noqa: PLC0415 (slow, and rarely needed)
+
+    with suppress(Exception):  # a picture can be shown without what is beside it
+        image = ImageOps.exif_transpose(image)
+    image = _in_srgb(image, opened.info.get("icc_profile"))
+    # What is beside the pixels (comments, colour profiles) would be written again.
+    image.info.clear()
+    return image
+
+
+def _save(image: "Image.Image", kind: str, **options: object) -> bytes:
+    out = BytesIO()
+    if kind == "JPEG":
+        options = {"quality": QUALITY, **options}
+    image.save(out, kind, **options)
+    return out.getvalue()
+
+
+def _in_srgb(image: "Image.Image", profile: bytes | None) -> "Image.Image":
+    """Return a picture in the colours that are meant where no profile says which."""
+    mode = "RGBA" if image.mode == "RGBA" else "RGB"
+    if profile:
+        from PIL import ImageCms  # noqa: PLC0415 (slow, and rarely needed)
+
+        with suppress(ImageCms.PyCMSError, OSError):  # damaged, or of another kind of picture
+            converted = ImageCms.profileToProfile(
+                image,
+                ImageCms.ImageCmsProfile(BytesIO(profile)),
+                ImageCms.createProfile("sRGB"),
+                outputMode=mode,
+            )
+            if converted is not None:
+                return converted
+    return image.convert(mode)
+
+
+def _main() -> int:
+    make = shrink if sys.argv[1:] == ["face"] else shrink_whole
+    try:
+        small = make(sys.stdin.buffer.read())
+    except (PictureTooLargeError, MemoryError):
+        return TOO_LARGE
+    sys.stdout.buffer.write(small)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(_main())

@@ -1,0 +1,78 @@
+"""What the parts of a running peer share: its folder, store, keys, core and locks.
+
+A part takes a ``Context``, and anything else that it needs as an argument. Only ``Service`` knows
+all parts.
+"""
+
+import asyncio
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Protocol
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.formats import FeedFormat
+from lichen.feed.formats.sealing import OwnContent, Sequel
+from lichen.feed.message import FeedId, Message
+from lichen.node import limits
+from lichen.node.errors import store_faults
+from lichen.node.home import HOPS_DEFAULT, Home, Settings
+from lichen.node.hub import Hub
+from lichen.node.keyring import Keyring
+from lichen.node.net.transports.route import Route
+from lichen.node.shell import Shell
+from lichen.store.log import Stored
+from lichen.store.revisions.view import RevisionsView
+from lichen.store.store import Store
+
+
+class Publisher(Protocol):
+    """Signs and stores own messages."""
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
+        """Publish contents, encrypted if they have ``recps``."""
+
+    async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
+        """Publish JSON texts, and letters whose keys are given."""
+
+
+class Context:
+    """The shared state of one peer. ``Service`` sets the annotated members when it opens."""
+
+    store: Store
+    keyring: Keyring
+    format: FeedFormat
+    shell: Shell
+
+    def __init__(self, home: Home, settings: Settings, publisher: Publisher) -> None:
+        self.home = home
+        self.settings = settings
+        self.publisher = publisher
+        self.hub = Hub()
+        self.route = Route()
+        self.hops_max = HOPS_DEFAULT
+        self.is_listening = False
+        self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    def lock(self, name: str) -> asyncio.Lock:
+        """Return the named lock, for steps that check a state and then publish."""
+        return self._locks[name]
+
+    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
+        """Publish all contents or none, and return them once they are durable. Raises ApiError."""
+        with store_faults():
+            messages = await self.publisher.publish(contents)
+        log = self.store.log  # needs no view, whose damage would look like a failure
+        return [stored for message in messages if (stored := log.get(message.key)) is not None]
+
+    async def folded(self, *views: str) -> None:
+        """Wait briefly until these views, or all public ones, have the newest messages."""
+        views = (*views, RevisionsView.name) if views else ()
+        newest = asyncio.wrap_future(self.store.wait_newest(*views))
+        with suppress(TimeoutError):
+            async with asyncio.timeout(limits.FOLD_S_MAX):
+                await newest
+
+    def relation(self, feed: FeedId) -> int | None:
+        """Return the owner's edge to a feed in the follow graph, private contacts included."""
+        return self.shell.core.graph.edges(self.keyring.id).get(feed)

@@ -1,0 +1,75 @@
+"""Why an invite or a room did not work, each as a sentence with the next step."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from lichen.feed.invites import Flaw
+from lichen.node.errors import ApiError
+from lichen.node.net.failures import explain_failure
+from lichen.node.net.relays import RefusalError
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+QUOTED_CHARACTERS_MAX = 200
+"""Of what a remote server says: one sentence."""
+
+NOT_ACCEPTED = "handshake-not-accepted"
+"""Why a dial failed: the other side hung up when it saw our key."""
+
+ASK_FOR_NEW = N_("Ask for a new invite.")
+TRY_LATER = N_("Check your network connection, or try again later.")
+_FLAWS = {
+    Flaw.FORGED: (
+        "invalid",
+        N_("The signature of this alias is invalid."),
+        N_("The link is damaged, or the room has changed it. Ask its owner for a friend link."),
+    ),
+    Flaw.INCOMPLETE: (
+        "usage",
+        N_("This invite or address is incomplete."),
+        N_("Copy all of it again. In a terminal, put it in single quotes."),
+    ),
+    Flaw.UNSUPPORTED: (
+        "usage",
+        N_("Lichen does not support this kind of invite."),
+        N_("Ask for a friend link, or for an invite to a room or a pub."),
+    ),
+    Flaw.NOT_HTTPS: (
+        "usage",
+        N_("This link does not use HTTPS, so others could read and change it."),
+        N_("Try the same link with https:// at its beginning."),
+    ),
+    Flaw.UNKNOWN: (
+        "usage",
+        N_("This text contains no invite and no address."),
+        N_("Paste a link that begins with ssb: or https://, or a code like net:HOST:PORT~shs:KEY."),
+    ),
+}
+
+
+def flaw_fault(flaw: Flaw) -> ApiError:
+    """Return the fault of a text that cannot be used."""
+    return ApiError(*_FLAWS[flaw])
+
+
+def quoted(text: object) -> str:
+    """Return words of a remote peer as one harmless line, without what we add ourselves."""
+    return clean_line(str(text), QUOTED_CHARACTERS_MAX).removesuffix(f" {ASK_FOR_NEW}").rstrip(".")
+
+
+def unreachable(error: OSError, hint: str) -> ApiError:
+    """Return the fault of a dial or a call that got no answer."""
+    reason = explain_failure(str(error))
+    return ApiError("unreachable", N_("The connection failed: {reason}.", reason=reason), hint)
+
+
+@contextmanager
+def asking_room(hint: str) -> Iterator[None]:
+    """Turn what a call to a room raises into ApiError; ``hint`` is for a refusal."""
+    try:
+        yield
+    except RefusalError as error:
+        words = N_("The room refused: “{words}”.", words=quoted(error))
+        raise ApiError("refused", words, hint) from error
+    except OSError as error:
+        raise unreachable(error, TRY_LATER) from error

@@ -1,0 +1,163 @@
+"""The friend links that this peer gave out: each lets one person be followed, for a limited time.
+
+They are a setting in ``local.db``. A link is marked as used, durably, before the follow is
+published, so a crash cannot make it work for a second person.
+"""
+
+import asyncio
+import os
+import time
+from contextlib import suppress
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
+from lichen.feed.message import FeedId
+from lichen.node.context import Context
+from lichen.node.errors import ApiError, store_fault, store_faults
+from lichen.node.values import to_json
+from lichen.people.circle import BLOCKS, FOLLOWS
+from lichen.store.errors import NotSaved, StoreError
+from lichen.words import N_
+
+SETTING = "friend-links"
+DAY_S = 86_400
+LINK_CHARACTERS_MAX = 2_900
+"""What the largest QR code holds."""
+OPEN_LINKS_MAX = 500
+"""Links that wait to be used: all are saved together."""
+CLOSED_LINKS_MAX = 100
+"""Other links that are remembered, to tell a late guest why the link does not work."""
+REFUSALS = {
+    "used": "invite has been used",
+    "revoked": "invite was revoked",
+    "failed": "cannot publish now",
+    "expired": "invite has expired",
+}
+"""What a guest is told; the last is the text of ssb-invite."""
+
+
+class GivenLink(msgspec.Struct, frozen=True):
+    """One link, by the key of its seed. Times are seconds of the wall clock."""
+
+    id: FeedId
+    link: str
+    """Empty once it is used or revoked."""
+    note: str
+    created_s: float
+    expires_s: float
+    used_by: FeedId | None = None
+    """The latest person who used it."""
+    uses_left: int = 1
+    """More than one only for a code of ``invite.create``."""
+
+    def state(self, now_s: float) -> str:
+        """Return ``open``, ``used``, ``revoked`` or ``expired``."""
+        if not self.link:
+            return "used" if self.used_by else "revoked"
+        # A link that was made under a clock far ahead must not stay open for years.
+        return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
+
+    def after_use(self, feed: FeedId) -> "GivenLink":
+        """Return the link after one more person has used it."""
+        left = self.uses_left - 1
+        link = self.link if left > 0 else ""
+        return msgspec.structs.replace(self, link=link, used_by=feed, uses_left=left)
+
+
+class FriendLinks:
+    """Makes friend links, and follows those who use them (``guests.Host``)."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self.given: dict[FeedId, GivenLink] = {}
+        with suppress(msgspec.ValidationError):  # never set
+            saved = msgspec.convert(context.store.local.setting(SETTING), list[GivenLink])
+            self.given = {each.id: each for each in saved}
+
+    async def make(
+        self,
+        address: str,
+        room: PeerAddress | None,
+        room_invite: str,
+        *,
+        name: str,
+        note: str,
+        days: int,
+    ) -> GivenLink:
+        """Make a link that leads to this peer at an address."""
+        own, seed = PeerAddress(address, self._context.keyring.id), os.urandom(32)
+        text = encode_friend_link(FriendLink(own, seed, room, room_invite, name, note))
+        if len(text) > LINK_CHARACTERS_MAX:
+            raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+        return await self.add(seed, text, note, days)
+
+    async def add(self, seed: bytes, text: str, note: str, days: int, uses: int = 1) -> GivenLink:
+        """Expect guests with the key of a seed, which they get in a text."""
+        now_s = time.time()
+        closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
+        if len(self.given) - len(closed) >= OPEN_LINKS_MAX:
+            raise ApiError("limit", N_("Too many links are open."), N_("Revoke some of them."))
+        for key in closed[:-CLOSED_LINKS_MAX]:
+            del self.given[key]
+        key = self._context.keyring.for_invite(seed).id
+        given = self.given[key] = GivenLink(
+            key, text, note, now_s, now_s + days * DAY_S, None, uses
+        )
+        try:
+            await self._save()
+        except NotSaved as error:  # nobody gets the link, so it must not appear later
+            del self.given[key]
+            with suppress(NotSaved):
+                await self._save()
+            raise store_fault(error.given_up()) from error
+        return given
+
+    def find(self, beginning: str) -> GivenLink:
+        """Return a link by the beginning of its id."""
+        beginning = f"@{beginning.removeprefix('@').removesuffix('…')}"
+        found = [each for each in self.given.values() if each.id.startswith(beginning)]
+        if len(found) != 1:
+            hint = N_("lichen invite list shows your links.")
+            raise ApiError("not-found", N_("No single link has this id."), hint)
+        return found[0]
+
+    async def revoke(self, given: GivenLink) -> GivenLink:
+        """Make a link useless."""
+        return await self._keep(msgspec.structs.replace(given, link=""))
+
+    def expects(self, key: FeedId) -> bool:
+        """Tell whether a key is that of a link."""
+        return key in self.given
+
+    async def use(self, key: FeedId, feed: FeedId) -> bytes:
+        """Follow whoever uses a link first. They may ask again, as the answer can get lost."""
+        context = self._context
+        async with context.lock(SETTING):
+            given, relation = self.find(key), context.relation(feed)
+            state = given.state(time.time())
+            is_again = given.used_by == feed and relation in (None, FOLLOWS)
+            if state != "open" and not is_again:
+                raise ApiError("refused", REFUSALS[state])
+            if relation == BLOCKS or feed == context.keyring.id:
+                raise ApiError("refused", REFUSALS["revoked"])
+            follow: JsonValue = {"type": "contact", "contact": feed, "following": True}
+            try:
+                await self._keep(given if is_again else given.after_use(feed))
+                if relation != FOLLOWS:
+                    await context.publish([follow])
+            except (ApiError, StoreError) as error:  # their texts are for the owner
+                raise ApiError("failed", REFUSALS["failed"]) from error
+        return b"true"
+
+    async def _keep(self, given: GivenLink) -> GivenLink:
+        self.given[given.id] = given
+        with store_faults():
+            await self._save()
+        return given
+
+    async def _save(self) -> None:
+        value, local = to_json([*self.given.values()]), self._context.store.local
+        await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
+        self._context.hub.tell("invite")

@@ -1,0 +1,79 @@
+"""Being a guest: dial with the key of an invite, call ``invite.use`` once, and hang up."""
+
+import asyncio
+
+import orjson
+
+from lichen.feed.invites import PeerAddress
+from lichen.feed.message import FeedId
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.errors import ApiError
+from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, quoted, unreachable
+from lichen.node.invites.friend_links import REFUSALS
+from lichen.node.invites.guests import INVITE_USE
+from lichen.node.net.dialer import Dialling
+from lichen.node.net.links import Handshakes, Link, LinkOwner
+from lichen.wire.events import CallEnded, CallKind, MuxrpcEvent, OpenCall
+from lichen.wire.packets import missing_method
+from lichen.words import N_
+
+_CALL = 1
+_UNKNOWN = N_("This invite is used up, or the other side does not know it.")
+_REFUSED = {
+    REFUSALS["used"]: N_("Somebody has already used this invite."),
+    REFUSALS["revoked"]: N_("This invite was revoked."),
+    REFUSALS["expired"]: N_("This invite has expired."),
+    missing_method(INVITE_USE): _UNKNOWN,
+    NOT_ACCEPTED: _UNKNOWN,
+}
+
+
+class _Guest(LinkOwner):
+    """Owns the one link. ``heard`` gets the answer, or why there is none."""
+
+    def __init__(self, own: FeedId) -> None:
+        self._args = orjson.dumps([{"feed": own}])
+        self.link: Link | None = None
+        self.heard: asyncio.Queue[MuxrpcEvent | str] = asyncio.Queue()
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        return True
+
+    def ready(self, link: Link) -> None:
+        self.link = link
+        link.perform(OpenCall(_CALL, INVITE_USE, self._args, CallKind.ASYNC))
+
+    def received(self, link: Link, event: MuxrpcEvent) -> None:
+        if event.call == _CALL:
+            self.heard.put_nowait(event)
+
+    def lost(self, link: Link, reason: str) -> None:
+        self.heard.put_nowait(reason)
+
+    def failed(self, _address: str, _peer: FeedId, reason: str) -> None:
+        self.heard.put_nowait(reason)
+
+
+async def redeem(context: Context, host: PeerAddress, seed: bytes, offline_hint: str) -> None:
+    """Have a pub or a friend follow us. Raises ApiError."""
+    guest, keyring = _Guest(context.keyring.id), context.keyring.for_invite(seed)
+    dialling = Dialling(keyring, guest, Handshakes(), guest.failed, context.shell.transports)
+    dialling.begin(host.address, host.peer)
+    try:
+        async with asyncio.timeout(limits.DIAL_S_MAX + limits.ANSWER_S_MAX):
+            heard = await guest.heard.get()
+    except TimeoutError as error:
+        raise unreachable(error, offline_hint) from error
+    finally:
+        dialling.stop()
+        if guest.link is not None:
+            guest.link.close("stopping")
+    if isinstance(heard, str) and heard != NOT_ACCEPTED:
+        raise unreachable(ConnectionError(heard), offline_hint)
+    refusal = heard.error if isinstance(heard, CallEnded) else heard
+    if refusal == REFUSALS["failed"]:
+        raise ApiError("unreachable", N_("The other side cannot publish right now."), TRY_LATER)
+    if isinstance(refusal, str) and refusal != "already following":
+        other = N_("The invite was refused: “{words}”.", words=quoted(refusal))
+        raise ApiError("refused", _REFUSED.get(refusal, other), ASK_FOR_NEW)

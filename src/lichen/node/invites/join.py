@@ -1,0 +1,214 @@
+"""Using whatever a person was given: one function for each kind in ``feed.invites``."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed import invites
+from lichen.feed.addresses import parse_net_address
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import Flaw, Invite, PeerAddress
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import clean_pasted
+from lichen.feed.refs import is_feed_id
+from lichen.feed.tunnels import room_of, tunnel_address
+from lichen.gossip import events
+from lichen.gossip.calls.rooms import IS_ROOM, METADATA
+from lichen.gossip.connections.staging import local_address
+from lichen.node.errors import ApiError
+from lichen.node.invites import websites
+from lichen.node.invites.errors import flaw_fault
+from lichen.node.invites.guest_client import redeem
+from lichen.node.invites.rooms import NoRoomError
+from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
+from lichen.node.net.relays import RefusalError
+from lichen.people.circle import FOLLOWS
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in")
+
+
+class Joined(msgspec.Struct, frozen=True):
+    """What came of an invite; ``name`` is that of a room, or the one in a friend link."""
+
+    kind: str
+    peer: FeedId
+    name: str = ""
+
+
+def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> Joined | None:
+    """Return the invite that was just used, by the query of a page and the names of rooms."""
+    kind, peer = query.get("joined", ""), query.get("peer")
+    if kind not in KINDS or not is_feed_id(peer):
+        return None
+    return Joined(kind, peer, rooms.get(peer, ""))
+
+
+def outcome(kind: str, name: str) -> str:
+    """Say what came of an invite, by one of ``KINDS``."""
+    return {
+        "friend": N_("You and {name} now follow each other.", name=name),
+        "pub": N_("You have joined the pub {name}. You follow each other.", name=name),
+        "followed": N_(
+            "{name} now follows you. Follow back as soon as you can publish.", name=name
+        ),
+        "room": N_("You have joined the room {name}.", name=name),
+        "peer": N_("You are connected to {name}. Follow them to keep their messages.", name=name),
+        "sign-in": N_("Your browser is signed in to the website of {name}.", name=name),
+    }[kind]
+
+
+def read_invite(text: str) -> Invite:
+    """Return the invite in a text. Raises ApiError."""
+    invite = invites.parse_invite(text)
+    if invite is Flaw.UNKNOWN and is_feed_id(feed := clean_pasted(text)):
+        raise id_is_no_address(feed)
+    if isinstance(invite, Flaw):
+        raise flaw_fault(invite)
+    return invite
+
+
+async def join(service: "Service", invite: Invite) -> Joined:
+    """Do what an invite is for. Raises ApiError."""
+    require_running(service.context)
+    match invite:
+        case invites.FriendLink():
+            return await _befriend(service, invite)
+        case invites.PubInvite():
+            return await _join_pub(service, invite)
+        case invites.OpenRoom():
+            await _check_pasted(service, invite.room)
+            return await _join_room(service, invite.room)
+        case invites.WebLink():
+            return await join(service, await websites.look_up(service.http_client, invite.url))
+        case invites.RoomInvite():
+            return await _claim(service, invite)
+        case invites.Alias():
+            return await _visit(service, invite)
+        case invites.SignIn():
+            await service.rooms.sign_in(invite)
+            return Joined("sign-in", invite.room, service.rooms.find(invite.room).name)
+        case invites.PeerAddress():
+            return await _connect(service, invite)
+
+
+async def _befriend(service: "Service", link: invites.FriendLink) -> Joined:
+    friend = link.friend
+    if friend.peer == service.keyring.id:
+        raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
+    await _check_pasted(service, friend)
+    room_fault = None
+    if link.room is not None:
+        try:
+            await _join_room_of(service, link.room, link.room_invite)
+        except ApiError as error:
+            room_fault = error  # the friend may be in reach without the room
+    hint = N_("Your friend's Lichen must be running. Use the link again when it is.")
+    try:
+        await redeem(service.context, friend, link.seed, hint)
+    except ApiError as error:
+        raise (room_fault if room_fault and error.slug == "unreachable" else error) from None
+    follow: JsonValue = {"type": "contact", "contact": friend.peer, "following": True}
+    return await _follow_back(service, friend, [follow], Joined("friend", friend.peer, link.name))
+
+
+async def _join_room_of(service: "Service", room: PeerAddress, invite_link: str) -> None:
+    """Join a friend's room: as a member if its invite works, otherwise as a guest."""
+    await _check_pasted(service, room)
+    if invite_link and not service.shell.core.room(room.peer).metadata.membership:
+        with suppress(ApiError):
+            invite = await websites.look_up(service.http_client, invite_link)
+            if isinstance(invite, invites.RoomInvite):
+                await _claim(service, invite)
+    await service.rooms.join(room)
+
+
+async def _join_pub(service: "Service", invite: invites.PubInvite) -> Joined:
+    pub = invite.pub
+    await _check_pasted(service, pub)
+    hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
+    await redeem(service.context, pub, invite.seed, hint)
+    place = parse_net_address(pub.address)
+    contents: list[JsonValue] = [
+        {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
+        {"type": "pub", "address": {"host": place.host, "port": place.port, "key": pub.peer}},
+    ]
+    return await _follow_back(service, pub, contents, Joined("pub", pub.peer, place.host))
+
+
+async def _follow_back(
+    service: "Service", host: PeerAddress, contents: list[JsonValue], joined: Joined
+) -> Joined:
+    """Follow whoever has just followed us, and stay connected."""
+    try:
+        async with service.lock("join"):
+            if service.peer_for("").relation(host.peer) != FOLLOWS:
+                if service.shell.is_guarded:  # this very peer may bring the own feed back
+                    return msgspec.structs.replace(joined, kind="followed")
+                await service.publish(contents)
+        return joined
+    finally:
+        for part in host.address.split(";"):
+            address = events.Address(part, host.peer, source=events.FROM_INVITE)
+            service.shell.deliver(events.AddressAdded(address))
+
+
+async def _claim(service: "Service", invite: invites.RoomInvite) -> Joined:
+    room = await websites.claim(service.http_client, invite, service.keyring.id)
+    await service.http_client.require_public(room.address)
+    if room.peer in service.rooms.joined:
+        # A room decides at the handshake whether a connection is a member's.
+        service.shell.deliver(events.PeerDismissed(room.peer))
+    try:
+        return await _join_room(service, room, websites.origin_of(invite.post_to))
+    except NoRoomError:
+        # Pubs give such invites, too. Following is public, so it is left to the person.
+        service.shell.deliver(events.PeerDismissed(room.peer))
+        return await _connect(service, room)
+
+
+async def _join_room(service: "Service", room: PeerAddress, website: str = "") -> Joined:
+    joined = await service.rooms.join(room, website)
+    return Joined("room", joined.id, joined.name or joined.host)
+
+
+async def _visit(service: "Service", alias: invites.Alias) -> Joined:
+    check_peer(service.context, alias.member)
+    await service.http_client.require_public(alias.room.address)
+    await service.rooms.join(alias.room)
+    await _connect(
+        service, PeerAddress(tunnel_address(alias.room.peer, alias.member), alias.member)
+    )
+    return Joined("peer", alias.member, alias.name)
+
+
+async def _connect(service: "Service", target: PeerAddress) -> Joined:
+    room = room_of(target.address)
+    if room is not None:
+        await service.rooms.enter(service.rooms.find(room))
+    source = events.FROM_ROOM if room else events.FROM_ADDRESS
+    await reach(service.context, events.Address(target.address, target.peer, source=source))
+    if "tunnel:" not in target.address and await _is_room(service, target.peer):
+        return await _join_room(service, target)
+    return Joined("peer", target.peer)
+
+
+async def _is_room(service: "Service", peer: FeedId) -> bool:
+    with suppress(OSError):
+        for name in (METADATA, IS_ROOM):
+            with suppress(RefusalError):
+                return bool(await service.shell.relays.ask(peer, name))
+    return False
+
+
+async def _check_pasted(service: "Service", target: PeerAddress) -> None:
+    """Refuse an invite that hides a private address. One that shows it, as numbers, is local."""
+    check_peer(service.context, target.peer)
+    for part in target.address.split(";"):
+        if room_of(part) is None and local_address(part, target.peer) is None:
+            await service.http_client.require_public(part)

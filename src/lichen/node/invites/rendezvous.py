@@ -1,0 +1,190 @@
+"""Where a friend can meet this peer: choosing the place for a friend link, or finding a room."""
+
+import asyncio
+from contextlib import suppress
+from ipaddress import ip_address
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.addresses import parse_net_address
+from lichen.feed.invites import PeerAddress, parse_direct_address
+from lichen.feed.message import FeedId
+from lichen.feed.tunnels import tunnel_address
+from lichen.gossip.connections.attendance import Presence
+from lichen.node.errors import ApiError
+from lichen.node.invites.friend_links import GivenLink
+from lichen.node.invites.rooms import JoinedRoom
+from lichen.node.invites.websites import link_in
+from lichen.node.net.connect import require_running
+from lichen.node.peer import Peer
+from lichen.people.circle import FOLLOWS
+from lichen.store.views.queries import Page
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+DAYS_MAX = 365
+NAME_CHARACTERS_MAX = 60
+TEXT_BYTES_MAX = 600
+"""Name and note together, in UTF-8: escaped, they take up most of the largest QR code."""
+ALIAS_MESSAGES_MAX = 1_000
+"""The latest ``room/alias`` messages, in which rooms of friends are looked for."""
+_ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
+"""A room with one of these is open, admits guests, or gives us invites."""
+
+
+class LinkOptions(msgspec.Struct, frozen=True):
+    """What a person chooses for a friend link."""
+
+    name: str | None = None
+    """None: the name of the own profile."""
+    note: str = ""
+    days: int = 7
+    room: str = ""
+    address: str = ""
+    """``HOST:PORT`` at which this peer is reached from outside."""
+    local: bool = False
+
+
+class FriendsAlias(msgspec.Struct, frozen=True):
+    """An alias that a followed person has published."""
+
+    peer: FeedId
+    link: str
+
+
+async def invite_friend(service: "Service", options: LinkOptions) -> GivenLink:
+    """Make a friend link. Raises ApiError."""
+    require_running(service.context)
+    own, name = service.keyring.id, options.name
+    if name is None:
+        name = (await service.peer_for("").faces(()))[own].name or ""
+    name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(options.note, TEXT_BYTES_MAX)
+    check_link(service, options.days, name + note)
+    place, invite = None, ""
+    if options.room or (service.rooms.joined and not options.local and not options.address):
+        room = service.rooms.find(options.room) if options.room else best_rooms(service)[0]
+        await _enter_as_attendant(service, room)
+        place, invite = PeerAddress(room.address, room.id), await service.rooms.new_invite(room)
+        address = tunnel_address(room.id, own)
+    else:
+        address = _direct_address(service, options)
+    return await service.friend_links.make(
+        address, place, invite, name=name, note=note, days=options.days
+    )
+
+
+def check_link(service: "Service", days: int, text: str) -> None:
+    """Raise ApiError if no link can be made now, or not with this lifetime and text."""
+    if not 1 <= days <= DAYS_MAX:
+        raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
+    if len(text.encode()) > TEXT_BYTES_MAX:
+        raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
+    if service.shell.is_guarded:
+        raise ApiError(
+            "refused",
+            N_("You cannot publish yet, so you could not follow your friend."),
+            N_("Ask your friend for a link instead."),
+        )
+
+
+async def _enter_as_attendant(service: "Service", room: JoinedRoom) -> None:
+    await service.rooms.enter(room)
+    if not _can_be_reached(service, room):
+        raise ApiError(
+            "refused",
+            N_("You are a guest in this room, so nobody can reach you through it."),
+            N_("Ask a member for an invite."),
+        )
+
+
+def _can_be_reached(service: "Service", room: JoinedRoom) -> bool:
+    status = service.shell.core.room(room.id)
+    is_open = "room1" in (status.metadata.features or ())
+    return status.presence is Presence.PRESENT and (status.metadata.membership or is_open)
+
+
+def best_rooms(service: "Service") -> list[JoinedRoom]:
+    """Return the joined rooms, first those in which a newcomer can reach this peer now."""
+
+    def rank(room: JoinedRoom) -> tuple[bool, bool]:
+        features = service.shell.core.room(room.id).metadata.features or ()
+        return not _can_be_reached(service, room), _ADMITTING_FEATURES.isdisjoint(features)
+
+    return sorted(service.rooms.joined.values(), key=rank)
+
+
+def own_addresses(service: "Service", *, is_local: bool) -> list[str]:
+    """Return the public addresses of this peer, or those on the local network.
+
+    Behind a proxy there are none: they would reveal what it hides.
+    """
+    found = []
+    for address in (
+        service.listeners.addresses() if service.listeners and not service.route.proxy else ()
+    ):
+        try:
+            host = ip_address(parse_net_address(address).host)
+        except ValueError:
+            continue
+        if host.is_global != is_local and (
+            service.settings.allows_loopback or not host.is_loopback
+        ):
+            found.append(address)
+    return found
+
+
+def _direct_address(service: "Service", options: LinkOptions) -> str:
+    if options.address:
+        place = options.address.strip().replace("[", "").replace("]", "")
+        given = parse_direct_address(f"{place}:{service.keyring.id}")
+        if given is None:
+            raise ApiError("usage", N_("The address must have the form HOST:PORT."))
+        return given.address
+    if found := own_addresses(service, is_local=options.local):
+        return ";".join(found)
+    if options.local:
+        hint = N_("Connect to a Wi-Fi, without a proxy, or join a room.")
+        raise ApiError("unreachable", N_("This peer cannot be reached on a local network."), hint)
+    raise ApiError(
+        "unreachable",
+        N_("There is no place to meet: you are in no room and have no public address."),
+        N_("Find a room: lichen rooms find. For a friend on the same Wi-Fi, add --local."),
+    )
+
+
+class _AliasContent(msgspec.Struct, frozen=True):
+    room: str
+    alias: str
+    action: str
+    link: str = msgspec.field(default="", name="aliasURL")
+
+
+class _AliasMessage(msgspec.Struct, frozen=True):
+    content: _AliasContent
+
+
+async def published_aliases(peer: Peer) -> dict[tuple[FeedId, str, str], str]:
+    """Return the links of aliases that were published and not revoked, by owner, room and name."""
+    await peer.folded()
+    page = Page(limit=ALIAS_MESSAGES_MAX)
+    found = await asyncio.to_thread(peer.views.by_type, "room/alias", page)
+    links = {}
+    for stored in sorted(found, key=lambda stored: stored.sequence):
+        with suppress(ValueError, RecursionError):
+            said = msgspec.json.decode(stored.data, type=_AliasMessage).content
+            links[stored.feed, said.room, said.alias] = said.action == "registered" and said.link
+    return {alias: link for alias, link in links.items() if link}
+
+
+async def friends_aliases(service: "Service") -> list[FriendsAlias]:
+    """Return aliases of followed people in rooms that this peer has not joined."""
+    peer = service.peer_for("")
+    return [
+        FriendsAlias(feed, link)
+        for (feed, room, _), link in (await published_aliases(peer)).items()
+        if peer.relation(feed) == FOLLOWS and room not in service.rooms.joined and link_in(link)
+    ]

@@ -1,0 +1,272 @@
+"""The rooms that the person has joined, and what they can ask of one: aliases, invites, sign-in.
+
+The list is a setting in ``local.db``. Staying connected is left to the core.
+"""
+
+import asyncio
+import os
+from base64 import b64encode
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from urllib.parse import urlencode, urlsplit
+
+import msgspec
+
+from lichen.feed.addresses import parse_net_address
+from lichen.feed.invites import PeerAddress, SignIn
+from lichen.feed.message import FeedId
+from lichen.feed.room_claims import is_alias, is_challenge
+from lichen.feed.tunnels import room_of
+from lichen.gossip import events
+from lichen.gossip.connections.attendance import Presence
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.errors import ApiError
+from lichen.node.invites import websites
+from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, asking_room
+from lichen.node.net.connect import reach
+from lichen.node.net.http import HttpClient
+from lichen.node.net.relays import RefusalError
+from lichen.node.values import to_json
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+SETTING = "rooms"
+NAME_CHARACTERS_MAX = 80
+"""Of the name that a room gives itself."""
+SIGN_IN_S_MAX = 120.0
+"""A sign-in link is valid this long, as in ssb-http-auth-client."""
+_MEMBERS_ONLY = N_("Only members can do this, and not in every room. Ask its operator.")
+
+
+class NoRoomError(ApiError):
+    """The peer at the address of a room is connected, but is not a room."""
+
+
+class JoinedRoom(msgspec.Struct, frozen=True):
+    """One room. ``website`` is empty unless it was joined by a link."""
+
+    id: FeedId
+    address: str
+    name: str = ""
+    website: str = ""
+    aliases: dict[str, str] = {}
+    """The link of each own alias."""
+
+    @property
+    def host(self) -> str:
+        """Return the host of its address."""
+        return parse_net_address(self.address).host
+
+
+class Rooms:
+    """The rooms of one peer."""
+
+    def __init__(self, context: Context, http: HttpClient) -> None:
+        self._http = http
+        self._context = context
+        self._relays = context.shell.relays
+        self._relays.solve = self._solve
+        self._sign_ins: dict[FeedId, tuple[str, float]] = {}
+        """For each room our latest challenge, and when it expires."""
+        self.joined: dict[FeedId, JoinedRoom] = {}
+        with suppress(msgspec.ValidationError):  # never set
+            saved = msgspec.convert(context.store.local.setting(SETTING), list[JoinedRoom])
+            self.joined = {room.id: room for room in saved}
+            self._notify_core()
+
+    def find(self, text: str) -> JoinedRoom:
+        """Return a room by name, host or the beginning of its id; by no text, the only one."""
+        found = [
+            room
+            for room in self.joined.values()
+            if room.id.startswith(text.removesuffix("…"))
+            or text.casefold() in (room.name.casefold(), room.host.casefold())
+        ]
+        if len(found) > 1:
+            hint = N_("Name one by its id. lichen rooms list shows them.")
+            raise ApiError("usage", N_("You are in several rooms."), hint)
+        if not found:
+            hint = N_("Join the room first, with an invite.")
+            raise ApiError("not-found", N_("You have not joined such a room."), hint)
+        return found[0]
+
+    async def join(self, room: PeerAddress, website: str = "") -> JoinedRoom:
+        """Remember a room and enter it. One that cannot be reached now is tried again later."""
+        is_new = room.peer not in self.joined
+        known = self.joined.setdefault(room.peer, JoinedRoom(room.peer, room.address))
+        # Whoever gets a sign-in link can use it, so no other host may become the room's website.
+        is_its_own = urlsplit(website).hostname == known.host.lower()
+        self._change(room.peer, website=website if is_its_own else known.website)
+        try:
+            await self._enter(room)
+        except NoRoomError:
+            if is_new:
+                self._forget(room.peer)
+            raise
+        except ApiError as error:
+            # With a website, an invite has just been used up: that room is kept in any case.
+            if is_new and not website and error.slug != "unreachable":
+                self._forget(room.peer)
+                self._context.shell.deliver(events.AddressForgotten(room.address))
+            raise
+        name = self._context.shell.core.room(room.peer).metadata.name
+        return self._change(room.peer, name=clean_line(name, NAME_CHARACTERS_MAX))
+
+    async def enter(self, room: JoinedRoom) -> None:
+        """Return once we are in a joined room."""
+        await self._enter(PeerAddress(room.address, room.id))
+
+    async def _enter(self, room: PeerAddress) -> None:
+        context = self._context
+        if self._presence(room.peer) is Presence.AWAY:
+            await self._reach(room)
+        with asking_room(TRY_LATER):
+            async with asyncio.timeout(limits.ANSWER_S_MAX):
+                await context.hub.until(lambda: self._presence(room.peer) is not Presence.ENTERING)
+            if self._presence(room.peer) is Presence.AWAY:
+                raise ConnectionError("closed-by-peer")
+        if self._presence(room.peer) is Presence.NO_ROOM:
+            raise NoRoomError(
+                "refused", N_("The server at this address is not a room."), ASK_FOR_NEW
+            )
+
+    async def _reach(self, room: PeerAddress) -> None:
+        address = events.Address(room.address, room.peer, source=events.FROM_INVITE)
+        try:
+            await reach(self._context, address)
+        except ApiError as error:
+            if str(error.__cause__) != NOT_ACCEPTED:
+                raise
+            hint = N_("It may be full, or for members only. Ask its operator for an invite.")
+            raise ApiError("refused", N_("The room does not let you in."), hint) from error
+
+    def _presence(self, room: FeedId) -> Presence:
+        return self._context.shell.core.room(room).presence
+
+    async def leave(self, room: JoinedRoom) -> None:
+        """Disconnect from a room and forget it. Aliases are revoked if it is connected."""
+        if self._presence(room.id) is Presence.PRESENT:
+            for alias in room.aliases:
+                with suppress(ApiError):
+                    await self.revoke_alias(room, alias)
+        self._context.shell.deliver(events.PeerDismissed(room.id))
+        for saved in self._context.store.local.addresses():
+            if room.id in (saved.peer, room_of(saved.address)):
+                self._context.shell.deliver(events.AddressForgotten(saved.address))
+        self._forget(room.id)
+
+    async def register_alias(self, room: JoinedRoom, alias: str) -> str:
+        """Register an alias; return its link."""
+        if not is_alias(alias):
+            hint = N_("Use 1 to 63 letters from a to z, digits and hyphens.")
+            raise ApiError("usage", N_("This name cannot be an alias."), hint)
+        await self._require(room, "alias")
+        signature = self._context.keyring.sign_alias(room.id, alias)
+        with asking_room(N_("Try another name. Only members can have an alias.")), _hyphens(alias):
+            answer = await self._relays.ask(room.id, ("room", "registerAlias"), alias, signature)
+        link = websites.link_in(answer) or f"https://{alias}.{room.host}"
+        self._change(room.id, aliases={**self.find(room.id).aliases, alias: link})
+        return link
+
+    async def revoke_alias(self, room: JoinedRoom, alias: str) -> None:
+        """Give an alias up. Strangers are refused from now on, whatever the room answers."""
+        await self.enter(room)
+        kept = {name: link for name, link in self.find(room.id).aliases.items() if name != alias}
+        self._change(room.id, aliases=kept)
+        with asking_room(N_("lichen rooms list shows your aliases.")):
+            await self._relays.ask(room.id, ("room", "revokeAlias"), alias)
+
+    async def new_invite(self, room: JoinedRoom) -> str:
+        """Return a link that makes somebody a member; empty if the room gives us none."""
+        features = self._context.shell.core.room(room.id).metadata.features or ()
+        with suppress(ApiError), asking_room(""):
+            if "createInvite" in features:
+                return websites.link_in(await self._relays.ask(room.id, ("room", "createInvite")))
+            if "httpInvite" in features:
+                return await websites.create_invite(self._http, _website(room))
+        return ""
+
+    async def sign_in_link(self, room: JoinedRoom) -> str:
+        """Return a link that signs one browser in to a room's website."""
+        await self._require(room, "httpAuth")
+        challenge = _challenge()
+        self._sign_ins[room.id] = challenge, asyncio.get_running_loop().time() + SIGN_IN_S_MAX
+        query = urlencode({"ssb-http-auth": 1, "cid": self._context.keyring.id, "cc": challenge})
+        return f"{_website(room)}/login?{query}"
+
+    def _solve(self, room: FeedId, args: bytes) -> str | None:
+        """Sign a room's challenge, once, if it names ours."""
+        try:
+            theirs, ours = msgspec.json.decode(args, type=tuple[str, str])
+        except ValueError:
+            return None
+        expected, expires_at = self._sign_ins.get(room, ("", 0.0))
+        is_open = ours == expected and asyncio.get_running_loop().time() < expires_at
+        if not is_open or not is_challenge(theirs):
+            return None
+        del self._sign_ins[room]
+        return self._context.keyring.sign_in(room, theirs, ours)
+
+    async def sign_in(self, request: SignIn) -> None:
+        """Sign in the browser to which a room's website has shown a challenge."""
+        await self._require(self.find(request.room), "httpAuth")
+        challenges = request.challenge, _challenge()
+        solution = self._context.keyring.sign_in(request.room, *challenges)
+        hint = N_("Reload the sign-in page of the room and use its new link.")
+        with asking_room(hint):
+            name = ("httpAuth", "sendSolution")
+            if await self._relays.ask(request.room, name, *challenges, solution) is not True:
+                raise ApiError("refused", N_("The room did not accept the sign-in."), hint)
+
+    async def sign_out(self, room: JoinedRoom) -> None:
+        """End the sessions of all browsers on a room's website."""
+        await self._require(room, "httpAuth")
+        with asking_room(_MEMBERS_ONLY):
+            await self._relays.ask(room.id, ("httpAuth", "invalidateAllSolutions"))
+
+    async def _require(self, room: JoinedRoom, feature: str) -> None:
+        await self.enter(room)
+        if feature not in (self._context.shell.core.room(room.id).metadata.features or ()):
+            raise ApiError("refused", N_("The room does not offer this."), _MEMBERS_ONLY)
+
+    def _change(self, room: FeedId, **changes: object) -> JoinedRoom:
+        self.joined[room] = msgspec.structs.replace(self.find(room), **changes)
+        self._save()
+        return self.joined[room]
+
+    def _forget(self, room: FeedId) -> None:
+        self.joined.pop(room, None)
+        self._save()
+
+    def _save(self) -> None:
+        self._context.store.local.set_setting(SETTING, to_json([*self.joined.values()]))
+        self._notify_core()
+        self._context.hub.tell("room")
+
+    def _notify_core(self) -> None:
+        with_alias = tuple(room.id for room in self.joined.values() if room.aliases)
+        self._context.shell.deliver(events.RoomsChanged(tuple(self.joined), with_alias))
+
+
+def _website(room: JoinedRoom) -> str:
+    return room.website or f"https://{room.host}"
+
+
+def _challenge() -> str:
+    return b64encode(os.urandom(32)).decode("ascii")
+
+
+@contextmanager
+def _hyphens(alias: str) -> Iterator[None]:
+    """Explain the refusal of go-ssb-room, which takes no hyphens and does not say so."""
+    try:
+        yield
+    except RefusalError as error:
+        if "-" not in alias or "invalid alias" not in str(error):
+            raise
+        raise ApiError(
+            "refused",
+            N_("This room allows only letters from a to z and digits in an alias."),
+            N_("Try it without hyphens: {name}", name=alias.replace("-", "")),
+        ) from error

@@ -1,0 +1,108 @@
+"""The website of a room: what a link stands for, claiming an invite, getting one.
+
+Rules: the SSB HTTP Invites and Rooms 2 specifications. Answers are told apart by their fields, as
+go-ssb-room has other paths than the specifications and writes the status ``success``.
+"""
+
+from urllib.parse import urljoin, urlsplit
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import (
+    Alias,
+    Flaw,
+    PeerAddress,
+    RoomInvite,
+    WebLink,
+    parse_alias,
+    parse_direct_address,
+    parse_link,
+)
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_fault, quoted
+from lichen.node.net.http import HttpClient
+from lichen.words import N_
+
+
+def origin_of(url: str) -> str:
+    """Return ``https://HOST[:PORT]`` of a link that was parsed."""
+    return f"https://{urlsplit(url).netloc.lower().removesuffix(':443')}"
+
+
+def link_in(answer: JsonValue) -> str:
+    """Return an answer if it is an HTTPS link and nothing else, otherwise an empty text."""
+    return answer if isinstance(answer, str) and isinstance(parse_link(answer), WebLink) else ""
+
+
+async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
+    """Ask what a link stands for. The home page of an open room stands for a new invite."""
+    parts = urlsplit(url)
+    query = "&".join(filter(None, (parts.query, "encoding=json")))
+    status, answer = await http_client.request_json(
+        parts._replace(query=query, fragment="").geturl()
+    )
+    if not isinstance(answer, dict) and not parts.path.strip("/") and not parts.query:
+        return await look_up(http_client, await create_invite(http_client, url))
+    if status == 404 and parts.path.endswith("/") and (path := parts.path.rstrip("/")):
+        return await look_up(http_client, parts._replace(path=path).geturl())
+    fields = _fields(status, answer)
+    if "alias" in fields:
+        alias = parse_alias(fields)
+        asked = (parts.netloc.partition(".")[0], parts.path.rstrip("/").rpartition("/")[2])
+        if isinstance(alias, Flaw) or alias.name not in map(str.lower, asked):
+            raise flaw_fault(Flaw.FORGED)
+        return alias
+    code = fields.get("invite")
+    if not isinstance(code, str):
+        raise _not_a_room()
+    return RoomInvite(code, _link_beside(url, fields.get("postTo")))
+
+
+async def claim(http_client: HttpClient, invite: RoomInvite, own: FeedId) -> PeerAddress:
+    """Become a member of a room; return its address."""
+    body: JsonValue = {"id": own, "invite": invite.code}
+    fields = _fields(*await http_client.request_json(invite.post_to, method="POST", body=body))
+    room = parse_direct_address(fields.get("multiserverAddress"))
+    if room is None:
+        raise _not_a_room()
+    return room
+
+
+async def create_invite(http_client: HttpClient, website: str) -> str:
+    """Return a new invite link of an open room."""
+    _, answer = await http_client.request_json(urljoin(website, "/create-invite"), method="POST")
+    link = link_in(answer.get("url")) if isinstance(answer, dict) else ""
+    if not urlsplit(link).query:
+        raise _not_a_room()
+    return _link_beside(website, link)
+
+
+def _fields(status: int, answer: JsonValue) -> dict[str, JsonValue]:
+    if isinstance(answer, dict) and answer.get("status") in ("successful", "success"):
+        return answer
+    if isinstance(answer, dict) and answer.get("error"):
+        words = N_("The room refused: “{words}”.", words=quoted(answer["error"]))
+        raise ApiError("refused", words, TRY_LATER if status == 429 else ASK_FOR_NEW)
+    if status == 429 or status >= 500:
+        words = N_("The website answered with error {status}.", status=str(status))
+        raise ApiError("unreachable", words, TRY_LATER)
+    raise _not_a_room()
+
+
+def _link_beside(url: str, told: JsonValue) -> str:
+    link = link_in(told)
+    if origin_of(link) != origin_of(url):
+        raise ApiError(
+            "refused",
+            N_("The room refers to another website, which Lichen does not follow."),
+            N_("Tell the operator of the room."),
+        )
+    return link
+
+
+def _not_a_room() -> ApiError:
+    return ApiError(
+        "not-found",
+        N_("This link leads to no invite, alias or open room."),
+        N_("Check that it is complete. If it is, ask for a new invite."),
+    )

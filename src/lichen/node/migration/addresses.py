@@ -1,0 +1,104 @@
+"""The address books of ssb-conn (``conn.json``) and ssb-gossip (``gossip.json``).
+
+Both also hold every address that a ``pub`` message has named. One of those that leads into a
+private network is taken only if the old server was connected to it.
+"""
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.addresses import NetAddress, encode_address, make_net_address, parse_net_address
+from lichen.feed.texts import MARK, find_encoding
+from lichen.gossip.events import FROM_ADDRESS, FROM_IMPORT
+from lichen.node.home import Settings
+from lichen.node.invites import rooms
+from lichen.node.neighbours.public import PublicRoute
+from lichen.node.values import to_json
+from lichen.store.local import SavedAddress
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+BOOKS = ("conn.json", "gossip.json")
+ADDRESSES_MAX = 200
+"""The best ones are taken: an old book has thousands, and most lead nowhere."""
+FAILURES_MAX = 10
+"""More failures are not held against an address."""
+_TEMPORARY = ("local", "lan", "bt", "room-endpoint", "room-attendant")
+
+
+class _Entry(msgspec.Struct):
+    address: object = None
+    host: object = None
+    port: object = None
+    key: object = None
+    source: object = None
+    type: object = None
+    name: object = None
+    autoconnect: object = None
+    defunct: object = None
+    failure: int | None = None
+    duration: dict[str, object] | float | None = None
+
+    @property
+    def was_reached(self) -> bool:
+        return bool(self.duration.get("mean") if isinstance(self.duration, dict) else self.duration)
+
+    def place(self) -> NetAddress:
+        if isinstance(self.address, str):
+            return parse_net_address(self.address)
+        return make_net_address(self.host, self.port, self.key)
+
+
+def take_addresses(service: "Service", folder: Path, warn: Callable[[str], None]) -> int:
+    """Save addresses and rooms for the next start; return how many are new."""
+    local, public = service.store.local, PublicRoute(service.route, Settings())
+    found: dict[NetAddress, _Entry] = {}
+    for name in BOOKS:
+        try:
+            found = dict(_read_book(folder / name)) | found
+        except FileNotFoundError:
+            continue
+        except (OSError, ValueError, RecursionError) as error:
+            warn(N_("{path} cannot be read: {words}.", path=folder / name, words=error))
+    usable = [
+        (place, entry)
+        for place, entry in found.items()
+        if not (entry.defunct or entry.source in _TEMPORARY or entry.type in _TEMPORARY)
+        and not (place.seed or place.key == service.keyring.id)
+        and (entry.source not in ("pub", "stored") or entry.was_reached or public.reaches(place))
+    ]
+    usable.sort(key=lambda each: (not each[1].was_reached, each[1].failure or 0))
+    known = {saved.address for saved in local.addresses()}
+    new = [each for each in usable[:ADDRESSES_MAX] if encode_address(each[0]) not in known]
+    joined = service.rooms.joined
+    for place, entry in new:
+        address, failures = encode_address(place), min(max(entry.failure or 0, 0), FAILURES_MAX)
+        is_dialled = entry.autoconnect is not False
+        source = FROM_IMPORT if entry.source in ("pub", "stored") else FROM_ADDRESS
+        local.save_address(SavedAddress(address, place.key, is_dialled, failures, source))
+        if entry.type == "room" and is_dialled:
+            name = clean_line(str(entry.name or ""), rooms.NAME_CHARACTERS_MAX)
+            joined.setdefault(place.key, rooms.JoinedRoom(place.key, address, name))
+            local.set_setting(rooms.SETTING, to_json([*joined.values()]))
+    return len(new)
+
+
+def _read_book(path: Path) -> Iterator[tuple[NetAddress, _Entry]]:
+    data = path.read_bytes()
+    text = data.decode(find_encoding(data[:64]), "replace").removeprefix(MARK)
+    # A book that was written over a longer one has the rest of that at its end.
+    book, _end = json.JSONDecoder().raw_decode(text.strip() or "[]")
+    if isinstance(book, dict):
+        book = [each | {"address": key} for key, each in book.items() if isinstance(each, dict)]
+    for members in book if isinstance(book, list) else ():
+        with suppress(ValueError, msgspec.ValidationError):  # a transport that Lichen lacks
+            entry = msgspec.convert(members, _Entry)
+            yield entry.place(), entry

@@ -1,0 +1,222 @@
+"""The settings of ssb-config (npm), in Lichen's terms.
+
+A file is JSON with comments, or INI. One that cannot be understood is refused: without its network
+key or its host, the peer would appear where its owner does not want it.
+"""
+
+import json
+import os
+import re
+from base64 import b64encode
+from contextlib import suppress
+from pathlib import Path
+from typing import Annotated, Any
+
+import msgspec
+
+from lichen.feed.texts import decode_text
+from lichen.node.errors import ApiError, cannot_read
+from lichen.node.home import network_key_default
+from lichen.node.migration.folder import CONFIG_FILE, app_name, user_folder, usual_folder
+from lichen.node.neighbours.public import is_loopback
+from lichen.store.binding import Binding, read_binding, refuse_other
+from lichen.words import N_
+
+_Key = Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
+_Port = Annotated[int, msgspec.Meta(ge=0, le=65535)]
+_STRING_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*")|//[^\n]*|/\*.*?\*/', re.DOTALL)
+_ACCOUNT_FILES = (
+    "/etc/{}/config",
+    "/etc/{}rc",
+    ".config/{}/config",
+    ".config/{}",
+    ".{}/config",
+    ".{}rc",
+)
+"""From the home folder; later ones win."""
+_EVERY_INTERFACE = ("::", "0.0.0.0")  # noqa: S104 (read, not chosen)
+
+
+class _Caps(msgspec.Struct, frozen=True):
+    shs: _Key | None = None
+    sign: _Key | None = None
+
+
+class _Listener(msgspec.Struct, frozen=True):
+    host: str | None = None
+    port: _Port | None = None
+    scope: str | list[str] = ""
+
+
+class _Connections(msgspec.Struct):
+    incoming: dict[str, list[_Listener]] | None = None
+    outgoing: dict[str, object] = {}
+
+
+class _Friends(msgspec.Struct, frozen=True):
+    hops: float | None = None
+
+
+class Config(msgspec.Struct):
+    """The members of the file that concern Lichen."""
+
+    path: str | None = None
+    host: str | None = None
+    port: _Port | None = None
+    ws: _Listener | bool | None = None
+    caps: _Caps = _Caps()
+    friends: _Friends = _Friends()
+    connections: _Connections = msgspec.field(default_factory=_Connections)
+    local: object = True
+    gossip: object = None
+    master: object = None
+    plugins: object = None
+
+    @property
+    def binding(self) -> Binding:
+        """Return the keys of the network."""
+        return Binding(self.caps.shs or network_key_default(), self.caps.sign)
+
+    def refuse_other(self, directory: Path) -> None:
+        """Raise ``WrongNetwork`` if a data directory has other keys than those named here."""
+        if bound := read_binding(directory):
+            named = Binding(self.caps.shs or bound.network_key, self.caps.sign or bound.hmac_key)
+            refuse_other(directory, bound, named)
+
+    @property
+    def uses_pubs(self) -> bool:
+        """Tell whether the addresses in ``pub`` messages are dialled."""
+        return not isinstance(self.gossip, dict) or self.gossip.get("autoPopulate") is not False
+
+    @property
+    def listening(self) -> dict[str, str | int]:
+        """Return those of the settings ``host``, ``port`` and ``ws_port`` that the file has."""
+        incoming = self.connections.incoming or {}
+        net = [_Listener(port=self.port), *incoming.get("net", ())]
+        web = [*([self.ws] if isinstance(self.ws, _Listener) else []), *incoming.get("ws", ())]
+        host = self.host or self._incoming_host()
+        found = {
+            "host": None if host in _EVERY_INTERFACE else host,
+            "port": next((each.port for each in net if each.port), None),
+            "ws_port": next((each.port for each in web if each.port), None),
+        }
+        return {name: value for name, value in found.items() if value}
+
+    def _incoming_host(self) -> str | None:
+        """Return the one interface that serves all listeners, None for every interface."""
+        if self.connections.incoming is None:
+            return None
+        hosts = {
+            each.host or ("localhost" if each.scope in ("device", ["device"]) else "::")
+            for each in self.connections.incoming.get("net", ())
+        }
+        if len(hosts) == 1:
+            return hosts.pop()
+        return "localhost" if all(map(is_loopback, hosts)) else None
+
+    @property
+    def uses_only_tor(self) -> bool:
+        """Tell whether the file names Tor, and not TCP, for outgoing connections."""
+        outgoing = self.connections.outgoing
+        return bool(outgoing.get("onion")) and not outgoing.get("net")
+
+    @property
+    def unused(self) -> list[str]:
+        """Return the names of members that a person would miss."""
+        listed = self.plugins if isinstance(self.plugins, dict) else {}
+        plugins = [f"plugins.{name}" for name, is_on in listed.items() if is_on]
+        return [*(["master"] if self.master else []), *plugins]
+
+
+def served_folder() -> Path:
+    """Return the folder that the programs of this account use. Raises ApiError."""
+    return Path(_account_members(app_name()).get("path") or usual_folder()).absolute()
+
+
+def read_config(folder: Path) -> Config:
+    """Read the file in a folder, and the account's settings if they are for it. Raises ApiError."""
+    members, name, real = _read_members(folder / CONFIG_FILE), app_name(), folder.resolve()
+    places = [usual_folder()]
+    with suppress(ApiError):  # the settings of another folder may be wrong
+        places.append(served_folder())
+    if real in map(Path.resolve, places):
+        _merge(members, _account_members(name))
+    return msgspec.convert(members, Config, strict=False)
+
+
+def _account_members(name: str) -> dict[str, Any]:
+    """Merge the files and variables that rc (npm) reads in any working directory."""
+    members: dict[str, Any] = {}
+    for pattern in _ACCOUNT_FILES:
+        _merge(members, _read_members(user_folder() / pattern.format(name)))
+    for variable, text in os.environ.items():
+        if variable.lower().startswith(f"{name.lower()}_"):
+            value: Any = text
+            for part in reversed(variable[len(name) + 1 :].split("__")):
+                value = {part: value}
+            _merge(members, _checked(value, f"${variable}"))
+    return members
+
+
+def _merge(members: dict[str, Any], more: dict[str, Any]) -> dict[str, Any]:
+    for name, value in more.items():
+        if isinstance(value, dict):
+            held = members.get(name)
+            members[name] = _merge(held if isinstance(held, dict) else {}, value)
+        elif value not in (None, ""):
+            members[name] = value
+    return members
+
+
+def _read_members(path: Path) -> dict[str, Any]:
+    try:
+        text = decode_text(path.read_bytes())
+        bare = _STRING_OR_COMMENT.sub(lambda found: found[1] or "\n" * found[0].count("\n"), text)
+        if bare.lstrip()[:1] in ("{", ""):
+            return _checked(json.loads(bare.rstrip() or "{}", parse_constant=int), path)  # no NaN
+        return _checked(_parse_ini(text), path)
+    except (FileNotFoundError, IsADirectoryError, NotADirectoryError):
+        return {}
+    except OSError as error:
+        raise cannot_read(path, error) from error
+    except (ValueError, TypeError, RecursionError) as error:
+        raise _unusable(path, error) from error
+
+
+def _checked(members: dict[str, Any], source: object) -> dict[str, Any]:
+    """Return members without the empty ones, if they have the right types."""
+    members = _merge({}, members)
+    try:
+        msgspec.convert(members, Config, strict=False)
+    except msgspec.ValidationError as error:
+        raise _unusable(source, error) from error
+    return members
+
+
+def _unusable(source: object, error: Exception) -> ApiError:
+    words = N_("The config file {path} cannot be used: {reason}", path=source, reason=error)
+    return ApiError("usage", words)
+
+
+def _parse_ini(text: str) -> dict[str, Any]:
+    members: dict[str, Any] = {}
+    section = members
+    for line in map(str.strip, re.sub(r"[;#].*", "", text).splitlines()):
+        name, is_pair, value = (part.strip(" \t\"'") for part in line.partition("="))
+        if is_pair:
+            section[name] = {"true": True, "false": False}.get(value, value)
+        elif line.startswith("["):
+            section = members
+            for part in line.strip("[]").split("."):
+                section = dict.setdefault(section, part, {})
+        elif line:
+            raise ValueError(repr(line[:80]))
+    return members
+
+
+def encode_config(host: str, port: int, binding: Binding) -> bytes:
+    """Return a file that leads programs to a server."""
+    keys = {"shs": binding.network_key, "sign": binding.hmac_key}
+    caps = {name: b64encode(key).decode() for name, key in keys.items() if key}
+    members = {**({"host": host} if host else {}), "port": port, "caps": caps}
+    return json.dumps(members, indent=2).encode() + b"\n"

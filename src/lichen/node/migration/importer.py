@@ -1,0 +1,139 @@
+"""Importing the folder of a JavaScript peer: settings, addresses, messages, blobs.
+
+The folder is only read. Every step can be repeated, so an import that was interrupted is finished
+by the next one. The secret is the caller's business: it is needed before a peer opens.
+"""
+
+import asyncio
+from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.home import HOPS_MAX
+from lichen.node.migration.addresses import take_addresses
+from lichen.node.migration.config import Config, read_config
+from lichen.node.migration.folder import without_server
+from lichen.node.migration.messages import Reading, Report
+from lichen.node.migration.predecessor import (
+    SETTING,
+    WAITING,
+    Predecessor,
+    owner_of,
+)
+from lichen.node.neighbours.candidates import PUBS
+from lichen.node.net import blob_quota
+from lichen.node.net.transports import proxy
+from lichen.node.values import phrase_json
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.errors import StoreClosed
+from lichen.store.errors import reading as reading_disk
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+BLOBS_AT_ONCE = 64
+"""Between two reports: a second at most, with blobs of the usual limit of 5 MB."""
+
+
+class Move:
+    """One import of a folder, or of one log. ``onlyNew`` repeats nothing of an earlier one."""
+
+    def __init__(self, service: "Service", path: Path, options: Mapping[str, JsonValue]) -> None:
+        self._service, self._path = service, path
+        self._is_repeated = not options.get("onlyNew")
+        folder = str(path.resolve())
+        self._before = service.predecessors.known.get(folder) or Predecessor(folder)
+        self._reading = Reading(service.predecessors, self._before, options.get("verify") == "all")
+        self.report: Report = self._reading.report
+
+    async def run(self) -> AsyncGenerator[None, None]:
+        """Do it; yields whenever the report has grown. Raises ApiError or ``StoreError``."""
+        async with self._service.lock(SETTING):
+            with without_server(self._path):
+                is_folder = self._path.is_dir()
+                steps = self._folder() if is_folder else self._reading.read([self._path])
+                try:
+                    async for _ in steps:
+                        yield
+                finally:
+                    with suppress(StoreClosed):
+                        await self._reading.save()
+        if self._before.differs_from and self.report.read:
+            self._note(
+                N_(
+                    "From message {sequence} on, your feed in {path} differs from the one here. "
+                    "Those messages were left out. Peers that have them will refuse your new ones.",
+                    sequence=self._before.differs_from,
+                    path=self._path,
+                )
+            )
+        if self._is_repeated and (words := self._service.predecessors.fork_warning()):
+            self._note(words)
+            if self._service.shell.is_guarded:
+                self._note(WAITING)
+
+    async def _folder(self) -> AsyncIterator[None]:
+        service, before, config = self._service, self._before, read_config(self._path)
+        config.refuse_other(service.home.directory)
+        if before.is_complete and self._is_repeated:
+            before.read_to = {}
+        elif before.is_complete and before.is_read(service.context):
+            return
+        before.is_complete = False
+        service.store.chainer.start()  # it is then ready sooner for the log
+        is_own = owner_of(self._path) == service.keyring.id
+        if is_own:
+            service.predecessors.known[before.folder] = before
+            await service.predecessors.save(is_durable=True)
+            await self._take_settings(config)
+            self.report.addresses = take_addresses(service, self._path, self._note)
+        async for _ in self._reading.read_folder():
+            yield
+        async for _ in self._take_blobs():
+            yield
+        before.is_complete = True
+        if is_own:
+            await service.predecessors.save(is_durable=True)
+
+    async def _take_settings(self, config: Config) -> None:
+        """Take over what was not chosen here."""
+        service, local = self._service, self._service.store.local
+        if config.friends.hops is not None and local.setting("hops") is None:
+            service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
+        if config.local is False and not service.lan.is_chosen:
+            await service.set_lan("off")
+        if not config.uses_pubs and local.setting(PUBS) is None:
+            service.candidates.set_pubs(False)
+        if config.uses_only_tor and local.setting(proxy.SETTING) is None:
+            await proxy.set_proxy(service.context, "tor")
+        if names := ", ".join(config.unused):
+            self._note(N_("Lichen does not use these settings: {names}", names=names))
+
+    async def _take_blobs(self) -> AsyncIterator[None]:
+        service, report, blobs = self._service, self.report, self._service.store.blobs
+        with reading_disk():
+            found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
+        new = [each for each in found if blobs.size(each[0]) is None]
+        needed = blobs.total_bytes + sum(size for _, _, size in new)
+        is_chosen = service.store.local.setting(blob_quota.QUOTA_SETTING) is not None
+        if needed > blob_quota.QUOTA_BYTES and not is_chosen:  # or they would go at the next start
+            service.store.local.set_setting(
+                blob_quota.QUOTA_SETTING, needed + blob_quota.QUOTA_BYTES
+            )
+        report.step, report.blobs = "blobs", len(found) - len(new)
+        for start in range(0, len(new), BLOBS_AT_ONCE):
+            some = new[start : start + BLOBS_AT_ONCE]
+            taken = await asyncio.to_thread(sum, (blobs.adopt(*each[:2]) for each in some))
+            report.blobs += taken
+            report.damaged_blobs += len(some) - taken
+            report.percent = 100 * (start + len(some)) // len(new)
+            yield
+        if new:
+            await asyncio.to_thread(blobs.flush_names)
+        report.percent = 100
+
+    def _note(self, words: str) -> None:
+        self.report.notes.append({"words": str(words), "phrase": phrase_json(words)})

@@ -1,0 +1,192 @@
+"""The messages of an old log are brought in as those of any file, from where reading last ended.
+
+A feed stops before its first invalid message. That is told once for the feed, and not at all if
+this log has the rest from elsewhere.
+"""
+
+import hashlib
+import os
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import BinaryIO
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import Candidate, FeedId, Reason, Rejected
+from lichen.node.errors import cannot_read
+from lichen.node.migration.folder import log_stamps
+from lichen.node.migration.ingest import REJECTED_TOLD_MAX, Tally, chain_blocks, ingest_batches
+from lichen.node.migration.lines import Batch
+from lichen.node.migration.logs import LogReader
+from lichen.node.migration.predecessor import Predecessor, Predecessors
+
+SAVED_EVERY_S = 2.0
+"""So much work is repeated after a crash. Each save has the writer turn to the views."""
+MARK_BYTES = 1024
+"""So many bytes before a place tell whether a log was rewritten: they include a signature."""
+
+
+class Report(Tally, rename="camel", dict=True):
+    """How far the import of a folder is. ``step``: ``messages`` or ``blobs``."""
+
+    step: str = "messages"
+    percent: int = 0
+    skipped: int = 0
+    unreadable: list[dict[str, JsonValue]] = []  # noqa: RUF012 (msgspec copies it)
+    blobs: int = 0
+    damaged_blobs: int = 0
+    addresses: int = 0
+    notes: list[JsonValue] = []  # noqa: RUF012
+
+    def __post_init__(self) -> None:
+        self.stops: dict[FeedId, tuple[Reason, int]] = {}
+        """For each feed its first fault, and the sequence of its last refused message."""
+
+    def refuse(self, rejected: Rejected, line: int = 0, text: bytes = b"") -> None:
+        """Note a refusal; ``line`` is the place where its record ends."""
+        if rejected.author is None or not rejected.sequence:
+            self.tell({"reason": rejected.reason.value}, line)
+        else:
+            reason, last = self.stops.get(rejected.author, (rejected.reason, 0))
+            self.stops[rejected.author] = (reason, max(last, rejected.sequence))
+
+    def tell(self, told: dict[str, JsonValue], line: int = 0) -> None:
+        """Count a refusal in the words given."""
+        super().tell(told | {"byte": line})
+
+
+class Reading:
+    """One import of logs. It is remembered in ``before``, and saved if that is the peer's."""
+
+    def __init__(
+        self, predecessors: Predecessors, before: Predecessor, verifies_all: bool = False
+    ) -> None:
+        self._predecessors = predecessors
+        self._context = predecessors.context
+        self._before = before
+        self._verifies_all = verifies_all
+        self._save_at = time.monotonic() + SAVED_EVERY_S
+        self.report = Report()
+
+    @property
+    def _is_own(self) -> bool:
+        return self._before is self._predecessors.known.get(self._before.folder)
+
+    async def read_folder(self) -> AsyncIterator[None]:
+        """Read the logs of the folder; yields whenever the report has grown. Raises ApiError."""
+        before = self._before
+        if not before.is_kept(self._context):
+            before.read_to = {}
+        stamps = log_stamps(Path(before.folder))
+        async for _ in self.read([Path(before.folder, name) for name in stamps]):
+            yield
+        before.stamps = stamps
+        self._note_newest()
+        await self.save()
+
+    async def read(self, paths: list[Path]) -> AsyncIterator[None]:
+        """Do the same with some logs."""
+        for path in paths:
+            try:
+                with path.open("rb") as file:
+                    async for _ in self._read(file, path.name):
+                        yield
+            except OSError as error:
+                raise cannot_read(path, error) from error
+        report = self.report
+        for feed, (reason, last) in report.stops.items():
+            held = self._context.store.log.received(feed)
+            if held < last:
+                report.refused += last - held
+                report.rejected.append(
+                    {"reason": reason.value, "author": feed, "sequence": held + 1, "last": last}
+                )
+        del report.rejected[REJECTED_TOLD_MAX:], report.unreadable[REJECTED_TOLD_MAX:]
+
+    async def _read(self, file: BinaryIO, name: str) -> AsyncIterator[None]:
+        context, before, report = self._context, self._before, self.report
+        start, mark = before.read_to.get(name, (0, ""))
+        reader = LogReader(file, start if mark == _mark(file, start) else 0)
+        size = os.fstat(file.fileno()).st_size
+        context.store.chainer.start()
+        chained = chain_blocks(context, reader.blocks(), report)
+        batches = (
+            self._keep_times(self._check_own(batch, reader), reader) async for batch in chained
+        )
+        async for batch in ingest_batches(context, batches, report, self._verifies_all):
+            if report.duplicates or report.stops:  # the log has not taken their times
+                for each in batch.messages:
+                    context.store.log.earlier_ms.pop((each.author, each.sequence), None)
+            if batch.lines:
+                end = batch.lines[-1]
+                before.read_to[name] = (end, _mark(file, end))
+                report.percent = 100 * end // max(size, end)
+                self._note_newest()
+                if time.monotonic() >= self._save_at:
+                    await self.save()
+            yield
+        self._check_own(Batch(), reader)
+        report.skipped += reader.skipped
+        for first, end in reader.unreadable:
+            report.unreadable.append({"file": file.name, "from": first, "to": end})
+
+    def _keep_times(self, batch: Batch, reader: LogReader) -> Batch:
+        """Give the log the old times of receipt: the owner's programs continue after them."""
+        times = [*map(reader.times.pop, batch.lines)]
+        if self._is_own:
+            names = [(each.author, each.sequence) for each in batch.messages]
+            self._context.store.log.earlier_ms.update(zip(names, times, strict=True))
+        return batch
+
+    def _check_own(self, batch: Batch, reader: LogReader) -> Batch:
+        """Note how far the own feed goes, and leave out what contradicts the one here.
+
+        The other branch may never have reached a peer. Stored, it would end the feed for certain.
+        """
+        context, before, own = self._context, self._before, self._context.keyring.id
+        places = [place for place, each in enumerate(batch.messages) if each.author == own]
+        held, dropped = context.store.log.received(own), []
+        before.own_sequence = max(
+            before.own_sequence,
+            reader.skipped_to.get(own, 0),
+            self.report.stops.get(own, (None, 0))[1],
+            *(batch.messages[place].sequence for place in places),
+        )
+        for place in places:
+            message = batch.messages[place]
+            is_after = 0 < before.differs_from < message.sequence
+            if message.sequence <= held and not is_after:
+                self._compare(message)
+            if 0 < before.differs_from <= message.sequence:
+                dropped.append(place)
+        self.report.refused += len(dropped)
+        for place in reversed(dropped):
+            del batch.messages[place], batch.lines[place]
+        batch.claimed = {}  # a changed text fails its signature, and would be told twice
+        return batch
+
+    def _compare(self, message: Candidate) -> None:
+        context, before = self._context, self._before
+        ours = context.store.log.at(message.author, message.sequence)
+        theirs = context.format.chain_text(message.data)
+        if ours is None or isinstance(theirs, Rejected):
+            return
+        if ours.key == theirs.key and before.differs_from == message.sequence:
+            before.differs_from = 0  # that log was fetched anew
+        elif ours.key != theirs.key and context.format.is_signed(theirs.author, theirs.data):
+            before.differs_from = message.sequence
+
+    def _note_newest(self) -> None:
+        log = self._context.store.log
+        self._before.newest = next((each.key for each in log.before(log.last_no + 1, 1)), None)
+
+    async def save(self) -> None:
+        """Write down how far the logs were read, so that the next import continues there."""
+        self._save_at = time.monotonic() + SAVED_EVERY_S
+        if self._is_own:
+            await self._predecessors.save()
+
+
+def _mark(file: BinaryIO, end: int) -> str:
+    count = min(end, MARK_BYTES)
+    return hashlib.sha256(os.pread(file.fileno(), count, end - count)).hexdigest()[:16]

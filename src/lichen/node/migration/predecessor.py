@@ -1,0 +1,147 @@
+"""The programs that published with this key before, and what publishing has to wait for.
+
+Their logs may hold own messages that no peer has. So nothing is published while such a program
+runs, or before its log was read to the end; if the log has changed since, the rest is read first.
+"""
+
+import asyncio
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+
+from lichen.feed.identity import SecretError, parse_secret_file
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.context import Context
+from lichen.node.errors import ApiError, store_faults
+from lichen.node.logs import log
+from lichen.node.migration.folder import log_stamps, without_server
+from lichen.node.values import to_json
+from lichen.store.blobs import has_javascript_log
+from lichen.store.errors import WrongNetwork
+from lichen.words import N_, Phrase
+
+SETTING = "predecessors"
+WAITING = N_(
+    "Publishing is paused, also by programs: the imported folder could be an old copy, so "
+    "Lichen first asks two peers for your feed. If you published only there, end the wait "
+    "with lichen allow-publishing."
+)
+"""Programs show an error without its hint, so the remedy is part of the text."""
+
+
+class Predecessor(msgspec.Struct):
+    """What is known of an old folder; part of a setting in ``local.db``."""
+
+    folder: str
+    read_to: dict[str, tuple[int, str]] = {}
+    """For each log the place where reading goes on, and a hash of the bytes before it."""
+    stamps: dict[str, str] = {}
+    """Of the logs when they were read to their end."""
+    newest: MsgId | None = None
+    """Of our log at that time. If it is lost, so may be messages that were read."""
+    own_sequence: int = 0
+    """Of the newest own message in the logs, valid or not."""
+    differs_from: int = 0
+    """The sequence from which the own feed there is not the one here; 0 if they agree."""
+    is_complete: bool = False
+    """Blobs, addresses and settings were taken as well."""
+    has_published: bool = False
+
+    def is_read(self, context: Context) -> bool:
+        """Tell whether the logs have nothing new."""
+        return self.stamps == log_stamps(Path(self.folder)) and self.is_kept(context)
+
+    def is_kept(self, context: Context) -> bool:
+        """Tell whether our log still has what was read."""
+        return self.newest is None or context.store.log.get(self.newest) is not None
+
+
+def owner_of(folder: Path) -> FeedId | None:
+    """Return whose secret is in a folder."""
+    with suppress(OSError, SecretError):
+        return parse_secret_file((folder / "secret").read_bytes()).id
+    return None
+
+
+def never_again(folder: str) -> Phrase:
+    """Return the warning for a folder that has the own secret."""
+    return N_(
+        "Once you publish with Lichen, never start ssb-server or another SSB app on {path} again. "
+        "It would lack your new messages and split (fork) your feed for good.",
+        path=folder,
+    )
+
+
+class Predecessors:
+    """The imported folders, and the own data folder if a JavaScript peer has used it."""
+
+    def __init__(self, context: Context) -> None:
+        self.context = context
+        saved = context.store.local.setting(SETTING)
+        found = msgspec.convert(saved, list[Predecessor]) if saved else []
+        if has_javascript_log(context.home.directory):
+            found.insert(0, Predecessor(str(context.home.directory.resolve())))
+        self.known = {each.folder: each for each in found}
+
+    async def save(self, *, is_durable: bool = False) -> None:
+        """Write them down; only a durable write is waited for. Raises ApiError."""
+        known = to_json([*self.known.values()])
+        written = self.context.store.local.set_setting(SETTING, known, is_durable=is_durable)
+        if is_durable:
+            with store_faults():
+                await asyncio.wrap_future(written)
+
+    def fork_warning(self) -> Phrase | None:
+        """Return what a person must know before the first message; None afterwards."""
+        for before in self.known.values():
+            if not before.has_published and has_javascript_log(Path(before.folder)):
+                return never_again(before.folder)
+        return None
+
+    async def note_published(self) -> None:
+        """End the warning."""
+        for before in self.known.values():
+            if not before.has_published:
+                before.has_published = True
+                await self.save()
+
+    async def catch_up(self) -> None:
+        """Return when every own message of the old folders is here. Raises ApiError."""
+        for before in [*self.known.values()]:
+            await self._catch_up(before)
+        if words := self.fork_warning():
+            log.warning("first-message", words=str(words))
+
+    async def _catch_up(self, before: Predecessor) -> None:
+        folder, own = Path(before.folder), self.context.keyring.id
+        async with self.context.lock(SETTING):
+            stamps, owner = log_stamps(folder), owner_of(folder)
+            is_closed = owner is None and not any(stamps.values())
+            if not stamps or is_closed or owner not in (own, None):
+                return
+            with without_server(folder), store_faults():
+                if not before.is_read(self.context):
+                    from lichen.node.migration.config import read_config  # noqa: PLC0415 (rarely needed)
+                    from lichen.node.migration.messages import Reading  # noqa: PLC0415
+
+                    try:
+                        read_config(folder).refuse_other(self.context.home.directory)
+                    except WrongNetwork:
+                        return  # its messages must not reach this network
+                    async for _ in Reading(self, before).read_folder():
+                        pass
+        if not before.differs_from and self.context.store.log.received(own) < before.own_sequence:
+            raise ApiError(
+                "refused",
+                N_(
+                    "Your feed in {path} goes up to message {sequence}, but not all of it could be "
+                    "imported.",
+                    path=folder,
+                    sequence=before.own_sequence,
+                ),
+                N_(
+                    "Connect to a peer that has your feed. If none ever had it, move the folders "
+                    "flume and db2 away."
+                ),
+            )

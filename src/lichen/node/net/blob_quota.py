@@ -1,0 +1,235 @@
+"""Room for blobs: what takes it, how much there may be, and what goes when it is full.
+
+Never thrown away are blobs that were added here or that own messages link, and pinned ones. Nor
+are those of private messages, if the owner wrote them, follows who did, or has opened the file.
+Of all others go first those of the people farthest away in the follow graph.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterator, Sequence
+from typing import Literal
+
+import msgspec
+import orjson
+
+from lichen.feed.message import FeedId
+from lichen.gossip.exchange.blob_room import HeldBlob, choose_evicted
+from lichen.gossip.exchange.replication import FOLLOW
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.net.blobs import ADDED, BEGUN, PINNED, SENT, SORTED
+from lichen.node.private.memberships import Memberships
+from lichen.node.replication import held_blobs
+from lichen.store.log import link_mark
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.private_files import PrivateFilesView
+
+QUOTA_SETTING = "blob_quota"
+QUOTA_BYTES = 5_000_000_000
+QUOTA_BYTES_MIN = 100_000_000
+QUOTA_BYTES_MAX = 10**13
+FREED_SHARE = 0.05
+"""So much of the quota is made free at a time, so that this is rarely done."""
+OTHERS_SHARE = 0.1
+"""So much of it is for files of others in any case."""
+LINKS_LOOKED_AT_MAX = 20
+"""Messages that link one blob, of which the nearest author counts."""
+BEGUN_S_MAX = 90 * 86_400.0
+"""A file of a message that was not published within this time may go like others."""
+_PAGE = 500
+
+Kind = Literal["own", "pinned", "private", "followed", "near", "others"]
+KINDS: tuple[Kind, ...] = ("own", "pinned", "private", "followed", "near", "others")
+NEVER: frozenset[Kind] = frozenset({"own", "pinned", "private"})
+"""What is never thrown away."""
+
+
+class BlobUse(msgspec.Struct, frozen=True):
+    """A blob that takes room, why it is here, and what is known when some have to go."""
+
+    kind: Kind
+    held: HeldBlob
+
+
+def quota_of(context: Context) -> int:
+    """Return how many bytes blobs may take."""
+    chosen = context.store.local.setting(QUOTA_SETTING)
+    return chosen if isinstance(chosen, int) else QUOTA_BYTES
+
+
+async def _is_folded(context: Context) -> bool:
+    """Wait until the views hold the whole log, but not for long; tell whether they do."""
+    names = ["index", *([PrivateFilesView.name] if context.store.further else [])]
+    try:
+        for name in names:
+            folded = asyncio.wrap_future(context.store.wait_folded(name))
+            await asyncio.wait_for(folded, limits.FOLD_S_MAX)
+    except TimeoutError:
+        return False
+    return True
+
+
+class BlobQuota:
+    """Evicts blobs when they exceed the quota: on request, and after ``watch`` as they arrive."""
+
+    def __init__(self, context: Context, memberships: Memberships) -> None:
+        self._context = context
+        self._memberships = memberships
+        self._task: asyncio.Task[None] | None = None
+        self._settled = 0
+        """The size of all blobs after the last eviction, so that not each new blob starts one."""
+
+    async def change(self, quota: int) -> None:
+        """Set how many bytes blobs may take, and apply it at once."""
+        self._context.store.local.set_setting(QUOTA_SETTING, quota)
+        await self.evict()
+
+    async def evict(self) -> int:
+        """Delete blobs if they exceed the quota, and return how many.
+
+        While messages are being indexed, it is not known whose the blobs are, and all stay.
+        """
+        context = self._context
+        async with context.lock("blob-quota"):
+            if not await self.sort_earlier():
+                return 0
+            quota, total = quota_of(context), context.store.blobs.total_bytes
+            if total <= quota or not await _is_folded(context):
+                return 0
+            uses = await asyncio.to_thread(survey, context)
+            evictable = [use.held for use in uses if use.kind not in NEVER]
+            taken = sum(held.size for held in evictable)
+            # Even if own files fill the quota, some space remains for the files of others.
+            left = max(
+                quota - (total - taken) - int(quota * FREED_SHARE), int(quota * OTHERS_SHARE)
+            )
+            chosen = choose_evicted(evictable, taken - left, time.time())
+            for blob in chosen:
+                await context.shell.blobs.remove(blob)
+            return len(chosen)
+
+    async def sort_earlier(self) -> bool:
+        """Mark the private files that an earlier release left, and return whether that is done.
+
+        That release promised to keep them all, and marked own ones like public ones.
+        """
+        blobs = self._context.shell.blobs
+        if not blobs.earlier:
+            return True
+        if not await _is_folded(self._context):
+            return False
+        self._memberships.written()
+        await self._memberships.caught_up()
+        private = await asyncio.to_thread(_private, self._context)
+        for blob in blobs.earlier:
+            if link_mark(blob) in private and blobs.size(blob) is not None:
+                blobs.set_opened(blob)
+                if blobs.mark(blob) == ADDED:
+                    blobs.set_mark(blob, SENT)
+        self._context.store.local.set_setting(SORTED, True)
+        blobs.earlier = frozenset()
+        return True
+
+    def watch(self) -> None:
+        """Apply the quota whenever a blob arrives or the owner's contacts change."""
+        self._context.shell.blobs.on_received = self._check
+        self._context.shell.on_own_contacts = self._check_again
+        self._check()
+
+    async def close(self) -> None:
+        """Stop watching."""
+        self._context.shell.blobs.on_received = self._context.shell.on_own_contacts = lambda: None
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.gather(self._task, return_exceptions=True)
+
+    def _check(self) -> None:
+        quota, total = quota_of(self._context), self._context.store.blobs.total_bytes
+        is_full = total > max(quota, self._settled + int(quota * FREED_SHARE))
+        if is_full and (self._task is None or self._task.done()):
+            self._task = asyncio.get_running_loop().create_task(self._evict_all())
+
+    def _check_again(self) -> None:
+        """Start over: the private files of somebody who was unfollowed may be evicted."""
+        self._settled = 0
+        self._check()
+
+    async def _evict_all(self) -> None:
+        while await self.evict():
+            pass  # more may have arrived meanwhile
+        self._settled = self._context.store.blobs.total_bytes
+
+
+def survey(context: Context) -> list[BlobUse]:
+    """Return what takes room. It looks at all blobs and their links: for a thread."""
+    arrivals = context.store.blobs.arrivals()
+    marks = {blob: link_mark(blob) for blob in arrivals}
+    linking = _linking(context, list(marks.values()))
+    own, private = _own_numbers(context), _private(context)
+    looked_at = {number for each in linking.values() for number in each[:LINKS_LOOKED_AT_MAX]}
+    looked_at.update(number for mark in marks.values() for number in private.get(mark, ()))
+    hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(looked_at)))
+    relations = context.shell.core.graph.edges(context.keyring.id) | {context.keyring.id: FOLLOW}
+    held, uses = held_blobs(context), []
+    for blob, (size, arrived_s) in arrivals.items():
+        mark = context.shell.blobs.mark(blob)
+        links = linking.get(marks[blob], [])
+        senders = [feeds[number] for number in private.get(marks[blob], ()) if number in feeds]
+        authors = [*senders, *(feeds[number] for number in links if number in feeds)]
+        is_kept = blob in context.shell.blobs.earlier or context.shell.blobs.is_opened(blob)
+        nearest = min((hops[feed] for feed in authors if hops.get(feed, -1) >= 0), default=None)
+        kind: Kind = "others" if nearest is None else "followed" if nearest <= 1 else "near"
+        if mark == PINNED:
+            kind = "pinned"
+        elif senders and (is_kept or FOLLOW in map(relations.get, senders)):
+            kind = "private"
+        elif not own.isdisjoint(links) or _is_own(mark, arrived_s):
+            kind = "own"
+        elif blob in held:
+            kind = "pinned"
+        uses.append(BlobUse(kind, HeldBlob(blob, size, arrived_s, nearest)))
+    return uses
+
+
+def _is_own(mark: str | None, arrived_s: float) -> bool:
+    """Tell whether a blob was added here, and is not left over from what was never published."""
+    return mark in (ADDED, SENT) or (mark == BEGUN and time.time() < arrived_s + BEGUN_S_MAX)
+
+
+def _linking(context: Context, marks: Sequence[int]) -> dict[int, list[int]]:
+    """Return the numbers of the public messages that link each blob, by its mark."""
+    linking: dict[int, list[int]] = {}
+    ask = (
+        "SELECT DISTINCT target, received_no FROM json_each(?) JOIN links ON target = value"
+        " ORDER BY received_no"
+    )
+    for start in range(0, len(marks), _PAGE):
+        asked = orjson.dumps(marks[start : start + _PAGE]).decode()
+        for mark, number in context.store.views.read(ask, (asked,)):
+            if isinstance(mark, int) and isinstance(number, int):
+                linking.setdefault(mark, []).append(number)
+    return linking
+
+
+def _own_numbers(context: Context) -> frozenset[int]:
+    log, own = context.store.log, context.keyring.id
+    last = log.last_no + 1
+    return frozenset(log.numbers_of(own, after=0, before=last, limit=last, newest_first=False))
+
+
+def _feeds(context: Context, numbers: Sequence[int]) -> Iterator[tuple[int, FeedId]]:
+    for start in range(0, len(numbers), _PAGE):
+        for stored in context.store.log.at_numbers(numbers[start : start + _PAGE]):
+            yield stored.received_no, stored.feed
+
+
+def _private(context: Context) -> dict[int, list[int]]:
+    """Return the numbers of the private messages that link each blob, by its mark."""
+    tables = context.store.further.get(PRIVATE_FILE)
+    rows = [] if tables is None else tables.read("SELECT target, received_no FROM private_files")
+    linking: dict[int, list[int]] = {}
+    for mark, number in rows:
+        if isinstance(mark, int) and isinstance(number, int):
+            linking.setdefault(mark, []).append(number)
+    return linking

@@ -1,0 +1,125 @@
+"""Connecting to an address that the user gave, and the checks before it."""
+
+import asyncio
+from collections.abc import Sequence
+
+from lichen.feed.addresses import AddressError, NetAddress, parse_addresses
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import Flaw, PeerAddress, parse_invite
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import clean_pasted, feed_in
+from lichen.feed.refs import is_feed_id
+from lichen.feed.tunnels import room_of
+from lichen.gossip import events
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.errors import ApiError
+from lichen.node.net.endpoints import find_parts
+from lichen.node.net.failures import explain_failure, next_step
+from lichen.node.net.transports.transport import Transport
+from lichen.people.circle import BLOCKS
+from lichen.words import N_
+
+
+async def reach(context: Context, address: events.Address) -> None:
+    """Connect to an address for a person, and remember it. Raises ApiError."""
+    require_running(context)
+    check_peer(context, address.peer)
+    _require_transport(address.address, address.peer, context.shell.transports)
+    waiting = asyncio.ensure_future(context.shell.connected(address.peer))
+    context.shell.deliver(events.AddressAdded(address))
+    try:
+        async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
+            await waiting
+    except (ConnectionError, TimeoutError) as error:
+        is_tunnel = room_of(address.address) is not None
+        raise ApiError(
+            "unreachable",
+            N_(
+                "No connection to {address}: {reason}.",
+                address=address.peer if is_tunnel else address.address,
+                reason=explain_failure(str(error)),
+            ),
+            (is_tunnel and next_step(str(error), address.address))
+            or N_("The address is saved and tried again, at growing intervals."),
+        ) from error
+
+
+def require_running(context: Context) -> None:
+    """Raise ApiError if the data directory is open without a network."""
+    if not context.is_listening:
+        raise ApiError(
+            "unreachable",
+            N_("A running peer is needed to connect."),
+            N_("Start one: lichen start"),
+        )
+
+
+def refuse_blocked(context: Context, peer: FeedId) -> None:
+    """Raise ApiError if the owner blocks a peer."""
+    if context.relation(peer) == BLOCKS:
+        hint = N_("Unblock it first: lichen unfollow {peer}", peer=peer)
+        raise ApiError("refused", N_("You block this peer."), hint)
+
+
+def check_peer(context: Context, peer: FeedId) -> None:
+    """Raise ApiError if there can be no connection with a peer."""
+    if peer == context.keyring.id:
+        raise ApiError("usage", N_("That is your own address."))
+    refuse_blocked(context, peer)
+    if not context.shell.core.may_connect(peer):
+        raise ApiError(
+            "limit",
+            N_("There are too many open connections."),
+            N_("Close one first: lichen disconnect PEER"),
+        )
+
+
+def _require_transport(address: str, peer: FeedId, transports: Sequence[Transport]) -> None:
+    """Raise ApiError if no part of an address can be dialled, so that it is not remembered."""
+    try:
+        find_parts(address, peer, transports)
+    except ValueError as error:
+        reason = explain_failure(str(error))
+        words = N_("No connection to {address}: {reason}.", address=address, reason=reason)
+        raise ApiError("usage", words) from error
+
+
+def parse_peer_address(text: JsonValue) -> tuple[str, FeedId]:
+    """Return an address and the peer it belongs to. Raises ApiError."""
+    cleaned = clean_pasted(text) if isinstance(text, str) else ""
+    refuse_invite(cleaned)
+    if room_of(cleaned) is not None:
+        return cleaned, FeedId(str(feed_in(cleaned)))
+    try:
+        parts = [part for part in parse_addresses(cleaned) if isinstance(part, NetAddress)]
+    except AddressError:
+        parts = []
+    if parts:
+        return cleaned, parts[0].key
+    if is_feed_id(cleaned):
+        raise id_is_no_address(cleaned)
+    raise ApiError(
+        "usage",
+        N_("{address} is not a valid peer address.", address=repr(text)),
+        N_(
+            "Expected format: net:192.168.1.7:8008~shs:BASE64KEY= or "
+            "192.168.1.7:8008:@BASE64KEY=.ed25519"
+        ),
+    )
+
+
+def refuse_invite(text: str) -> None:
+    """Raise ApiError if a text asks for more than a connection, so that it is not dropped."""
+    if not isinstance(parse_invite(text), Flaw | PeerAddress):
+        words = N_("This is an invite or a link, not an address or an id.")
+        raise ApiError("usage", words, N_("Use it with: lichen join"))
+
+
+def id_is_no_address(feed: FeedId) -> ApiError:
+    """Return the fault of an id that was given where an address is needed."""
+    return ApiError(
+        "usage",
+        N_("This is the id of a peer, not an address."),
+        N_("Ask where the peer can be reached, or follow it: lichen follow {id}", id=feed),
+    )

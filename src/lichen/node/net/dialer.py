@@ -1,0 +1,231 @@
+"""Dialling: all places to which an address leads are tried side by side, and one link remains.
+
+The places begin a fraction of a second after each other (RFC 8305, "happy eyeballs"). The first
+that answers our hello goes on with the handshake, and the others are closed before they have said
+who we are: so the peer never sees two connections of ours. If that handshake fails (something else
+answered there), the others have their turn again.
+"""
+
+import asyncio
+from collections import deque
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from lichen.feed.message import FeedId
+from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
+from lichen.node import limits
+from lichen.node.keyring import Keyring
+from lichen.node.net.endpoints import dial_reason, find_parts
+from lichen.node.net.links import Handshakes, Link, LinkOwner
+from lichen.node.net.transports.transport import AnyAddress, Place, Transport
+
+_OVERTAKEN = "overtaken"
+"""Why a link was closed: another place answered first. Nobody is told."""
+_LEAST_TELLING = (NO_ANSWER, "unknown-host", NO_WAY)
+"""Reasons that say little if another place had a better one, the least telling last."""
+
+
+class _Candidate(Link):
+    """A link to one of the places; it says when something comes back for the first time."""
+
+    def __init__(self, dial: "Dial", address: str, peer: FeedId, keyring: Keyring) -> None:
+        super().__init__(dial, keyring.open_connection(peer), is_client=True)
+        self.address = address
+        self.peer = peer
+        self.fate: asyncio.Future[str] = asyncio.get_running_loop().create_future()
+        """Why it came to nothing; empty when it is ready."""
+        self._dial: Dial | None = dial
+
+    def data_received(self, data: bytes) -> None:
+        """Take the first answer as a sign that the others can be closed."""
+        if self._dial is not None:
+            self._dial.answered(self)
+            self._dial = None
+        super().data_received(data)
+
+
+class Dial(LinkOwner):
+    """One dial of one address. It owns its links until one of them is ready."""
+
+    def __init__(self, address: str, peer: FeedId, dialling: "Dialling") -> None:
+        self.address = address
+        self.peer = peer
+        self.task: asyncio.Task[None]
+        self._dialling = dialling
+        self._links: dict[_Candidate, None] = {}
+        self._first: _Candidate | None = None
+        """The one whose peer has answered."""
+
+    async def run(self, transports: Sequence[Transport]) -> str:
+        """Return why the dial came to nothing; empty if a link is ready."""
+        reasons = []
+        try:
+            async with asyncio.timeout(limits.DIAL_S_MAX + limits.HANDSHAKE_S_MAX):
+                parts = find_parts(self.address, self.peer, transports)
+                reasons = await self._try_all(parts)
+        except (OSError, ValueError) as error:
+            reasons = [dial_reason(error)]
+        finally:
+            self.close()
+        return min(reasons, key=_rank, default="")
+
+    async def _try_all(self, parts: list[tuple[Transport, AnyAddress]]) -> list[str]:
+        """Return why each place came to nothing; nothing if a link is ready."""
+        reasons: list[str] = []
+        left: deque[Place] = deque()
+        room = limits.PLACES_MAX
+        lookups = {
+            asyncio.ensure_future(transport.look_up(part)): None for transport, part in parts[:room]
+        }
+        tries: dict[asyncio.Future[str], Place] = {}
+        try:
+            while left or lookups or tries:
+                if left and self._first is None:
+                    place = left.popleft()
+                    tries[asyncio.ensure_future(self._try(place))] = place
+                is_more = bool(left) and self._first is None
+                under_way: set[asyncio.Future[Any]] = {*lookups, *tries}
+                timeout = limits.NEXT_PLACE_S if is_more else None
+                await asyncio.wait(under_way, timeout=timeout, return_when=asyncio.FIRST_COMPLETED)
+                for lookup in [each for each in lookups if each.done()]:
+                    del lookups[lookup]
+                    try:
+                        found = lookup.result()[:room]
+                    except (OSError, ValueError) as error:
+                        reasons.append(dial_reason(error))
+                        continue
+                    room -= len(found)
+                    left += found
+                for done in [each for each in tries if each.done()]:
+                    place, reason = tries.pop(done), done.result()
+                    if not reason:
+                        return []
+                    if reason == _OVERTAKEN:
+                        left.append(place)
+                    else:
+                        reasons.append(reason)
+            return reasons
+        finally:
+            for lookup in lookups:
+                lookup.cancel()
+            for each in tries:
+                each.cancel()
+
+    async def _try(self, place: Place) -> str:
+        """Return why a place came to nothing; empty if a link to it is ready."""
+        try:
+            link = await place.connect(self._begin_link)
+        except OSError as error:
+            return dial_reason(error)
+        return _OVERTAKEN if link is None else await link.fate
+
+    def _begin_link(self) -> _Candidate | None:
+        """Return who speaks on a connection that is open; None if another place has answered."""
+        if self._first is not None:
+            return None
+        link = _Candidate(self, self.address, self.peer, self._dialling.keyring)
+        self._links[link] = None
+        self._dialling.handshakes.begin(link)
+        return link
+
+    def answered(self, first: _Candidate) -> None:
+        """Close all others: they have said nothing yet that tells who we are."""
+        self._first = first
+        self.close(first)
+
+    def close(self, kept: _Candidate | None = None) -> None:
+        """Close every link that is not ready, except ``kept``."""
+        for link in list(self._links):
+            if link is not kept:
+                self._dialling.handshakes.complete(link)
+                link.abort(_OVERTAKEN)
+
+    # What links report (LinkOwner)
+
+    def identified(self, link: Link, peer: FeedId) -> bool:
+        """Ask as for any link."""
+        return self._dialling.owner.identified(link, peer)
+
+    def ready(self, link: Link) -> None:
+        """Hand the link over."""
+        assert isinstance(link, _Candidate), "a dial has no other links"
+        del self._links[link]
+        link.fate.set_result("")
+        link.owner = self._dialling.owner
+        self._dialling.reached(self.peer)
+        link.owner.ready(link)
+
+    def lost(self, link: Link, reason: str) -> None:
+        """Give the others their turn again if this was the one that had answered."""
+        assert isinstance(link, _Candidate), "a dial has no other links"
+        self._dialling.handshakes.fail(link, reason)
+        self._links.pop(link, None)
+        if self._first is link:
+            self._first = None
+        if not link.fate.done():
+            link.fate.set_result(reason)
+
+
+class Dialling:
+    """The dials of one peer that are under way."""
+
+    def __init__(
+        self,
+        keyring: Keyring,
+        owner: LinkOwner,
+        handshakes: Handshakes,
+        failed: Callable[[str, FeedId, str], None],
+        transports: Sequence[Transport],
+    ) -> None:
+        """``owner`` gets each link that is ready, ``failed`` hears address, peer and reason."""
+        self.keyring = keyring
+        self.owner = owner
+        self.handshakes = handshakes
+        self.transports = transports
+        self._failed = failed
+        self._dials: dict[str, Dial] = {}
+        self._is_stopped = False
+
+    def begin(self, address: str, peer: FeedId, only: Sequence[Transport] | None = None) -> None:
+        """Dial an address; a dial of it that is under way is given up, and nobody hears of it.
+
+        ``only``: the transports for this dial, in place of the usual ones.
+        """
+        if self._is_stopped:  # the core looks for successors of the links that are being closed
+            return
+        self._give_up(address)
+        dial = self._dials[address] = Dial(address, peer, self)
+        dial.task = asyncio.get_running_loop().create_task(self._run(dial, only))
+
+    async def _run(self, dial: Dial, only: Sequence[Transport] | None) -> None:
+        reason = await dial.run(self.transports if only is None else only)
+        if self._dials.get(dial.address) is dial:
+            del self._dials[dial.address]
+            if reason:
+                self._failed(dial.address, dial.peer, reason)
+
+    def is_under_way(self, peer: FeedId) -> bool:
+        """Tell whether a peer is being dialled at any address."""
+        return any(dial.peer == peer for dial in self._dials.values())
+
+    def reached(self, peer: FeedId) -> None:
+        """Give up what else is under way to a peer."""
+        for dial in list(self._dials.values()):
+            if dial.peer == peer:
+                self._give_up(dial.address)
+
+    def stop(self) -> None:
+        """Give up all dials, and begin no more."""
+        self._is_stopped = True
+        for address in list(self._dials):
+            self._give_up(address)
+
+    def _give_up(self, address: str) -> None:
+        dial = self._dials.pop(address, None)
+        if dial is not None:
+            dial.close()
+            dial.task.cancel()
+
+
+def _rank(reason: str) -> int:
+    return _LEAST_TELLING.index(reason) + 1 if reason in _LEAST_TELLING else 0

@@ -1,0 +1,96 @@
+"""Why a connection failed or ended, and what the user can do about it."""
+
+from lichen.feed.tunnels import room_of
+from lichen.words import N_
+
+FAILURES = {
+    "no-answer": N_("it did not answer in time"),
+    "connection-refused": N_("no peer is listening there"),
+    "unknown-host": N_("the host name is unknown"),
+    "no-way-there": N_("that network cannot be reached from here"),
+    "needs-tor": N_("it is only reachable through Tor; start Tor and run: lichen proxy tor"),
+    "proxy-unreachable": N_("the proxy does not answer"),
+    "proxy-not-socks": N_("the proxy does not speak SOCKS5"),
+    "proxy-password": N_("the user name or password for the proxy is missing or wrong"),
+    "proxy-forbids": N_("the proxy does not allow this connection"),
+    "proxy-failed": N_("the proxy could not reach it"),
+    "proxy-changed": N_("you changed the proxy"),
+    "no-websocket": N_("it does not accept WebSocket connections"),
+    "tls-certificate": N_("its certificate is expired, not trusted, or for another name"),
+    "tls-failed": N_("no TLS connection could be established"),
+    "not-supported": N_("this kind of address is not supported yet; use net:HOST:PORT~shs:KEY"),
+    "not-public": N_("its address leads to this computer or into a private network"),
+    "not-needed": N_("other neighbours are more useful right now"),
+    "dismissed": N_("you disconnected it"),
+    "idle": N_("it was silent for too long"),
+    "blocked": N_("you block it"),
+    "stopping": N_("it was stopped"),
+    "handshake-timeout": N_("it did not answer the handshake in time"),
+    "handshake-unanswered": N_(
+        "it closed the connection at the start of the handshake; it uses another network key, "
+        "is busy, or is not a Secure Scuttlebutt peer"
+    ),
+    "handshake-challenge": N_("it uses another network key, or is not a Secure Scuttlebutt peer"),
+    "handshake-not-accepted": N_(
+        "it closed the connection when it saw your identity; it has another identity than the "
+        "address says, or does not accept you"
+    ),
+    "handshake-accept": N_("it could not prove the identity given in the address"),
+    "closed-by-peer": N_("it closed the connection"),
+    "connection-reset": N_("the connection was reset"),
+    "replaced": N_("it reconnected"),
+    "gave-way": N_("it was disconnected to make room for somebody whose messages you keep"),
+    "never-reads": N_("it does not read the data sent to it"),
+    "peer-does-not-read": N_("it does not read the data sent to it"),
+    "invalid-messages": N_("it sent invalid messages"),
+    "call-flood": N_("it sent too many requests at once"),
+    "ebt-flood": N_("it sent too many requests at once"),
+    "wants-flood": N_("it sent too many requests at once"),
+    "too-many-calls": N_("it sent too many requests at once"),
+    "too-many-connections": N_("there were too many connections"),
+    "too-many-handshakes": N_("too many peers tried to connect at once"),
+    "room-away": N_("the room is not connected"),
+    "not-in-room": N_("it is not in the room right now"),
+    "room-flood": N_("it sent too many requests at once"),
+    "stranger": N_("you do not follow them"),
+    "other-user": N_("it is a program of another user"),
+    **dict.fromkeys(
+        (
+            "box-length",
+            "box-tampered",
+            "call-number-reused",
+            "frame-body-type",
+            "frame-cut-short",
+            "frame-too-long",
+            "handshake-early-data",
+            "handshake-hello",
+            "handshake-key",
+            "handshake-low-order",
+            "malformed-calls",
+            "malformed-items",
+            "unexpected-hangup",
+        ),
+        N_("it violated the protocol"),
+    ),
+}
+"""Why connections do not come about or end, by the slugs under which they are counted."""
+
+
+def explain_failure(reason: str) -> str:
+    """Return the words for the reason of a failed dial."""
+    return FAILURES.get(reason, reason or FAILURES["no-answer"])
+
+
+def next_step(reason: str, address: str) -> str:
+    """Return what a person can do about a failed dial; empty if there is nothing to advise."""
+    if reason == "handshake-not-accepted" and room_of(address):
+        return N_("Ask them to follow you, or to choose Connect beside your name in the room.")
+    if reason in {"room-away", "not-in-room"}:
+        return N_("You are connected as soon as both of you are in the room.")
+    if reason in {"no-way-there", "unknown-host"}:
+        return N_("Check your network connection, or try again later.")
+    if reason.startswith("proxy-"):
+        return N_("Check the proxy: lichen proxy")
+    if reason.startswith("handshake-") or reason in {"no-answer", "connection-refused"}:
+        return N_("If this goes on, ask for a new address or invite.")
+    return ""

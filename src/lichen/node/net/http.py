@@ -1,0 +1,197 @@
+"""Requests to public web servers: for invites, aliases and sign-in.
+
+What a person pastes, or a server answers, may name any host. So a name that leads to this machine
+or into a private network is refused, the addresses that were checked are the ones dialled, and
+nothing but HTTPS is spoken. With a proxy no name is looked up here, so a host is judged by how it
+is written. Only tests allow loopback, and say so.
+"""
+
+import asyncio
+import socket
+from codecs import BOM_UTF8
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from urllib.parse import quote, urljoin, urlsplit
+
+import orjson
+
+from lichen.feed.addresses import (
+    AddressError,
+    NetAddress,
+    is_host,
+    is_ip,
+    is_onion_host,
+    join_host,
+    parse_addresses,
+)
+from lichen.feed.canonical import JsonValue
+from lichen.node import limits
+from lichen.node.errors import ApiError
+from lichen.node.net.endpoints import dial_reason
+from lichen.node.net.failures import explain_failure
+from lichen.node.net.transports.https import Request, Response, exchange, tls_context
+from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket
+from lichen.words import N_
+
+REQUEST_S_MAX = 30.0  # for a request with all its redirects: a person waits, perhaps for Tor
+ADDRESS_S_MAX = 3.0  # for one IP address of a server that has more: IPv6 is often broken
+REDIRECTS_MAX = 5  # a server needs one or two
+HTTPS_PORT = 443
+
+_REDIRECTS = frozenset({301, 302, 303, 307, 308})
+_SEE_OTHER = 303
+_LOCAL_ENDINGS = (".local", ".localdomain", ".internal", ".lan", ".home", ".home.arpa")
+_NAT64 = ip_network("64:ff9b::/96")
+_PROTOCOL_USE = ip_network("192.0.0.0/24")  # older versions of Python take most of it for global
+_ASK_AGAIN = N_("Ask the person who gave you the link for a new one.")
+_FAILURES = {
+    "connection-refused": N_("no web server is listening there"),
+    "answer-too-long": N_("its answer is too long"),
+    "not-http": N_("its answer is incomplete or not HTTP"),
+    "redirect-loop": N_("it redirects too often"),
+}
+
+
+class HttpClient:
+    """The HTTPS client of one peer."""
+
+    def __init__(self, route: Route, *, allows_loopback: bool = False) -> None:
+        self._route = route
+        self._allows_loopback = allows_loopback
+
+    async def request_json(
+        self, url: str, *, method: str = "GET", body: JsonValue = None
+    ) -> tuple[int, JsonValue]:
+        """Return the status and the JSON of the answer, None if it has none. Raises ApiError."""
+        host, port, target = _parse_url(url)
+        authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
+        data = b"" if body is None else orjson.dumps(body)
+        request = Request(method, host, authority, target, data)
+        async with _in_words(host):
+            context = await tls_context()
+            sockets = await self._find_public(host, port)
+            for _ in range(REDIRECTS_MAX + 1):
+                response = await exchange(await _open_any(sockets), context, request)
+                if response.status not in _REDIRECTS or not response.location:
+                    return response.status, _parse_json(response.body)
+                request = _follow(request, port, response)
+            raise ValueError("redirect-loop")
+
+    async def require_public(self, address: str) -> None:
+        """Raise ApiError unless every host in a multiserver address is known to be public."""
+        try:
+            parts = parse_addresses(address)
+        except AddressError as error:
+            words = N_("The server gave an invalid peer address.")
+            raise ApiError("invalid", words, _ASK_AGAIN) from error
+        ends_at = asyncio.get_running_loop().time() + REQUEST_S_MAX
+        for part in parts:
+            if isinstance(part, NetAddress) and not is_onion_host(part.host):
+                async with _in_words(part.host), asyncio.timeout_at(ends_at):
+                    await self._find_public(part.host, part.port)
+
+    async def _find_public(self, host: str, port: int) -> list[Socket]:
+        sockets = await self._route.find(host, port)
+        own = own_addresses()
+        if not all(self._is_allowed(each.target.sockaddr[0], own) for each in sockets):
+            raise ApiError(
+                "refused",
+                N_("{host} is an address of this computer or of a private network.", host=host),
+                N_("Invites and aliases must lead to a public server."),
+            )
+        return sockets[: limits.PLACES_MAX]
+
+    def _is_allowed(self, host: str, own: set[str]) -> bool:
+        return is_public(host, own, allows_loopback=self._allows_loopback)
+
+
+def is_public(host: str, own: set[str], *, allows_loopback: bool = False) -> bool:
+    """Tell whether a host, as it is written, is neither private nor one of the ``own``."""
+    if not is_ip(host):
+        name = host.lower().rstrip(".")
+        if name.rpartition(".")[2] == "localhost":
+            return allows_loopback
+        return "." in name and not name.endswith(_LOCAL_ENDINGS)
+    address = ip_address(host.partition("%")[0])
+    if address.is_loopback:
+        return allows_loopback
+    if isinstance(address, IPv6Address):
+        if address.is_site_local:
+            return False
+        translated = IPv4Address(address.packed[-4:]) if address in _NAT64 else None
+        address = address.ipv4_mapped or address.sixtofour or translated or address
+    is_special = address.is_multicast or address.is_reserved or address in _PROTOCOL_USE
+    return address.is_global and not is_special and str(address) not in own
+
+
+def own_addresses() -> set[str]:
+    """Return the addresses of the interfaces of this machine, of which some may be public."""
+    import psutil  # noqa: PLC0415 (slow, and only for who uses an invite)
+
+    return {each.address for found in psutil.net_if_addrs().values() for each in found}
+
+
+@asynccontextmanager
+async def _in_words(host: str) -> AsyncIterator[None]:
+    """Limit the time, and tell a failure. Only the host is named: a link may hold a secret."""
+    try:
+        async with asyncio.timeout(REQUEST_S_MAX):
+            yield
+    except (OSError, ValueError) as error:
+        reason = dial_reason(error)
+        hint = N_("Check the link and your network connection, or try again later.")
+        if reason == NEEDS_TOR or reason.startswith("proxy-"):
+            hint = N_("Check the proxy: lichen proxy")
+        elif reason == "tls-certificate":
+            hint = N_("Check the date of this computer, or tell the people who run the server.")
+        why = _FAILURES.get(reason) or explain_failure(reason)
+        words = N_("No connection to {address}: {reason}.", address=host, reason=why)
+        raise ApiError("unreachable", words, hint) from error
+
+
+async def _open_any(sockets: list[Socket]) -> socket.socket:
+    for each in sockets[:-1]:
+        with suppress(OSError):
+            async with asyncio.timeout(ADDRESS_S_MAX):
+                return await each.open()
+    return await sockets[-1].open()
+
+
+def _parse_url(url: str) -> tuple[str, int, str]:
+    """Return host, port, and path with query. Raises ApiError."""
+    wrong = ApiError("usage", N_("This is not a valid link to a web server."), _ASK_AGAIN)
+    try:
+        parts = urlsplit(url)
+        host = (parts.hostname or "").encode("idna").decode()
+        port = HTTPS_PORT if parts.port is None else parts.port
+        target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
+        target = quote(target, safe="%/?:@!$&'()*+,;=")
+    except ValueError as error:
+        raise wrong from error
+    if parts.scheme != "https":
+        raise ApiError("refused", N_("Only links that begin with https:// are used."), _ASK_AGAIN)
+    if not is_host(host) or "%" in host or not port or parts.username is not None:
+        raise wrong
+    return host, port, target
+
+
+def _follow(request: Request, port: int, response: Response) -> Request:
+    """Return the request that a redirect asks for. Raises ApiError if it leaves the origin."""
+    with suppress(ApiError, ValueError):
+        url = urljoin(f"https://{request.authority}{request.target}", response.location)
+        next_host, next_port, target = _parse_url(url)
+        if (next_host, next_port) == (request.host, port):
+            if response.status <= _SEE_OTHER:  # as browsers do
+                return request._replace(target=target, method="GET", body=b"")
+            return request._replace(target=target)
+    words = N_("{host} redirects to another server, which is not allowed.", host=request.host)
+    raise ApiError("refused", words, _ASK_AGAIN)
+
+
+def _parse_json(body: bytes) -> JsonValue:
+    try:
+        value: JsonValue = orjson.loads(body.removeprefix(BOM_UTF8))
+    except orjson.JSONDecodeError:
+        return None
+    return value

@@ -1,0 +1,57 @@
+"""This machine's addresses on private networks."""
+
+import socket
+from collections.abc import Iterable, Mapping, Sequence
+from ipaddress import IPv4Interface
+from typing import Protocol
+
+import msgspec
+
+from lichen.node.logs import log
+
+
+class Network(msgspec.Struct, frozen=True):
+    """One own address on a private network, and where everybody there is reached at once."""
+
+    host: str
+    broadcast: str
+
+
+class _Own(Protocol):
+    """What psutil tells of one address."""
+
+    family: int
+    address: str
+    netmask: str | None
+
+
+def own_networks() -> list[Network]:
+    """Return the own addresses on private networks that know a broadcast."""
+    import psutil  # noqa: PLC0415 (slow, and only for who announces)
+
+    try:
+        addresses, states = psutil.net_if_addrs(), psutil.net_if_stats()
+    except (OSError, psutil.Error) as error:  # an interface went away while it was asked
+        log.warning("lan-interfaces", reason=str(error))
+        return []
+    able = (
+        name
+        for name, state in states.items()
+        # An empty text: this platform does not tell.
+        if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
+    )
+    return find_networks(addresses, able)
+
+
+def find_networks(addresses: Mapping[str, Sequence[_Own]], names: Iterable[str]) -> list[Network]:
+    """Return the private IPv4 networks of some interfaces: neither this machine nor the world."""
+    found = []
+    for name in names:
+        for own in addresses.get(name, ()):
+            if own.family != socket.AF_INET or not own.netmask:
+                continue
+            place = IPv4Interface(f"{own.address}/{own.netmask}")
+            if not place.is_private or place.is_loopback or place.network.prefixlen > 30:
+                continue
+            found.append(Network(own.address, str(place.network.broadcast_address)))
+    return found

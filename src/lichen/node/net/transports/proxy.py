@@ -1,0 +1,44 @@
+"""The proxy as a setting of a peer: remembered, changed while it runs, and tested."""
+
+import asyncio
+
+from lichen.gossip import events
+from lichen.node.context import Context
+from lichen.node.errors import store_faults
+from lichen.node.net.transports.route import open_proxy
+from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
+
+SETTING = "proxy"
+
+
+async def load_proxy(context: Context) -> None:
+    """Take the proxy of this run, or the remembered one, before anything is dialled."""
+    if context.settings.proxy is not None:
+        context.route.change(parse_proxy(context.settings.proxy))
+        await _save(context, context.settings.proxy)
+    elif isinstance(saved := context.store.local.setting(SETTING), str):
+        context.route.change(parse_proxy(saved))
+
+
+async def set_proxy(context: Context, text: str) -> None:
+    """Change the proxy now and for later runs, and dial everybody anew. Raises ApiError."""
+    proxy = parse_proxy(text)
+    if proxy != context.route.proxy:
+        context.route.change(proxy)
+        context.shell.deliver(events.Resumed())
+    await _save(context, text)
+
+
+async def _save(context: Context, text: str) -> None:
+    # Durable: a peer that forgot its proxy in a power cut would dial directly.
+    with store_faults():
+        await asyncio.wrap_future(context.store.local.set_setting(SETTING, text, is_durable=True))
+
+
+async def find_problem(proxy: Proxy) -> str | None:
+    """Greet a proxy and hang up; return why it cannot be used, as dials count it."""
+    try:
+        (await open_proxy(proxy)).close()
+    except ProxyError as error:
+        return str(error)
+    return None

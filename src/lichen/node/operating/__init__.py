@@ -1,1 +1,0 @@
-"""What an unattended peer needs: a health check, its service manager, tokens for scripts."""

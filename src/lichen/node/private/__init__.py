@@ -1,0 +1,17 @@
+"""Private messages, groups, drafts and facts: everything that needs the owner's key to read."""
+
+from importlib import import_module
+from typing import TYPE_CHECKING
+
+_RELEASED = {
+    **dict.fromkeys(("Opened", "PrivateMessages"), "messages"),
+    **dict.fromkeys(("open_stored", "open_with", "unseal", "with_content"), "boxes"),
+}
+"""This path was released as a module with these names; each is given with its module."""
+
+if not TYPE_CHECKING:  # a type checker would accept every name
+
+    def __getattr__(name: str) -> object:
+        if name not in _RELEASED:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(f"{__name__}.{_RELEASED[name]}"), name)

@@ -1,0 +1,63 @@
+"""Decrypts stored messages."""
+
+from binascii import b2a_base64
+
+import msgspec
+
+from lichen.feed.boxes.opener import Unsealed
+from lichen.feed.boxes.private_box import unbox1_with
+from lichen.feed.boxes.texts import parse_boxed, read_content
+from lichen.feed.message import MsgId
+from lichen.node.keyring import Keyring
+from lichen.store.log import Stored
+from lichen.store.views.private import BOXED_MARK
+from lichen.store.views.rows import decode_value
+
+_CONTENT = b',"content":'
+
+
+def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
+    """Open a stored message; None if it is public, or for others.
+
+    Every private message of everybody comes here, so that it is read only as far as it must be.
+    """
+    if BOXED_MARK not in stored.data:
+        return None
+    # What stands before the content is ids, numbers and the names of these.
+    start = stored.data.index(_CONTENT) + len(_CONTENT)
+    end = stored.data.index(b'"', start + 1)
+    if stored.data[start : start + 1] != b'"':
+        return None
+    text = stored.data[start + 1 : end].decode("utf-8", "replace")
+    previous = decode_value(stored.data).get("previous") if text.endswith(".box2") else None
+    return keyring.unseal(text, stored.feed, MsgId(previous) if isinstance(previous, str) else None)
+
+
+def open_stored(keyring: Keyring, stored: Stored) -> Stored:
+    """Return a message as ssb-db gives it to whoever asks for private ones; others as they are.
+
+    The opened content takes the place of the private text, which is kept beside it, twice, with the
+    key that opens this message alone.
+    """
+    unsealed = unseal(keyring, stored)
+    return stored if unsealed is None else with_content(stored, unsealed)
+
+
+def open_with(key: bytes, stored: Stored) -> Stored | None:
+    """Do the same with the key of this one message, a box of the first kind; None if it fails."""
+    text = decode_value(stored.data).get("content")
+    boxed = parse_boxed(f'"{text}"'.encode("utf-8", "replace")) if isinstance(text, str) else None
+    plain = unbox1_with(boxed.data, key) if boxed else None
+    content = read_content(plain) if plain else None
+    return with_content(stored, Unsealed(content, key)) if content else None
+
+
+def with_content(stored: Stored, unsealed: Unsealed) -> Stored:
+    """Do the same with a content that is decrypted already."""
+    start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
+    end = stored.data.index(b'"', start + 1) + 1
+    text, key = stored.data[start:end], b2a_base64(unsealed.key, newline=False)
+    data = b"%b%b%b" % (stored.data[:start], unsealed.content.data, stored.data[end:-1])
+    data += b',"meta":{"original":{"content":%b},"private":true,"unbox":"%b"}' % (text, key)
+    data += b',"cyphertext":%b,"private":true,"unbox":"%b"}' % (text, key)
+    return msgspec.structs.replace(stored, data=data)

@@ -1,0 +1,79 @@
+"""Whom the owner blocks or follows in secret: contact messages to oneself, as Manyverse has them.
+
+They count in the follow graph of this peer like public ones, the latest message about somebody
+first. What they say is kept in memory alone, so no view and no answer can show it: private.db tells
+only where they are, so that few messages are opened at the start.
+"""
+
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import Final
+
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.content import Contact, contact_of
+from lichen.feed.message import FeedId
+from lichen.node.keyring import Keyring
+from lichen.node.private.boxes import unseal
+from lichen.store.errors import StoreReadFailed
+from lichen.store.log import Log, Stored, feed_mark
+from lichen.store.store import Store
+from lichen.store.views.intervals import Interval, first_gap
+from lichen.store.views.private import PRIVATE_FILE
+
+RUN_BYTES: Final = 1024 * 1024
+"""How much of the own feed is read at once."""
+AT_ONCE: Final = 500
+"""Messages that are read at once by their numbers."""
+
+
+def all_contacts(keyring: Keyring, store: Store) -> list[Contact]:
+    """Return who follows and blocks whom by every message in the log, also in secret."""
+    contacts = store.contacts()
+    # A peer starts on a damaged log, too; the store tells of the damage and its remedy.
+    with suppress(StoreReadFailed):
+        numbers = sorted(_numbers(keyring.id, store))
+        for start in range(0, len(numbers), AT_ONCE):
+            found = store.log.at_numbers(numbers[start : start + AT_ONCE])
+            contacts.extend(_contacts_in(keyring, found))
+    return contacts
+
+
+def secret_contacts(keyring: Keyring, log: Log, first: int, last: int) -> Iterator[Contact]:
+    """Yield what own messages from ``first`` to ``last`` say of others to the owner alone."""
+    while run := log.run(keyring.id, first, last, RUN_BYTES):
+        yield from _contacts_in(keyring, run)
+        first = run[-1].sequence + 1
+
+
+def _contacts_in(keyring: Keyring, messages: Iterable[Stored]) -> Iterator[Contact]:
+    for stored in messages:
+        unsealed = unseal(keyring, stored)
+        content = {} if unsealed is None else unsealed.content.value
+        contact = contact_of(stored.feed, stored.sequence, content)
+        if contact is not None and set(read_recps(content.get("recps"))) <= {keyring.id}:
+            yield contact
+
+
+def _numbers(own: FeedId, store: Store) -> set[int]:
+    """Return the ``received_no`` of own messages that private.db says are contacts, or lacks."""
+    views, last_no = store.further.get(PRIVATE_FILE), store.log.last_no
+    if views is None:
+        return set(_own_messages(own, store.log, (1, last_no)))
+    found: set[int] = set()
+    # First what is not folded: what is folded meanwhile is then in both.
+    folded, start = views.folded("private"), 1
+    while gap := first_gap(folded, last_no, start):
+        found.update(_own_messages(own, store.log, gap))
+        start = gap[1] + 1
+    try:
+        rows = views.read(
+            "SELECT received_no FROM private_contacts WHERE feed = ?", (feed_mark(own),)
+        )
+    except StoreReadFailed:  # the file is made anew
+        return set(_own_messages(own, store.log, (1, last_no)))
+    return found | {number for (number,) in rows if isinstance(number, int)}
+
+
+def _own_messages(own: FeedId, log: Log, interval: Interval) -> list[int]:
+    first, last = interval
+    return log.numbers_of(own, after=first - 1, before=last + 1, limit=last, newest_first=False)

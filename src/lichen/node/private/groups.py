@@ -1,0 +1,426 @@
+"""Private groups as an app gets them: begun, joined, left and written to. ``peer.groups``.
+
+What members write to a group is a private message like others: ``peer.private`` opens it, and the
+views of private.db get it with ``FoldRow.group``, the group whose key opened it. Only that tells
+that a message is in a group: anybody can name one in ``recps``.
+
+The format is that of ssb-tribes 4, version 1 of private-group-spec. Another one would bring other
+contents and other keys; ``feed/boxes`` is the place for them, and nothing here knows their form.
+"""
+
+import asyncio
+import os
+from collections.abc import Awaitable, Callable, Collection, Sequence
+from functools import partial
+from typing import Final
+
+import msgspec
+
+from lichen.feed.boxes.answers import Decline, Join, encode_answer
+from lichen.feed.boxes.curves import KEY_BYTES, curve_public
+from lichen.feed.boxes.groups import (
+    Group,
+    GroupId,
+    Tips,
+    encode_add_member,
+    encode_exclude_member,
+    encode_for_group,
+    encode_group_init,
+    identify_group,
+)
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.recipients import GROUP_SCHEME, Recipient
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.formats import ContentError
+from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.formats.recipients import group_of, recipients_of
+from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
+from lichen.feed.message import FeedId, Message, MsgId
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.node.context import Context
+from lichen.node.errors import ApiError, store_fault
+from lichen.node.private.memberships import Membership, Memberships, Offer
+from lichen.store.errors import ContentRefused
+from lichen.store.log import Stored
+from lichen.store.views.groups import note_read, tips_of
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.words import N_, Phrase
+
+INVITED_MAX: Final = 15
+"""People that one message can add to a group: each takes a slot, and so does the group."""
+OFFERS_MAX: Final = 200
+"""Messages with invitations that are looked at, the newest first."""
+DECLINED_MAX: Final = 50
+"""Invitations to one group that one answer names: more do not fit into a message."""
+_LOCK: Final = "groups"
+"""Steps that look at the owner's groups first and then publish are taken one at a time."""
+
+
+class GroupInfo(msgspec.Struct, frozen=True):
+    """A group that the owner has joined, and perhaps left.
+
+    ``members``: who is known to be in it, oldest first; the owner is one until leaving. ``is_left``
+    is true as well if another member took the owner out, which some programs can.
+    ``invited_by``: whose invitation the owner accepted, None for a group of the owner's own.
+    """
+
+    id: GroupId
+    root: MsgId
+    creator: FeedId
+    members: tuple[FeedId, ...]
+    is_left: bool = False
+    invited_by: FeedId | None = None
+
+
+class Invitation(Hidden, frozen=True):
+    """Somebody gave the owner the key of a group; nothing of it is fetched before an answer.
+
+    ``message``: the id of the message that says so. ``text``: what was written with it, often "".
+    """
+
+    id: GroupId
+    root: MsgId
+    creator: FeedId
+    invited_by: FeedId
+    text: str
+    message: MsgId
+    is_declined: bool = False
+
+
+class Groups:
+    """The groups of one peer. Reading may be done from any thread."""
+
+    __slots__ = ("_context", "_unsettled", "memberships")
+
+    def __init__(
+        self, context: Context, unsettled: Callable[[str], Awaitable[list[Phrase]]]
+    ) -> None:
+        self._unsettled = unsettled
+        self._context = context
+        self.memberships = Memberships(context)
+
+    def all(self) -> list[GroupInfo]:
+        """Return the groups that the owner has joined, those that were left too; oldest first."""
+        return [self._info(each) for each in self.memberships.joined().values()]
+
+    def get(self, group: str) -> GroupInfo | None:
+        """Return a group that the owner has joined or left; None for any other."""
+        found = self.memberships.joined().get(GroupId(group))
+        return None if found is None else self._info(found)
+
+    def invitations(self, *, with_declined: bool = False) -> list[Invitation]:
+        """Return the open invitations, one for each group, newest first; then the declined ones.
+
+        Those of people whom the owner blocks are left out.
+        """
+        joined = self.memberships.joined()
+        found: dict[GroupId, Invitation] = {}
+        for offer, is_declined in self._offers():
+            group, stored = offer.group, offer.stored
+            if group.id not in joined and (with_declined or not is_declined):
+                invitation = Invitation(
+                    group.id,
+                    group.root,
+                    offer.creator,
+                    stored.feed,
+                    offer.text,
+                    stored.key,
+                    is_declined,
+                )
+                found.setdefault(group.id, invitation)
+        return list(found.values())
+
+    async def folded(self) -> None:
+        """Wait until groups and invitations show what the log got last, but not for long."""
+        await self.memberships.private.folded("groups")
+        await self.memberships.keys_used()
+
+    async def create(
+        self,
+        naming: Callable[[MsgId], dict[str, JsonValue]] | None = None,
+        feeds: Collection[FeedId] = (),
+        text: str = "",
+    ) -> GroupInfo:
+        """Begin a group, name it and invite people, all in one transaction. Raises ApiError.
+
+        ``naming`` makes the content with the name from the id of the group's first message.
+        """
+        context, own = self._context, self._context.keyring.id
+        key, people = os.urandom(KEY_BYTES), list(dict.fromkeys(feeds))
+        if people:
+            _check_count(people)
+        if reason := next(filter(None, map(self.why_not_invite_to_new, people)), None):
+            raise ApiError("refused", reason)
+        slots = [Recipient(key, GROUP_SCHEME), *context.keyring.slots([own])]
+
+        def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
+            group, tips = _begun(made, key), Tips([made[-1].key], [each.key for each in made[1:2]])
+            return self._letter(encode_add_member(group, feeds, tips, text), group, feeds)
+
+        def named(made: Sequence[Message]) -> Letter:
+            assert naming is not None, "only then it is called"
+            group = _begun(made, key)
+            data = encode_for_group(naming(group.root), group, Tips([made[-1].key]))
+            return self._letter(data, group, ())
+
+        letters: list[OwnContent] = [
+            Letter(encode_group_init(), slots),
+            partial(adding, feeds=[own]),
+        ]
+        letters += [named] if naming else []
+        letters += [partial(adding, feeds=people, text=text)] if people else []
+        made = await context.publisher.publish_sealed(letters)
+        return await self._take_up(_begun(made, key), made)
+
+    async def _take_up(self, group: Group, made: Sequence[Message]) -> GroupInfo:
+        """Use the key of a new group; its first messages may have been folded without it."""
+        context = self._context
+        context.keyring.add_group(group)
+        stored = [each for message in made if (each := context.store.log.get(message.key))]
+        self.memberships.hear(stored[1])
+        note = partial(note_read, groups=[group.id])  # no older message can be for it
+        numbers = [each.received_no for each in stored]
+        await asyncio.wrap_future(context.store.read_again(PRIVATE_FILE, numbers, note))
+        await self.memberships.caught_up()
+        return self._info(Membership(group, context.keyring.id, None))
+
+    async def invite(self, group: str, feeds: Collection[FeedId], text: str = "") -> Stored:
+        """Give people the key, with a text for them; return the message that does.
+
+        At most ``INVITED_MAX`` at once. Raises ApiError, also for what ``why_not_invite`` says.
+        """
+        people = list(dict.fromkeys(feeds))
+        _check_count(people)
+        await self.folded()
+        found = await self._own_group(group)
+        for feed in people:
+            reason = await asyncio.to_thread(self.why_not_invite, group, feed)
+            if reason is not None:
+                raise ApiError("refused", reason)
+        content = encode_add_member(found, people, await self._tips(found), text)
+        stored = await self._send(content, found, people)
+        await self.folded()
+        return stored
+
+    def why_not_invite(self, group: str, feed: FeedId) -> Phrase | None:
+        """Return why somebody cannot be invited, a whole sentence; None: it is possible.
+
+        An invitation can be sent again: nobody is told whether it was accepted, declined or lost.
+        """
+        membership = self.memberships.joined().get(GroupId(group))
+        if membership is None:
+            return N_("You are not in this group.")
+        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        if self.memberships.is_left(GroupId(group)):
+            return N_("You are no longer in this group.")
+        if feed == membership.creator:
+            return N_("This person is in the group already.")
+        if self.memberships.is_left(GroupId(group), feed):
+            return N_("This person has left the group or was removed. Nobody can be added again.")
+        if reason := self.why_not_invite_to_new(feed):
+            return reason
+        if own != membership.creator and graph.value(feed, membership.creator) != FOLLOW:
+            # JavaScript peers end when the message that began a group is not there.
+            return N_(
+                "This person does not follow whoever created the group, and some programs fail "
+                "then. Only the creator can invite this person."
+            )
+        return None
+
+    def why_not_invite_to_new(self, feed: FeedId) -> Phrase | None:
+        """Return why somebody cannot be invited to any group, not even to a new one."""
+        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        if feed == own:
+            return N_("This person is in the group already.")
+        if graph.value(own, feed) == BLOCK:
+            return N_("You block this person.")
+        if curve_public(feed) is None:
+            return N_("Nobody can write to this person in private: the id allows no encryption.")
+        return None
+
+    async def accept(self, group: str) -> GroupInfo:
+        """Join a group that the owner was invited to, also after declining. Raises ApiError.
+
+        From now on the feeds of its members are fetched. What is here already is read with the new
+        key; if that takes long, it goes on in the background, and ``peer.private.views.progress()``
+        tells how far it is.
+        """
+        await self.folded()
+        async with self._context.lock(_LOCK):
+            found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+            if found is not None:
+                await self._own_group(group)
+                return self._info(found)
+            offer = await self._offer(group)
+            join = Join(offer.group, offer.creator, offer.stored.feed)
+            await self._answer(join)
+            joined = Membership(join.group, join.creator, join.invited_by)
+            self._context.keyring.add_group(join.group)
+            self.memberships.written()
+        await self.memberships.caught_up()
+        return self._info(joined)
+
+    async def decline(self, group: str) -> None:
+        """Decline the open invitations to a group, for all own devices. Raises ApiError."""
+        await self.folded()
+        async with self._context.lock(_LOCK):
+            if GroupId(group) in await asyncio.to_thread(self.memberships.joined):
+                raise ApiError("refused", N_("You are in this group."), N_("Leave it instead."))
+            await self._offer(group)
+            keys = [
+                offer.stored.key
+                for offer, is_declined in await asyncio.to_thread(self._offers)
+                if offer.group.id == group and not is_declined
+            ]
+            for start in range(0, len(keys), DECLINED_MAX):
+                await self._answer(Decline(GroupId(group), (*keys[start : start + DECLINED_MAX],)))
+
+    async def unsettled(self, group: str) -> list[Phrase]:
+        """Return a sentence for each thing that apps have open in a group, such as a debt."""
+        return await self._unsettled(group)
+
+    async def leave(self, group: str) -> None:
+        """Leave a group, for good: nobody can be added a second time. Raises ApiError.
+
+        What was read so far stays readable. The other members are told.
+        """
+        await self.folded()
+        async with self._context.lock(_LOCK):
+            found, own = await self._own_group(group), self._context.keyring.id
+            content = encode_exclude_member(found, [own], await self._tips(found))
+            await self._send(content, found)
+            self.memberships.hear_left(found.id)
+        await self.folded()
+
+    async def publish(self, content: dict[str, JsonValue], group: str) -> Stored:
+        """Publish a content for a group; ``recps`` and ``tangles.group`` are set here.
+
+        Returns once it is durable. Raises ApiError: a group that was left, or is not known.
+        """
+        (stored,) = await self._context.publish([{**content, "recps": [group]}])
+        return stored
+
+    async def publish_after_leaving(self, content: dict[str, JsonValue], group: str) -> Stored:
+        """Publish a content for a group that the owner has left, to settle what was open then.
+
+        Members get it only if they still fetch the owner's feed. Raises ApiError.
+        """
+        found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if found is None:
+            raise ApiError("not-found", N_("You are not in this group."))
+        said: dict[str, JsonValue] = {**content, "recps": [group]}
+        data = encode_for_group(said, found.group, await self._tips(found.group), ())
+        return await self._send(data, found.group)
+
+    async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
+        """Return contents as the store takes them: letters if their ``recps`` begin with a group.
+
+        As ssb-tribes does it, ``tangles`` are set, and people named beside the group can read, too.
+        Raises ApiError: the owner is not in the group, or the content cannot be published.
+        """
+        sealed: list[OwnContent] = []
+        for index, content in enumerate(contents):
+            if callable(content):
+                sealed.append(partial(_encode_sequel, content))
+                continue
+            named = group_of(content)
+            if named is None or not isinstance(content, dict):
+                sealed.append(_encode(content))
+                continue
+            own = self._context.keyring.id
+            try:
+                check_publishable(content, own)
+            except ContentError as error:
+                reason = Phrase(error.template, error.values)
+                raise store_fault(ContentRefused(index, reason)) from error
+            group, feeds = await self._own_group(named), recipients_of(content, own)
+            data = encode_for_group(content, group, await self._tips(group), feeds)
+            sealed.append(self._letter(data, group, feeds))
+        return sealed
+
+    def _info(self, membership: Membership) -> GroupInfo:
+        group, own = membership.group, self._context.keyring.id
+        members, is_left = self.memberships.members(group.id), self.memberships.is_left(group.id)
+        if not is_left and own not in members:  # its message is being read
+            members = (*members, own)
+        return GroupInfo(
+            group.id, group.root, membership.creator, members, is_left, membership.invited_by
+        )
+
+    async def _own_group(self, group: str) -> Group:
+        """Return a group that the owner is in now. Raises ApiError."""
+        found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if found is None:
+            raise ApiError(
+                "not-found",
+                N_("You are not in the group {id}.", id=group),
+                N_("If you were invited to it, accept the invitation first."),
+            )
+        if await asyncio.to_thread(self.memberships.is_left, found.group.id):
+            raise ApiError(
+                "refused",
+                N_("You are no longer in this group, and nobody can return to a group."),
+                N_("Ask its members to create a new one."),
+            )
+        return found.group
+
+    def _offers(self) -> list[tuple[Offer, bool]]:
+        """Return invitations of people who are not blocked, and which are declined; those last."""
+        graph, own = self._context.shell.core.graph, self._context.keyring.id
+        found = [
+            (offer, self.memberships.is_declined(offer))
+            for offer in self.memberships.offers(OFFERS_MAX)
+            if graph.value(own, offer.stored.feed) != BLOCK
+        ]
+        return sorted(found, key=lambda pair: pair[1])
+
+    async def _offer(self, group: str) -> Offer:
+        for offer, _is_declined in await asyncio.to_thread(self._offers):
+            if offer.group.id == group:
+                return offer
+        raise ApiError("not-found", N_("Nobody has invited you to the group {id}.", id=group))
+
+    async def _tips(self, group: Group) -> Tips:
+        def find() -> Tips:
+            views = self.memberships.private.views
+            return Tips(tips_of(views, group.root, "group"), tips_of(views, group.root, "members"))
+
+        return await asyncio.to_thread(find)
+
+    async def _answer(self, answer: Join | Decline) -> None:
+        own = self._context.keyring.id
+        self.memberships.hear(await self.memberships.private.publish(encode_answer(answer), [own]))
+
+    def _letter(self, data: bytes, group: Group, feeds: Collection[FeedId]) -> Letter:
+        return Letter(data, [group.recipient, *self._context.keyring.slots(feeds)])
+
+    async def _send(self, data: bytes, group: Group, feeds: Collection[FeedId] = ()) -> Stored:
+        (message,) = await self._context.publisher.publish_sealed(
+            [self._letter(data, group, feeds)]
+        )
+        stored = self._context.store.log.get(message.key)
+        assert stored is not None, "a published message is in the log"
+        return stored
+
+
+def _begun(made: Sequence[Message], key: bytes) -> Group:
+    group = identify_group(made[0], key)
+    assert group is not None, "it was just made"
+    return group
+
+
+def _check_count(people: Collection[FeedId]) -> None:
+    if not 0 < len(people) <= INVITED_MAX:
+        raise ApiError(
+            "usage",
+            N_("An invitation is for 1 to {most} people.", most=INVITED_MAX),
+            N_("Invite the others after that."),
+        )
+
+
+def _encode(content: JsonValue) -> bytes:
+    return encode_compact(content).encode("utf-8", "surrogatepass")
+
+
+def _encode_sequel(sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
+    return _encode(sequel(made))

@@ -1,0 +1,300 @@
+"""Which private groups the owner is in, and what follows from that.
+
+Only the owner's own messages say it: what began a group, and answers to invitations. They open with
+nothing but the secret, so groups are there again as soon as the own feed is. The keyring gets the
+keys, old messages are read again with them, and the core is told whose feeds to fetch.
+"""
+
+import asyncio
+from collections.abc import Callable, Coroutine, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from threading import Lock
+from typing import Final
+
+from lichen.feed.boxes.answers import Decline, Join, parse_answer
+from lichen.feed.boxes.groups import (
+    AddMember,
+    Group,
+    GroupId,
+    identify_group,
+    parse_group_content,
+)
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.texts import BoxKind
+from lichen.feed.message import ChainedMessage, FeedId
+from lichen.gossip import events
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.logs import log
+from lichen.node.private.boxes import unseal
+from lichen.node.private.messages import PrivateMessages
+from lichen.store.errors import StoreError
+from lichen.store.log import Stored
+from lichen.store.views import groups as tables
+from lichen.store.views.base import PRIVATE
+from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.queries import Page
+from lichen.store.views.rows import decode_row
+
+MEMBERS_MAX: Final = 1_000
+"""Members of a group that are listed; their feeds are fetched."""
+OFFERS_KEPT_MAX: Final = 1_000
+"""Invitations that are kept open: opening one tries the keys of all groups."""
+LOOKED_AT: Final = 500
+"""Private messages of the log that are looked at in one go for being in an envelope."""
+Work = Callable[[], Coroutine[None, None, None]]
+_ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
+
+
+class Membership(Hidden, frozen=True):
+    """A group that the owner has joined. ``invited_by``: None if the owner began it."""
+
+    group: Group
+    creator: FeedId
+    invited_by: FeedId | None
+
+
+class Offer(Hidden, frozen=True):
+    """A message that gives the owner the key of a group; it holds what it claims."""
+
+    stored: Stored
+    group: Group
+    creator: FeedId
+    text: str
+
+
+class Memberships:
+    """The groups of one peer, kept up with its log. Reading may be done from any thread."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self.private = PrivateMessages(context)
+        self._said: dict[int, AddMember | Join | Decline | None] = {}
+        self._lock = Lock()
+        self._seen_changes = -1
+        self._left: set[GroupId] = set()
+        self._offered: dict[int, AddMember | None] = {}
+        self.fetched: tuple[FeedId, ...] = ()
+        """Whose feeds are fetched for being in a group with the owner."""
+        self._waited_for: set[GroupId] = set()
+        self._due: set[str] = set()
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+
+    # What the owner has said
+
+    def joined(self) -> dict[GroupId, Membership]:
+        """Return the groups that the owner has joined, oldest first; those that were left too."""
+        found: dict[GroupId, Membership] = {}
+        for said in self._own_words():
+            if isinstance(said, Join):
+                membership = Membership(said.group, said.creator, said.invited_by)
+                found.setdefault(said.group.id, membership)
+            elif isinstance(said, AddMember):
+                root = self._context.store.log.get(said.group.root)
+                creator = self._context.keyring.id if root is None else root.feed
+                found.setdefault(said.group.id, Membership(said.group, creator, None))
+        return found
+
+    def declined(self) -> set[GroupId]:
+        """Return the groups that the owner has declined, also those joined later."""
+        return {said.group for said in self._own_words() if isinstance(said, Decline)}
+
+    def is_declined(self, offer: Offer) -> bool:
+        """Tell whether the owner has declined this very invitation, not only an earlier one."""
+        self._read_news()
+        return any(
+            offer.stored.key in said.invitations if said.invitations else self._is_older(offer, no)
+            for no, said in self._said.items()
+            if isinstance(said, Decline) and said.group == offer.group.id
+        )
+
+    def _is_older(self, offer: Offer, received_no: int) -> bool:
+        """Tell whether an invitation came, or was written, before an own message."""
+        # A restored own feed comes before the invitations that it answers.
+        return offer.stored.received_no < received_no or any(
+            decode_row(offer.stored).timestamp < decode_row(own).timestamp
+            for own in self._context.store.log.at_numbers([received_no])
+        )
+
+    def hear(self, stored: Stored) -> None:
+        """Take in an own message that was just published, before the views have it."""
+        self._add([stored])
+
+    def _own_words(self) -> Iterator[AddMember | Join | Decline]:
+        self._read_news()
+        return (said for _, said in sorted(self._said.items()) if said is not None)
+
+    def _read_news(self) -> None:
+        views = self.private.views
+        changes = views.changes("groups")
+        if changes == self._seen_changes:
+            return
+        numbers = tables.answers_of(views, self._context.keyring.id)
+        new = [number for number in numbers if number not in self._said]
+        self._add(self._context.store.log.at_numbers(new))
+        self._seen_changes = changes
+
+    def _add(self, messages: Sequence[Stored]) -> None:
+        new = {stored.received_no: self._parse(stored) for stored in messages}
+        with self._lock:
+            # Others may be going through the old one.
+            self._said = {**self._said, **new}
+
+    def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
+        own = self._context.keyring.id
+        unsealed = unseal(self._context.keyring, stored) if stored.feed == own else None
+        if unsealed is None:
+            return None
+        answer = parse_answer(unsealed.content.value)
+        if answer is not None:
+            return answer
+        said = parse_group_content(unsealed.content.value)
+        return said if isinstance(said, AddMember) and own in said.members else None
+
+    # What others have said
+
+    def members(self, group: GroupId) -> tuple[FeedId, ...]:
+        """Return who is in a group, as far as is known here; oldest members first."""
+        return tuple(tables.members_of(self.private.views, group, MEMBERS_MAX))
+
+    def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
+        """Tell whether somebody, or the owner, has left a group, or was taken out of it."""
+        if feed is None and group in self._left:
+            return True
+        return tables.is_excluded(self.private.views, group, feed or self._context.keyring.id)
+
+    def hear_left(self, group: GroupId) -> None:
+        """Know that the owner has just left a group, before the views do."""
+        self._left.add(group)
+
+    def offers(self, limit: int) -> Iterator[Offer]:
+        """Yield what the owner was invited to, newest first; what does not hold is left out."""
+        numbers = tables.offers(self.private.views, limit)
+        found = self._context.store.log.at_numbers(numbers)
+        return (offer for stored in found if (offer := self._offer(stored)) is not None)
+
+    def _offer(self, stored: Stored) -> Offer | None:
+        offered, number = self._offered, stored.received_no
+        if number not in offered:
+            if len(offered) >= OFFERS_KEPT_MAX:
+                offered = self._offered = {}
+            offered[number] = self._parse_offer(stored)
+        said = offered[number]
+        if said is None:
+            return None
+        root = self._context.store.log.get(said.group.root)
+        init = None if root is None else self._context.format.chain_text(root.data)
+        if not isinstance(init, ChainedMessage) or root is None:
+            return None
+        if identify_group(init, said.group.key) != said.group:
+            return None
+        return Offer(stored, said.group, root.feed, said.text or "")
+
+    def _parse_offer(self, stored: Stored) -> AddMember | None:
+        own = self._context.keyring.id
+        unsealed = unseal(self._context.keyring, stored)
+        said = None if unsealed is None else parse_group_content(unsealed.content.value)
+        if stored.feed != own and isinstance(said, AddMember) and own in said.members:
+            return said
+        return None
+
+    # What follows
+
+    def begin(self) -> None:
+        """Give the keyring all keys that are known, before any message is opened."""
+        try:
+            joined = self.joined()
+            for membership in joined.values():
+                self._context.keyring.add_group(membership.group)
+            self.fetched = self._fetched(joined)
+        except StoreError as error:
+            # A damaged file is made anew, and then the keys are found again.
+            log.warning("groups", reason=str(error))
+
+    def _unread(self) -> set[GroupId]:
+        """Return the groups with whose keys the log is not yet being looked through."""
+        return self.joined().keys() - tables.groups_read(self.private.views)
+
+    def written(self) -> None:
+        """See to what is new in private.db, in the loop."""
+        self._begin("catch up", self._catch_up)
+
+    async def keys_used(self) -> None:
+        """Wait for the messages of groups found after a crash or restore; once, and not long."""
+        groups = await asyncio.to_thread(self._unread)
+        if not groups <= self._waited_for:
+            self.written()
+            await self.caught_up()
+            self._waited_for |= groups
+
+    async def caught_up(self) -> None:
+        """Wait until old messages are read with all keys, but not for long."""
+        views = [each.name for each in self.private.views.progress()]
+        with suppress(TimeoutError):
+            async with asyncio.timeout(limits.FOLD_S_MAX):
+                for name in ("catch up", "read"):
+                    if name in self._tasks:
+                        await asyncio.shield(self._tasks[name])
+                await asyncio.wrap_future(self._context.store.wait_folded(*views))
+
+    async def close(self) -> None:
+        """Leave what is under way; it is taken up at the next start."""
+        for task in self._tasks.values():
+            task.cancel()
+        if self._tasks:
+            await asyncio.wait(self._tasks.values())
+
+    def _begin(self, name: str, work: Work) -> None:
+        """Do something in the background; once more if it is being done, for there is news."""
+        self._due.add(name)
+        if name not in self._tasks or self._tasks[name].done():
+            self._tasks[name] = asyncio.create_task(self._do(name, work))
+
+    async def _do(self, name: str, work: Work) -> None:
+        while name in self._due:
+            self._due.remove(name)
+            try:
+                await work()
+            except StoreError as error:  # it is taken up again when private.db is next written
+                log.warning("groups", reason=str(error))
+
+    async def _catch_up(self) -> None:
+        """Have the members of all groups fetched, and old messages read."""
+        joined = await asyncio.to_thread(self.joined)
+        members = await asyncio.to_thread(self._fetched, joined)
+        if members != self.fetched:
+            self.fetched = members
+            self._context.shell.deliver(events.MembersChanged(members))
+        # It can take long, and new members shall not wait for it.
+        self._begin("read", self._read_old)
+
+    async def _read_old(self) -> None:
+        """Have the whole log looked through with the keys of groups, once for each."""
+        store, groups = self._context.store, await asyncio.to_thread(self._unread)
+        for membership in (await asyncio.to_thread(self.joined)).values():
+            self._context.keyring.add_group(membership.group)
+        if groups:
+            await asyncio.wrap_future(store.wait_folded("index"))
+            numbers = await asyncio.to_thread(lambda: list(self._envelopes()))
+            note = partial(tables.note_read, groups=groups)
+            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, numbers, note))
+
+    def _envelopes(self) -> Iterator[int]:
+        """Yield the ``received_no`` of every message that may be for a group."""
+        views, after = self._context.store.views, 0
+        while page := views.by_type(PRIVATE, Page(LOOKED_AT, after=after, newest_first=False)):
+            yield from (each.received_no for each in page if _ENVELOPE in each.data)
+            after = page[-1].received_no
+
+    def _fetched(self, joined: dict[GroupId, Membership]) -> tuple[FeedId, ...]:
+        """Return whose feeds are needed: those of members, and of who knows the members."""
+        feeds: dict[FeedId, None] = {}
+        for membership in joined.values():
+            if not self.is_left(membership.group.id):
+                feeds[membership.creator] = None
+                if membership.invited_by is not None:
+                    feeds[membership.invited_by] = None
+                feeds |= dict.fromkeys(self.members(membership.group.id))
+        feeds.pop(self._context.keyring.id, None)
+        return tuple(feeds)

@@ -1,0 +1,178 @@
+"""Private messages as an app gets them: opened, listed in its own tables, and written.
+
+Their text lies in private.db alone. What is given here belongs into no other file and no log.
+"""
+
+import asyncio
+from collections.abc import Callable, Collection, Iterable, Mapping
+from contextlib import suppress
+
+from lichen.feed.boxes.groups import GroupId
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.texts import read_recps
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, msg_id_from_bytes
+from lichen.node import limits
+from lichen.node.context import Context
+from lichen.node.errors import ApiError
+from lichen.node.private.boxes import unseal
+from lichen.node.private.drafts import PrivateDrafts, derive_key
+from lichen.node.private.facts import Facts
+from lichen.people.view import PrivateNamesView, private_name_in
+from lichen.store.errors import StoreError
+from lichen.store.log import Stored, feed_mark
+from lichen.store.views.limited import LimitedViews
+from lichen.store.views.private import PRIVATE_FILE, private_base_views
+from lichen.store.views.queries import Page, Views
+from lichen.store.views.rows import decode_value
+from lichen.words import N_
+
+BASE_VIEWS = frozenset(view.name for view in private_base_views())
+
+
+class Opened(Hidden, frozen=True):
+    """A private message that the owner can read. Its ``repr`` shows nothing of it.
+
+    ``recps``: for whom it says that it is, with its author and the owner. ``group``: whose key
+    opened it, None if it was sent to the owner as a person; what it says itself proves nothing.
+    """
+
+    stored: Stored
+    content: dict[str, JsonValue]
+    recps: tuple[FeedId, ...]
+    group: GroupId | None = None
+
+
+PathOf = Callable[[Opened], str | None]
+
+
+class PrivateMessages:
+    """The private messages of one peer, for one app."""
+
+    __slots__ = ("_allowed", "_context", "_names", "_path_of", "_views")
+
+    def __init__(
+        self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
+    ) -> None:
+        """Take the names of the app's own views in private.db."""
+        self._path_of = path_of
+        self._context = context
+        self._allowed = {*BASE_VIEWS, *views}
+        self._views: LimitedViews | None = None
+        self._names: tuple[int, Mapping[str, str]] = (-1, {})
+
+    @property
+    def views(self) -> Views:
+        """Return the app's own tables of private messages, and ``private_messages``.
+
+        They are there for whoever holds the data directory only: a method that reads them has no
+        ``reads``, so that it waits until the directory is free. Raises ApiError.
+        """
+        if self._views is None:
+            self._views = LimitedViews(self._tables(), self._allowed)
+        return self._views
+
+    async def folded(self, *views: str) -> None:
+        """Wait until these views, or all, hold what the log got last, but not for long."""
+        tables = self._tables()
+        names = views or [each.name for each in tables.progress()]
+        await self._context.folded(*names)
+
+    def numbers(self, page: Page) -> list[int]:
+        """Return the ``received_no`` of private messages on a page of the log."""
+        order = "DESC" if page.newest_first else "ASC"
+        place = "received_no > ? AND received_no < ?"
+        sql = f"SELECT received_no FROM private_messages WHERE {place} ORDER BY 1 {order} LIMIT ?"  # noqa: S608 (fixed texts)
+        rows = self.views.read(sql, (page.after, page.before, page.limit))
+        return [number for (number,) in rows if isinstance(number, int)]
+
+    def get(self, key: MsgId) -> Opened | None:
+        """Open a message; None if it is not here, not private, or for others. From any thread."""
+        stored = self._context.store.log.get(key)
+        unsealed = None if stored is None else unseal(self._context.keyring, stored)
+        if stored is None or unsealed is None:
+            return None
+        content = decode_value(unsealed.content.data)
+        named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
+        recps = dict.fromkeys([*named, stored.feed, self._context.keyring.id])
+        return Opened(stored, content, tuple(recps), unsealed.group)
+
+    async def path_of(self, key: MsgId) -> str | None:
+        """Return the path of the page that shows a private message; None if no app has one."""
+        opened = self.get(key)
+        if opened is None or self._path_of is None:
+            return None
+        await self.folded()
+        return await asyncio.to_thread(self._path_of, opened)
+
+    async def publish(self, content: dict[str, JsonValue], recps: Iterable[FeedId]) -> Stored:
+        """Publish a content that only these people and the owner can read.
+
+        Returns once it is durable. Raises ApiError: too many people, or an id that is no feed's.
+        """
+        sealed: JsonValue = {
+            **content,
+            "recps": [*dict.fromkeys([*recps, self._context.keyring.id])],
+        }
+        (stored,) = await self._context.publish([sealed])
+        return stored
+
+    @property
+    def drafts(self) -> PrivateDrafts:
+        """Return the drafts of private messages, which lie sealed on this machine."""
+        return PrivateDrafts(self._context.keyring, self._context.store.local.desk)
+
+    def mark_of(self, conversation: bytes) -> MsgId:
+        """Return by what the desk keeps how far something private was read: as for threads, an id.
+
+        It follows from the owner's key, or whoever has the desk could try who talks with whom.
+        """
+        return msg_id_from_bytes(
+            derive_key(self._context.keyring, b"lichen mark of " + conversation)
+        )
+
+    @property
+    def facts(self) -> Facts:
+        """Return the facts of the person: notes to oneself that apps keep."""
+        return Facts(self._context, self._tables)
+
+    def names(self) -> Mapping[str, str]:
+        """Return the owner's private names by subject; none for who may not read private data."""
+        try:
+            tables = self._tables()
+        except ApiError as error:
+            return self._names_in_log() if error.slug == "locked" else {}
+        changes = tables.changes(PrivateNamesView.name)
+        if self._names[0] != changes:
+            # Public pages work while private.db is made anew.
+            with suppress(StoreError):
+                rows = tables.read(
+                    "SELECT subject, name FROM private_names WHERE feed = ? AND name != ''",
+                    (feed_mark(self._context.keyring.id),),
+                )
+                self._names = changes, {str(subject): str(name) for subject, name in rows}
+        return self._names[1]
+
+    def _names_in_log(self) -> Mapping[str, str]:
+        """Read the same beside another process, or a typed name could mean somebody else there."""
+        keyring, log = self._context.keyring, self._context.store.log
+        first, last = 1, log.received(keyring.id)
+        if self._names[0] != last:
+            names: dict[str, str] = {}
+            while run := log.run(keyring.id, first, last, limits.RUN_BYTES_MAX):
+                for opened in filter(None, (unseal(keyring, stored) for stored in run)):
+                    names |= private_name_in(keyring.id, decode_value(opened.content.data))
+                first = run[-1].sequence + 1
+            self._names = last, {subject: name for subject, name in names.items() if name}
+        return self._names[1]
+
+    def _tables(self) -> Views:
+        tables = self._context.store.further.get(PRIVATE_FILE)
+        if tables is None:
+            raise ApiError(
+                "locked",
+                N_("Private messages cannot be listed while another command uses the data folder."),
+                N_("Try again when it is done."),
+            )
+        return tables

@@ -1,0 +1,76 @@
+"""A peer for questions alone, on a data directory that somebody else holds, or nobody can write.
+
+It has no network, answers as any other does, and changes nothing: see ``store/beside.py``.
+"""
+
+import os
+from collections.abc import Sequence
+from contextlib import ExitStack, closing
+
+from lichen.feed.formats.classic import ClassicFormat
+from lichen.node.app import App, views_of
+from lichen.node.errors import ApiError, store_faults
+from lichen.node.home import Home, Settings, load_identity
+from lichen.node.keyring import Keyring
+from lichen.node.migration.predecessor import Predecessors
+from lichen.node.service import LocalApi, Service
+from lichen.store.beside import StoreBeside
+from lichen.store.binding import Binding, read_binding, refuse_other
+from lichen.store.errors import WrongIdentity
+from lichen.store.keeping.files import refuse_unfinished_restore
+from lichen.store.store import Store
+from lichen.words import N_
+
+
+class ReadOnlyService(Service):
+    """A peer that answers and changes nothing.
+
+    Not ``is_writable``: nobody can write to the directory, which is trouble to be told.
+    """
+
+    def __init__(
+        self,
+        home: Home,
+        settings: Settings,
+        apps: Sequence[App],
+        api: LocalApi,
+        *,
+        is_writable: bool,
+    ) -> None:
+        super().__init__(home, settings, apps, api)
+        self._is_writable = is_writable
+
+    async def open(self, *, is_online: bool = False) -> None:
+        """Open the directory for questions. Raises ApiError in words."""
+        os.umask(0o077)
+        with store_faults(), ExitStack() as opened:
+            self.store = self.context.store = opened.enter_context(closing(self._open_store()))
+            self.predecessors = Predecessors(self.context)
+            await self._start_run(is_online=False)
+            opened.pop_all()
+
+    def _open_store(self) -> Store:
+        directory, wanted = self.home.directory, self.settings
+        refuse_unfinished_restore(directory)
+        bound, identity = read_binding(directory), load_identity(self.home)
+        if bound is None or identity is None:
+            raise ApiError(
+                "no-identity",
+                N_("There is no data in {path}.", path=directory),
+                N_("Choose the folder with --home."),
+            )
+        network_key = wanted.network_key or bound.network_key
+        refuse_other(directory, bound, Binding(network_key, wanted.hmac_key or bound.hmac_key))
+        self.format = self.context.format = ClassicFormat(bound.hmac_key)
+        store = StoreBeside.look(
+            directory,
+            {"classic": self.format},
+            views_of(self.apps),
+            is_writable=self._is_writable,
+        )
+        own = store.own()
+        if own is not None and own != identity.id:
+            store.close()
+            raise WrongIdentity(own, identity.id)
+        self.keyring = self.context.keyring = Keyring(identity, network_key)
+        return store

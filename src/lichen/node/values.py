@@ -1,0 +1,55 @@
+"""JSON values of structs and phrases, and work that outlives its caller."""
+
+import asyncio
+from collections.abc import (
+    Coroutine,
+)
+from typing import TypeVar
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.store.errors import PublishPaused
+from lichen.words import Phrase
+
+Got = TypeVar("Got")
+
+
+def to_json(value: object) -> JsonValue:
+    """Return a struct, or anything made of structs, as a plain JSON value."""
+    plain: JsonValue = msgspec.json.decode(msgspec.json.encode(value, enc_hook=_plain_text))
+    return plain
+
+
+def _plain_text(value: object) -> str:
+    assert isinstance(value, Phrase), "everything else is a struct or made of plain values"
+    return str(value)
+
+
+def phrase_json(text: str) -> JsonValue:
+    """Return how a text was made, for a program that speaks another language; None: as it is."""
+    return to_json(text.to_json()) if isinstance(text, Phrase) else None
+
+
+async def finish(work: Coroutine[None, None, Got]) -> Got:
+    """Return what comes of some work; it goes on to its end even if the caller is cancelled."""
+    task = asyncio.get_running_loop().create_task(work)
+    task.add_done_callback(_take_note)
+    return await asyncio.shield(task)
+
+
+def _take_note(task: asyncio.Task[Got]) -> None:
+    if not task.cancelled():
+        task.exception()  # told to whoever waits; if nobody does, it is not an oversight
+
+
+def pause_json(pause: PublishPaused | None) -> JsonValue:
+    """Return ``{reason, words, remedy, phrases}``, or null while there is no pause."""
+    if pause is None:
+        return None
+    return {
+        "reason": pause.reason,
+        "words": str(pause.message),
+        "remedy": str(pause.hint),
+        "phrases": {"words": phrase_json(pause.message), "remedy": phrase_json(pause.hint)},
+    }

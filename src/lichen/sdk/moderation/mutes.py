@@ -1,0 +1,75 @@
+"""Muting a person, a thread or a word. A mute is a fact of the person: no other peer acts on it."""
+
+import datetime as dt
+import time
+from collections.abc import Mapping
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.private.facts import FactsView
+from lichen.node.times import parse_day, span_s
+from lichen.people.hiding.choices import (
+    REASON_CHARACTERS_MAX,
+    Mute,
+    encode_mute,
+    parse_mute,
+    reason_in,
+)
+from lichen.words import N_
+
+LAST_DAY = dt.date(2999, 12, 31)
+"""Every earlier day can be written in every time zone."""
+
+
+def parse_reason(typed: Mapping[str, JsonValue]) -> str:
+    """Return the ``reason`` of a form or a call. Raises ApiError."""
+    reason = typed.get("reason") or ""
+    if not isinstance(reason, str) or len(reason) > REASON_CHARACTERS_MAX:
+        raise ApiError(
+            "usage",
+            N_("A reason is a text of at most {most} characters.", most=REASON_CHARACTERS_MAX),
+        )
+    return reason_in({"reason": reason})
+
+
+def parse_terms(typed: Mapping[str, JsonValue]) -> Mute:
+    """Return the mute for ``reason`` and ``until``: a last day, or a span. Raises ApiError."""
+    until = str(typed.get("until") or "").strip()
+    return Mute(parse_reason(typed), _end_s(until) * 1000 if until else None)
+
+
+def terms_of(mute: Mute | None) -> dict[str, str]:
+    """Return a mute as a form shows it."""
+    mute = mute or Mute()
+    day = time.strftime("%Y-%m-%d", time.localtime(mute.until_ms / 1000)) if mute.until_ms else ""
+    return {"reason": mute.reason, "until": day}
+
+
+async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
+    """Keep a mute as a fact of a kind, None to end it; tell whether that changed anything."""
+    async with peer.lock(kind):
+        await peer.private.folded(FactsView.name)
+        facts, now_ms = peer.private.facts, time.time() * 1000
+        if parse_mute(facts.get(kind, name), now_ms) == mute:
+            return False
+        return await facts.set(kind, name, None if mute is None else encode_mute(mute, now_ms))
+
+
+def _end_s(until: str) -> int:
+    now_s, latest_s = time.time(), _end_of(LAST_DAY)
+    if seconds := span_s(until):
+        return min(int(now_s + seconds), latest_s)
+    try:
+        today = dt.date.fromtimestamp(now_s)  # noqa: DTZ012 (the owner's day)
+        end_s = _end_of(min(parse_day(until, today), LAST_DAY))
+    except ApiError as fault:
+        fault.hint = N_("Give the last day as YYYY-MM-DD, or a span such as 12h, 7d or 2w.")
+        raise
+    if end_s <= now_s:
+        raise ApiError("usage", N_("The last day of the mute is in the past."))
+    return end_s
+
+
+def _end_of(day: dt.date) -> int:
+    return int(dt.datetime.combine(max(day, dt.date(1970, 1, 1)), dt.time.max).timestamp())
