@@ -52,12 +52,13 @@ test: setup ## everything: rules, unit tests, JavaScript peers, a real browser
 	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop $(if $(HAS_LOWEST),lowest)
 	@echo "All tests passed."
 
-lint: setup ## style, types and the borders between rooms
+lint: setup ## style, types and the borders between packages
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/mypy bench/*.py
 	$(BIN)/lint-imports --no-cache
+	$(BIN)/python tests/structure/cycles.py lichen
 
 unit: setup ## tests that need no other program
 	$(BIN)/pytest $(PARALLEL) --ignore tests/interop --ignore tests/browser

@@ -1,1 +1,5 @@
-"""What apps import."""
+"""What an app imports: its declaration, views, methods and the peer."""
+
+from lichen.sdk.exports import lazy_exports
+
+__all__, __getattr__, __dir__ = lazy_exports(__name__)

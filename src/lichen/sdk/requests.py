@@ -68,7 +68,7 @@ class BaseRequest(msgspec.Struct, Generic[Result], rename="camel", omit_defaults
 
     def to_args(self) -> list[JsonValue]:
         """Return the arguments of the call: one object, or none if all members are defaults."""
-        members: JsonValue = msgspec.to_builtins(self, enc_hook=str)
+        members = _with_lists(msgspec.to_builtins(self, enc_hook=str))
         return [members] if members else []
 
     def _parse_result(self, value: JsonValue) -> Result:
@@ -109,6 +109,13 @@ def _refuses_recps(request: type[BaseRequest[Any]]) -> bool:
     return not (is_declared or request.IS_PRIVATE or request.READS == "always")
 
 
+def _with_lists(value: Any) -> JsonValue:
+    """Replace tuples by lists. Encoding would do that too, but refuses lone surrogates."""
+    if isinstance(value, dict):
+        return {name: _with_lists(member) for name, member in value.items()}
+    return [*map(_with_lists, value)] if isinstance(value, list | tuple) else value
+
+
 _type_info = cache(inspect.type_info)
 
 
@@ -124,7 +131,7 @@ def _coerce(value: object, wanted: inspect.Type) -> object:
         case inspect.UnionType(types), _ if value is not None:
             others = [each for each in types if not isinstance(each, inspect.NoneType)]
             return _coerce(value, others[0]) if len(others) == 1 else value
-        case inspect.ListType(item), list(items):
+        case inspect.CollectionType(item_type=item), list(items):
             return [_coerce(each, item) for each in items]
         case inspect.StructType(fields=fields), dict(members):
             return _coerce_members(members, fields)
