@@ -1,0 +1,50 @@
+"""Compare an answer with a saved one, which it may extend by new keys.
+
+A saved value that depends on the clock, on randomness or on the machine is a placeholder.
+"""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+TYPES = {
+    type(None): "<null>",
+    bool: "<boolean>",
+    int: "<number>",
+    float: "<number>",
+    str: "<string>",
+    list: "<array>",
+    dict: "<object>",
+}
+ANY = "<any>"
+GROWING = frozenset({"left_s", "origin", "check"})
+"""A key of each item marks the lists that a feature may extend: views, settings and findings."""
+
+
+def differences(saved: Any, found: Any, path: str = "") -> Iterator[str]:
+    """Yield a line for each saved value that is missing or different, beginning with its path."""
+    kind = TYPES[type(found)]
+    if saved in (ANY, kind):
+        return
+    if TYPES[type(saved)] != kind or not isinstance(saved, dict | list):
+        if TYPES[type(saved)] != kind or saved != found:
+            yield f"{path}: was {_short(saved)}, is {_short(found)}"
+    elif isinstance(saved, dict):
+        for key, value in saved.items():
+            if key in found:
+                yield from differences(value, found[key], f"{path}.{key}")
+            else:
+                yield f"{path}.{key}: is missing beside {_short(found)}"
+    elif saved and all(isinstance(item, dict) and item.keys() & GROWING for item in saved):
+        for item in saved:
+            if all(any(differences(item, each)) for each in found):
+                yield f"{path}: lacks {_short(item)}"
+    elif len(saved) != len(found):
+        yield f"{path}: had {len(saved)} items, has {len(found)}: {_short(found)}"
+    else:
+        for index, pair in enumerate(zip(saved, found, strict=True)):
+            yield from differences(*pair, f"{path}[{index}]")
+
+
+def _short(value: Any) -> str:
+    return json.dumps(value, ensure_ascii=False)[:200]

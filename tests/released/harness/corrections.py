@@ -1,0 +1,19 @@
+"""Deliberate differences from the release: patterns for the lines that a failing test prints."""
+
+CORRECTIONS = (
+    # A public search says when private messages have results, too.
+    r"search.* -> .*\.notes: had 0 items, has 1: .*results in your private messages",
+    # An account that is proposed in hours counts minutes, so that it can hold 20 of them.
+    r'^market\.accounts\.propose .* -> \.published\[0\]\.unit: was "h", is "min"$',
+    r'^market\.accounts\.propose .* -> \.published\[0\]\.limit: was "5", is "300"$',
+    # A loan can be extended.
+    r'\.acts: had 2 items, has 3: \["handover", "extend", "cancel"\]$',
+    # The page of a deal lists entries without a copy of their amount, and adds a rounded price to
+    # each account. Unlike those of commands, the fields of pages were declared to change.
+    r"^/market/deals/\$deal\.json .* -> \.data\.payments\[0\]: was \[.*, is \{",
+    r"^/market/deals/\$deal\.json .* -> \.data\.accounts\[0\]: had 2 items, has 3",
+    # Somebody who has written nothing in a group may have declined, and can be invited again.
+    r"^/groups/\$group_root/invite\.json .* -> \.data\.offered: had 0 items, has 1",
+    # A clearer label.
+    r'^/status\.json .* -> \.data\.titles\.secret: was "Key", is "Secret key"$',
+)

@@ -1,0 +1,1 @@
+"""An installed app that examines the objects which a running peer gives to apps."""

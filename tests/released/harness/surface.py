@@ -1,0 +1,163 @@
+"""Describe Python names and commands, and compare them with a saved description.
+
+surface.py describe NAMES...   print the description of names, each ``module:name``
+surface.py check               read descriptions, and print what is different today
+surface.py import              read module paths, and print those that fail
+surface.py commands            print the commands with their options and arguments
+"""
+
+import inspect
+import json
+import pkgutil
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from importlib import import_module
+from inspect import Parameter
+from typing import Any
+from unittest.mock import patch
+
+import click
+import msgspec
+
+EITHER = Parameter.POSITIONAL_OR_KEYWORD
+
+
+def signature_of(function: Any) -> inspect.Signature:
+    try:
+        return inspect.signature(function)
+    except NameError:  # a struct with a type that is imported for type checkers only
+        fields, defaults = function.__struct_fields__, function.__struct_defaults__
+        optional = {
+            name
+            for name, default in zip(reversed(fields), reversed(defaults), strict=False)
+            if default is not msgspec.NODEFAULT
+        }
+        return inspect.Signature(
+            Parameter(
+                name,
+                EITHER if name in function.__match_args__ else Parameter.KEYWORD_ONLY,
+                default=None if name in optional else Parameter.empty,
+            )
+            for name in fields
+        )
+
+
+def parameters_of(function: Any) -> list[tuple[str, str, bool]] | None:
+    """Return name, kind and whether it is required; None for what cannot be called."""
+    with suppress(TypeError, ValueError):
+        return [
+            (each.name, each.kind.name, each.default is each.empty)
+            for each in signature_of(function).parameters.values()
+        ]
+    return None
+
+
+def describe(thing: Any) -> dict[str, Any]:
+    """Return the parameters of a thing, under the empty name, and of its public members."""
+    kind = thing if isinstance(thing, type) else type(thing)
+    foreign = [base for base in kind.__mro__ if not base.__module__.startswith("lichen.")]
+    inherited = {name for base in foreign for name in dir(base)}
+    members = {"": parameters_of(thing)}
+    for name in dir(thing) if kind not in foreign else ():
+        if not name.startswith("_") and name not in inherited:
+            members[name] = parameters_of(getattr(thing, name, None))
+    return members
+
+
+def check(label: str, thing: Any, saved: dict[str, Any]) -> Iterator[str]:
+    for name, parameters in saved.items():
+        place = f"{label}.{name}" if name else label
+        if name and not hasattr(thing, name):
+            yield f"{place} is missing"
+        elif parameters is not None:
+            try:
+                check_parameters(getattr(thing, name) if name else thing, parameters)
+            except TypeError as error:
+                yield f"{place}: {error}"
+
+
+def check_parameters(function: Any, saved: list[tuple[str, str, bool]]) -> None:
+    """Raise TypeError unless every old way to call a function fits its signature."""
+    signature = signature_of(function)
+
+    def names(*kinds: Any, only_required: bool = False) -> list[str]:
+        wanted = {kind.name for kind in kinds}
+        return [
+            name
+            for name, kind, is_required in saved
+            if kind in wanted and (is_required or not only_required)
+        ]
+
+    by_position, by_keyword = Parameter.POSITIONAL_ONLY, Parameter.KEYWORD_ONLY
+    for only_required in (False, True):
+        for positional, named in (
+            ((by_position, EITHER), (by_keyword,)),
+            ((by_position,), (EITHER, by_keyword)),
+        ):
+            args = names(*positional, only_required=only_required)
+            keywords = dict.fromkeys(names(*named, only_required=only_required))
+            bound = signature.bind(*args, **keywords).arguments
+            for name, each in signature.parameters.items():
+                if name in args and each.kind == EITHER and bound.get(name) != name:
+                    raise TypeError(f"{name} has another position")
+    for kind in (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD):
+        if names(kind) and all(each.kind != kind for each in signature.parameters.values()):
+            raise TypeError(f"takes no {kind.description} arguments")
+
+
+def check_names(saved: dict[str, Any]) -> Iterator[str]:
+    for name, members in saved.items():
+        try:
+            thing = pkgutil.resolve_name(name)
+        except (ImportError, AttributeError) as error:
+            yield f"{name}: {error}"
+        else:
+            yield from check(name, thing, members)
+
+
+def check_modules(paths: list[str]) -> Iterator[str]:
+    for path in paths:
+        try:
+            import_module(path)
+        except ImportError as error:
+            yield f"{path}: {error}"
+
+
+def commands() -> dict[str, Any]:
+    from lichen.cli.main import main  # noqa: PLC0415 (other programs must not load it)
+
+    with (
+        patch.object(click.Command, "main", autospec=True) as run,
+        patch.object(sys, "argv", ["lichen", "--help"]),
+        suppress(SystemExit),
+    ):
+        main()
+    return dict(walk("lichen", run.call_args.args[0]))
+
+
+def walk(path: str, command: click.Command) -> Iterator[tuple[str, Any]]:
+    options, arguments = {}, []
+    for each in command.params:
+        choices = dict.fromkeys(getattr(each.type, "choices", ()), True)
+        form = {"required": each.required, "count": each.nargs, "choices": choices}
+        if isinstance(each, click.Option):
+            form |= {"flag": each.is_flag or each.count, "repeats": each.multiple}
+            options |= dict.fromkeys([*each.opts, *each.secondary_opts], form)
+        else:
+            arguments.append(form)
+    yield path, {"options": options, "arguments": dict(enumerate(arguments))}
+    if isinstance(command, click.Group):
+        context = click.Context(command)
+        for name in command.list_commands(context):
+            yield from walk(f"{path} {name}", command.get_command(context, name))
+
+
+if __name__ == "__main__":
+    actions = {
+        "describe": lambda: {name: describe(pkgutil.resolve_name(name)) for name in sys.argv[2:]},
+        "check": lambda: list(check_names(json.load(sys.stdin))),
+        "import": lambda: list(check_modules(json.load(sys.stdin))),
+        "commands": commands,
+    }
+    json.dump(actions[sys.argv[1]](), sys.stdout)
