@@ -18,7 +18,7 @@ def test_methods_pages_and_commands_reach_the_same_peer() -> None:
     with peers(1) as (ana,):
         posted = ana.run("post", "From the terminal", "--json")
         assert posted.returncode == 0, posted.stderr
-        key = json.loads(posted.stdout)["id"]
+        key = json.loads(posted.stdout)["message"]["key"]
         assert ana.call("get", key)["content"]["text"] == "From the terminal"
         assert [each["key"] for each in ana.call("createLogStream")] == [key]
         assert ana.get("/nothing-here").status == 404

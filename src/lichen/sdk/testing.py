@@ -30,7 +30,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import load_apps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.gossip.events import PeerDismissed
+from lichen.gossip.events import HopsChanged, PeerDismissed
 from lichen.node.app import App
 from lichen.node.home import Home, Settings
 from lichen.node.service import Service
@@ -201,6 +201,8 @@ class _Network:
                 one.shell.deliver(PeerDismissed(two.keyring.id))
 
     async def _synced(self) -> None:
+        for service in self._services:  # otherwise new contacts count only after a moment
+            service.shell.deliver(HopsChanged(service.hops_max))
         while any(_lacks(a, b) or _lacks(b, a) for a, b in combinations(self._online, 2)):  # noqa: ASYNC110 (no one event covers all peers)
             await asyncio.sleep(POLL_S)
         for service in self._services:
