@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.groups.reading import MESSAGES_MAX
+from lichen.apps.groups.queries import MESSAGES_MAX
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 

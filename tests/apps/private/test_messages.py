@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from lichen.apps.private import begun
+from lichen.apps.private import cutoff
 from lichen.apps.private.rules import conversation_id
 from lichen.feed.refs import msg_key_bytes
 from lichen.node.errors import ApiError
@@ -71,12 +71,12 @@ def test_what_came_before_the_import_counts_as_read(
         assert await unread(house) == {anna.id: 1}
         # An imported feed has older messages of its own.
         await house.service.publish([{"type": "post", "text": "first"}])
-        peer.set_note(begun.NOTE, {house.own: 3e12})
+        peer.set_note(cutoff.NOTE, {house.own: 3e12})
         seal(bert, [house.own], text="old, too")
         await house.receive(bert)
         assert await unread(house) == {}
         # What comes much later with an early claim is by a wrong clock again.
-        monkeypatch.setattr(begun, "OLD_FOR_S", -2e9)
+        monkeypatch.setattr(cutoff, "OLD_FOR_S", -2e9)
         assert await unread(house) == {anna.id: 1, bert.id: 1}
 
     visit(scene)

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 from urllib.parse import urlsplit
 
-from lichen.apps.private.reading import MESSAGES_MAX
+from lichen.apps.private.queries import MESSAGES_MAX
 from lichen.node.client import OfflineClient
 from lichen.node.paths import segment_of
 

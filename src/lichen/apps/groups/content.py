@@ -36,8 +36,8 @@ def parse_name(content: dict[str, JsonValue], group: str) -> str | None:
 
 def parse_added(content: dict[str, JsonValue], group: str) -> tuple[FeedId, ...]:
     """Return whom a content of a group invites to it."""
-    said = parse_group_content(content)
-    return said.members if isinstance(said, AddMember) and said.group.id == group else ()
+    parsed = parse_group_content(content)
+    return parsed.members if isinstance(parsed, AddMember) and parsed.group.id == group else ()
 
 
 def encode_name(root: MsgId, name: str) -> dict[str, JsonValue]:

@@ -8,8 +8,8 @@ from collections.abc import AsyncIterator
 
 import msgspec
 
-from lichen.apps.groups import reading, writing
-from lichen.apps.groups.reading import Group, Message, Summary, Thread
+from lichen.apps.groups import actions, queries
+from lichen.apps.groups.queries import Group, Message, Summary, Thread
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
@@ -34,8 +34,8 @@ async def list_groups(call: Call) -> JsonValue:
     it, ``unread`` how many messages are new, and ``last`` the last message as ``groups.messages``
     gives it, or null.
     """
-    await writing.folded(call.peer)
-    found = await asyncio.to_thread(reading.summaries, call.peer)
+    await actions.folded(call.peer)
+    found = await asyncio.to_thread(queries.summaries, call.peer)
     return [_summary(each) for each in found]
 
 
@@ -45,7 +45,7 @@ async def invitations(call: Call) -> JsonValue:
     Each is ``{id, root, creator, invitedBy, text, message, declined}``: the group, who began it,
     who sends the invitation, and the id of the message that it came with.
     """
-    await writing.folded(call.peer)
+    await actions.folded(call.peer)
     with_declined = bool(call.options().get("declined"))
     found = await asyncio.to_thread(call.peer.groups.invitations, with_declined=with_declined)
     return [_invitation(each) for each in found]
@@ -57,7 +57,7 @@ async def members(call: Call) -> JsonValue:
     Each is ``{id, invitedBy}``; null for who began it, or where that is not known.
     """
     group = await _group(call)
-    invited_by = await asyncio.to_thread(reading.inviters, call.peer, group)
+    invited_by = await asyncio.to_thread(queries.inviters, call.peer, group)
     return [{"id": feed, "invitedBy": invited_by.get(feed)} for feed in group.info.members]
 
 
@@ -70,7 +70,7 @@ async def threads(call: Call) -> AsyncIterator[JsonValue]:
     group, limit = await _group(call), _limit(call)
     before, left = None, limit
     while left:
-        found = await asyncio.to_thread(reading.read_threads, call.peer, group, before)
+        found = await asyncio.to_thread(queries.read_threads, call.peer, group, before)
         for thread in found.threads[:left]:
             yield _thread(thread)
         before, left = found.older_before, max(0, left - len(found.threads))
@@ -87,7 +87,7 @@ async def messages(call: Call) -> AsyncIterator[JsonValue]:
     group, limit, root = await _group(call), _limit(call), _root(call)
     if root is None:
         raise ApiError("usage", N_("root is the id of the message that began the thread."))
-    found = await asyncio.to_thread(reading.read_thread, call.peer, group, root, limit=limit)
+    found = await asyncio.to_thread(queries.read_thread, call.peer, group, root, limit=limit)
     for each in found.messages:
         yield _message(each)
 
@@ -100,7 +100,7 @@ async def create(call: Call) -> JsonValue:
     """
     given = call.options().get("name")
     name = given if isinstance(given, str) else ""
-    group, fault = await writing.begin(call.peer, name, _people(call), _text(call))
+    group, fault = await actions.create(call.peer, name, _people(call), _text(call))
     if fault is not None:
         hint = N_("The group {name} was started, but nobody was invited.", name=group.name)
         raise ApiError(fault.slug, fault.message, hint)
@@ -109,7 +109,7 @@ async def create(call: Call) -> JsonValue:
 
 async def invite(call: Call) -> JsonValue:
     """Invite people to a group: ``{group, people, text}``; answers who is in it then."""
-    await writing.invite(call.peer, await _group(call), _people(call), _text(call))
+    await actions.invite(call.peer, await _group(call), _people(call), _text(call))
     return await members(call)
 
 
@@ -144,7 +144,7 @@ async def leave(call: Call) -> JsonValue:
 
     Without ``anyway`` it is refused while ``groups.unsettled`` lists something.
     """
-    await writing.leave(call.peer, await _group(call), is_forced=bool(call.options().get("anyway")))
+    await actions.leave(call.peer, await _group(call), is_forced=bool(call.options().get("anyway")))
     return _summary(Summary(await _group(call)))
 
 
@@ -162,7 +162,7 @@ async def write(call: Call) -> JsonValue:
     readers: dict[str, JsonValue] = {"group": group.info.id, "people": others}
     choices = parse_choices(options.get("mentions"))
     is_as_written = bool(options.get("asWritten"))
-    letter = await writing.prepare(
+    prepared = await actions.prepare(
         call.peer,
         group,
         text,
@@ -171,11 +171,11 @@ async def write(call: Call) -> JsonValue:
         is_as_written=is_as_written,
         warning=parse_warning(options.get("contentWarning")),
     )
-    check_choices(choices, letter.said)
+    check_choices(choices, prepared.said)
     if options.get("dryRun"):
-        content: JsonValue = {**letter.content, "recps": [group.info.id]}
-        return {"content": content, **readers, **describe_names(letter.said)}
-    stored = await writing.send(call.peer, group, letter)
+        content: JsonValue = {**prepared.content, "recps": [group.info.id]}
+        return {"content": content, **readers, **describe_names(prepared.said)}
+    stored = await actions.send(call.peer, group, prepared)
     return {"message": parse_json(encode_for_program(call.peer.log, stored)), **readers}
 
 
@@ -186,9 +186,9 @@ async def _group(call: Call) -> Group:
 
 async def _named(call: Call, named: JsonValue) -> Group:
     """Return the one group with this id or name. Raises ApiError."""
-    await writing.folded(call.peer)
+    await actions.folded(call.peer)
     infos = await asyncio.to_thread(call.peer.groups.all)
-    groups = await asyncio.to_thread(reading.groups_of, call.peer, infos)
+    groups = await asyncio.to_thread(queries.groups_of, call.peer, infos)
     found = [each for each in groups if named in (each.info.id, each.info.root)]
     if not found and isinstance(named, str) and named:
         found = [each for each in groups if each.name.casefold() == named.casefold()]
@@ -209,7 +209,7 @@ async def _named(call: Call, named: JsonValue) -> Group:
 
 async def _invited(call: Call) -> Invitation:
     """Return the invitation to the group that a call names. Raises ApiError."""
-    await writing.folded(call.peer)
+    await actions.folded(call.peer)
     named = call.options().get("group")
     known = await asyncio.to_thread(call.peer.groups.invitations, with_declined=True)
     found = [each for each in known if named in (each.id, each.root)]

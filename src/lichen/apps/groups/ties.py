@@ -1,7 +1,7 @@
 """The groups that the owner shares with somebody."""
 
-from lichen.apps.groups.pages.shared import path_of
-from lichen.apps.groups.reading import groups_of
+from lichen.apps.groups.pages.paths import path_of
+from lichen.apps.groups.queries import groups_of
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
 from lichen.node.ties import Tie

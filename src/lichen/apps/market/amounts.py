@@ -163,8 +163,8 @@ def thing_in(text: str, language: str) -> str:
 
 def format_amount(amount: Amount, words: Words) -> str:
     """Return an amount for a reader; from an hour on, minutes as hours and minutes."""
-    told = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
-    return words.isolate("-" * (amount.value < 0) + told)
+    text = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
+    return words.isolate("-" * (amount.value < 0) + text)
 
 
 def phrase_of(amount: Amount) -> Phrase:

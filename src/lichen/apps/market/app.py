@@ -1,48 +1,71 @@
-"""The market as the peer takes it: the sum of its parts."""
+"""The market app: the views, methods and pages of its parts."""
 
-from lichen.apps.market.accounts.part import PART as ACCOUNTS
-from lichen.apps.market.deals.part import PART as DEALS
-from lichen.apps.market.export.part import PART as EXPORT
-from lichen.apps.market.offers.part import PART as OFFERS
-from lichen.node.app import App, Place
+from itertools import chain
+from pkgutil import resolve_name
+from typing import Any
+
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.deals.view import DealsView
+from lichen.apps.market.offers.content import OFFER, title_of
+from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.paths import deal_path, offer_path
+from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
 from lichen.node.page import Visit, Watch
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.words import N_
 
-PARTS = (OFFERS, DEALS, ACCOUNTS, EXPORT)
+PARTS = ("offers", "deals", "accounts", "export")
+
+
+def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
+    """Import ``module:NAME`` from each part."""
+    return [resolve_name(f"lichen.apps.market.{part}.{name}") for part in parts]
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
-    paths = (part.private_path(peer, opened) for part in PARTS if part.private_path)
-    return next(filter(None, paths), None)
+    finders = _import_all("pages:path_of_message", ("deals", "accounts"))
+    return next(filter(None, (find(peer, opened) for find in finders)), None)
 
 
 async def _count_waiting(visit: Visit) -> int:
-    """Add up what waits for the owner: the answers of the watches named ``….waiting``."""
-    watches = (each for part in PARTS for each in part.watches if each.name.endswith(".waiting"))
-    counts = [await each.function(visit) for each in watches]
-    return sum(count for count in counts if isinstance(count, int))
+    """Return the number for the menu: the sum of the watches ``market.PART.waiting``."""
+    counts = [await each.function(visit) for each in _WATCHES if each.name.endswith(".waiting")]
+    return sum(counts)
 
 
+_PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES"))))
+_WATCHES = later(
+    lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts"))))
+)
 _WAITING = Watch("market.waiting", _count_waiting)
 
 APP = App(
     name="market",
     package="lichen.apps.market",
-    views=tuple(view for part in PARTS for view in part.views),
-    private_views=tuple(view for part in PARTS for view in part.private_views),
-    methods=later(lambda: {name: each for part in PARTS for name, each in part.methods.items()}),
-    pages=later(lambda: tuple(page for part in PARTS for page in part.pages)),
-    # Named one by one, so that a public token still reads the twins of offers.
-    private_pages=later(lambda: tuple(page.path for part in PARTS for page in part.pages)),
+    views=(OffersView(), DealsView(is_public=True)),
+    private_views=(DealsView(is_public=False), AccountsView()),
+    methods=later(lambda: dict(chain(*map(dict.items, _import_all("service:METHODS"))))),
+    pages=_PAGES,
+    # Listed one by one, so that a public token can still read the JSON twins of offers.
+    private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
     ties=later("lichen.apps.market.ties:ties_with"),
-    watches=later(lambda: (_WAITING, *(watch for part in PARTS for watch in part.watches))),
+    watches=later(lambda: (_WAITING, *_WATCHES)),
     places=(Place("/market", N_("Market"), "basket", 36, watch=_WAITING.name),),
-    work=later("lichen.apps.market.accounts.keeping:keeping_feeds"),
-    on_sync=later("lichen.apps.market.accounts.keeping:keep_feeds"),
+    work=later("lichen.apps.market.accounts.replication:replicate_while_running"),
+    on_sync=later("lichen.apps.market.accounts.replication:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
-    kinds=tuple(kind for part in PARTS for kind in part.kinds),
+    kinds=(
+        Kind(
+            OFFER,
+            N_("Offer or need"),
+            title_of,
+            "market/offers/kind.html",
+            offer_path,
+            on_home=True,
+        ),
+        Kind("market/accept", N_("Deal"), title_of, path=deal_path),
+    ),
 )

@@ -1,10 +1,9 @@
 """The accounts and deals that the owner has with somebody."""
 
-from lichen.apps.market.accounts.reading import accounts_of
-from lichen.apps.market.deals.part import deal_path
-from lichen.apps.market.deals.reading import my_deals
+from lichen.apps.market.accounts.queries import accounts_of
+from lichen.apps.market.deals.queries import my_deals
+from lichen.apps.market.paths import account_path, deal_path
 from lichen.feed.message import FeedId
-from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.ties import Tie
 from lichen.words import N_
@@ -17,7 +16,7 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
             "account",
             N_("Account"),
             account.name,
-            f"/market/accounts/{segment_of(account.id)}",
+            account_path(account.id),
             tuple(each for each in account.balances if each != peer.id),
             is_exempt=peer.id in account.limits,
         )

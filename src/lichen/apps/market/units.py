@@ -24,9 +24,6 @@ class Unit(Struct, frozen=True):
     """What people type for it, in the languages of Lichen. A final ``s`` may be added."""
 
 
-_KILOGRAMS = (
-    "kilo kilogram kilogramm kilogramme kilogramo quilo quilograma كغ كيلو كيلوغرام كيلوجرام"
-)
 UNITS = {
     "one": Unit("one", "count", 1, "one", "x \xd7 pc piece stück stk st pièce pieza peça قطعة قطع"),
     "min": Unit("minute", "time", 1, "minute-Time", "mn minute minuten minuto دقيقة دقائق"),

@@ -1,6 +1,6 @@
 """The app of private messages as the peer takes it: its view, its methods, its pages."""
 
-from lichen.apps.private.begun import noting_begin
+from lichen.apps.private.cutoff import record_first_use
 from lichen.apps.private.view import ConversationsView
 from lichen.node.app import App, Place
 from lichen.node.facts import FactsView
@@ -15,7 +15,7 @@ APP = App(
     methods=later("lichen.apps.private.service:METHODS"),
     pages=later("lichen.apps.private.pages:PAGES"),
     watches=later("lichen.apps.private.pages:WATCHES"),
-    work=noting_begin,
+    work=record_first_use,
     ties=later("lichen.apps.private.ties:ties_with"),
     places=(Place("/private", N_("Private"), "private", 15, watch="private.unread"),),
 )

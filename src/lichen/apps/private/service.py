@@ -3,8 +3,8 @@
 import asyncio
 from collections.abc import AsyncIterator
 
-from lichen.apps.private import reading, writing
-from lichen.apps.private.reading import Message, Summary
+from lichen.apps.private import actions, queries
+from lichen.apps.private.queries import Message, Summary
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
@@ -26,9 +26,9 @@ async def conversations(call: Call) -> JsonValue:
     message as ``private.messages`` gives it, null if it cannot be opened any more.
     """
     limit = _limit(call)
-    await writing.folded(call.peer)
-    found = await asyncio.to_thread(reading.summaries, call.peer)
-    listed = await asyncio.to_thread(reading.with_last, call.peer, found[:limit])
+    await actions.folded(call.peer)
+    found = await asyncio.to_thread(queries.summaries, call.peer)
+    listed = await asyncio.to_thread(queries.with_last, call.peer, found[:limit])
     return [_summary(each) for each in listed]
 
 
@@ -39,8 +39,8 @@ async def messages(call: Call) -> AsyncIterator[JsonValue]:
     it, ``root`` the message that began its thread, or null.
     """
     people, limit = _people(call.options().get("people")), _limit(call)
-    await writing.folded(call.peer)
-    found = await asyncio.to_thread(reading.read_conversation, call.peer, people, limit=limit)
+    await actions.folded(call.peer)
+    found = await asyncio.to_thread(queries.read_conversation, call.peer, people, limit=limit)
     for each in found.messages:
         yield _message(each)
 
@@ -65,7 +65,7 @@ async def write(call: Call) -> JsonValue:
             N_("Expected format: %…=.sha256"),
         )
     choices = parse_choices(options.get("mentions"))
-    letter = await writing.prepare(
+    prepared = await actions.prepare(
         call.peer,
         _people(options.get("people")),
         text if isinstance(text, str) else "",
@@ -74,27 +74,27 @@ async def write(call: Call) -> JsonValue:
         is_as_written=bool(options.get("asWritten")),
         warning=parse_warning(options.get("contentWarning")),
     )
-    check_choices(choices, letter.said)
-    readers: JsonValue = [each for each in letter.recps if each != call.peer.id]
+    check_choices(choices, prepared.said)
+    readers: JsonValue = [each for each in prepared.recps if each != call.peer.id]
     if options.get("dryRun"):
-        content: JsonValue = {**letter.content, "recps": list(letter.recps)}
-        return {"content": content, "people": readers, **describe_names(letter.said)}
-    stored = await writing.send(call.peer, letter)
+        content: JsonValue = {**prepared.content, "recps": list(prepared.recps)}
+        return {"content": content, "people": readers, **describe_names(prepared.said)}
+    stored = await actions.send(call.peer, prepared)
     message = parse_json(encode_for_program(call.peer.log, stored))
     return {"message": message, "people": readers}
 
 
 async def mark_read(call: Call) -> JsonValue:
     """Mark all conversations as read, or the one with ``{people}``; answers null."""
-    await writing.folded(call.peer)
+    await actions.folded(call.peer)
     people = call.options().get("people")
     if people is None:
         newest_no = call.peer.log.last_no
-        await asyncio.to_thread(reading.mark_all_read, call.peer, newest_no)
+        await asyncio.to_thread(queries.mark_all_read, call.peer, newest_no)
     else:
-        read = reading.read_conversation
+        read = queries.read_conversation
         found = await asyncio.to_thread(read, call.peer, _people(people), limit=1)
-        reading.mark_read(call.peer, found)
+        queries.mark_read(call.peer, found)
     return None
 
 
@@ -106,7 +106,7 @@ def _people(given: JsonValue) -> list[FeedId]:
 
 
 def _limit(call: Call) -> int:
-    limit = call.options().get("limit", reading.LISTED_MAX)
+    limit = call.options().get("limit", queries.LISTED_MAX)
     if not isinstance(limit, int) or not 1 <= limit <= LIMIT_MAX:
         raise ApiError("usage", N_("limit is a whole number up to {most}.", most=LIMIT_MAX))
     return limit

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.apps.market.accounts import content, reading
+from lichen.apps.market.accounts import content, queries
 from lichen.apps.market.accounts.view import PERIOD_BITS, AccountsView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.store.views import FoldRow
@@ -51,8 +51,8 @@ def peer_with(*batches: list[FoldRow]) -> Any:
 
 
 def books_of(peer: Any) -> Any:
-    (account,) = reading.accounts_of(peer)
-    return account, list(reading.all_entries(peer, account))
+    (account,) = queries.accounts_of(peer)
+    return account, list(queries.all_entries(peer, account))
 
 
 def trade(rng: Random) -> tuple[Log, dict[Any, Decimal]]:
@@ -125,7 +125,7 @@ def test_the_running_balance_holds_across_pages_and_periods() -> None:
     account, _entries = books_of(peer)
     balances: list[Decimal] = []
     for _ in range(9):
-        page = reading.statement_of(peer, account, after, 3)
+        page = queries.statement_of(peer, account, after, 3)
         balances += page.balances.values()
         after = page.entries[-1]
     assert (balances, page.older) == ([Decimal(n) for n in range(-50, 0, 2)], None)

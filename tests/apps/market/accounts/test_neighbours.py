@@ -12,7 +12,7 @@ from commanding import run_command
 
 from lichen.apps import all_apps
 from lichen.apps.market.accounts.gaps import open_in_group
-from lichen.apps.market.accounts.keeping import keep_feeds
+from lichen.apps.market.accounts.replication import request_feeds
 from lichen.feed.message import RawMessage
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -198,7 +198,7 @@ def test_books_that_a_block_keeps_apart_have_a_warning(play: Play) -> None:
 
 def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> None:
     async def kept(who: Neighbour) -> Any:
-        return await keep_feeds(who.service.peer_for("market"))
+        return await request_feeds(who.service.peer_for("market"))
 
     async def scene(house: Any, ada: Neighbour, bo: Neighbour) -> None:
         group, account = await common_account(ada, bo)

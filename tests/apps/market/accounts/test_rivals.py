@@ -14,7 +14,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
-from lichen.apps.market.accounts import content, reading, rivals, writing
+from lichen.apps.market.accounts import actions, conflicts, content, queries
 from lichen.apps.market.accounts.rules import Advice, Entry
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
@@ -59,8 +59,8 @@ class Member:
         AccountsView().fold(self._db, new)
 
     def statement(self) -> Any:
-        (account,) = reading.accounts_of(self.peer)
-        return reading.statement_of(self.peer, account, count=200)
+        (account,) = queries.accounts_of(self.peer)
+        return queries.statement_of(self.peer, account, count=200)
 
 
 class Pair:
@@ -82,12 +82,12 @@ class Pair:
         self.bo.hear(self.ada)
 
     def pay(self, who: Member, amount: Decimal = PRICE, deal: Any = None) -> Awaitable[Any]:
-        return writing.record(who.peer, self.account, self.ada.id, self.bo.id, amount, "", deal)
+        return actions.record(who.peer, self.account, self.ada.id, self.bo.id, amount, "", deal)
 
     async def paid(self, amount: int) -> Any:
         key = await self.pay(self.ada, Decimal(amount))
         self.meet()
-        await writing.answer(self.bo.peer, key, True)
+        await actions.answer(self.bo.peer, key, True)
         self.meet()
         return key
 
@@ -103,16 +103,16 @@ class Pair:
 @pytest.fixture(autouse=True, scope="module")
 def _nobody_is_hidden() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(reading, "circle_of", lambda *_: SimpleNamespace(hidden=()))
+        patch.setattr(queries, "circle_of", lambda *_: SimpleNamespace(hidden=()))
         yield
 
 
 async def follow_advice(who: Member, entry: Entry, advice: Any) -> None:
     """Answer an open entry as the statement says. This is never refused."""
     if advice is None and entry.author != who.id:
-        await writing.answer(who.peer, entry.id, True)
-    elif advice and advice.kind == rivals.DONE and entry.state == "claimed":
-        await writing.answer(who.peer, entry.id, False)
+        await actions.answer(who.peer, entry.id, True)
+    elif advice and advice.kind == conflicts.DONE and entry.state == "claimed":
+        await actions.answer(who.peer, entry.id, False)
 
 
 async def act(pair: Pair, who: Member, wish: Any) -> None:
@@ -122,7 +122,7 @@ async def act(pair: Pair, who: Member, wish: Any) -> None:
         with suppress(ApiError):  # there is nothing to change, or an own entry waits
             await wish(who)
     elif pair.rng.random() < 0.5:  # a change of mind
-        await writing.answer(who.peer, entry.id, False)
+        await actions.answer(who.peer, entry.id, False)
     else:
         await follow_advice(who, entry, statement.advice.get(entry.id))
 
@@ -159,7 +159,7 @@ def test_a_payment_that_both_correct_ends_at_the_right_amount(seed: int) -> None
             before, right = right, Decimal(pair.rng.choice([0, 3, 5, 8]))
 
             def wish(who: Member, right: Decimal = right) -> Awaitable[Any]:
-                return writing.correct(who.peer, first, right)
+                return actions.correct(who.peer, first, right)
 
             await live_apart(pair, wish, {before, right})
             assert pair.totals() == {right}
@@ -176,7 +176,7 @@ def test_two_opinions_give_one_of_them_and_no_third_amount(seed: int) -> None:
         first, opinions = await pair.paid(5), {pair.ada: Decimal(3), pair.bo: Decimal(4)}
 
         def wish(who: Member) -> Awaitable[Any]:
-            return writing.correct(who.peer, first, opinions[who])
+            return actions.correct(who.peer, first, opinions[who])
 
         await live_apart(pair, wish, {Decimal(5), *opinions.values()})
         assert pair.totals() in ({Decimal(3)}, {Decimal(4)})
@@ -200,15 +200,15 @@ def test_a_withdrawal_frees_no_rival_but_a_new_entry_replaces_both(seed: int) ->
     async def scene(pair: Pair) -> None:
         await pair.begin()
         first = await pair.paid(5)
-        written = {await writing.correct(each.peer, first, Decimal(3)): each for each in pair.both}
+        written = {await actions.correct(each.peer, first, Decimal(3)): each for each in pair.both}
         (low, winner), (high, loser) = sorted(written.items())
-        await writing.answer(winner.peer, low, False)
+        await actions.answer(winner.peer, low, False)
         pair.meet()
         with pytest.raises(ApiError, match="Enter it again"):
-            await writing.answer(winner.peer, high, True)
-        again = await writing.correct(loser.peer, first, Decimal(3))
+            await actions.answer(winner.peer, high, True)
+        again = await actions.correct(loser.peer, first, Decimal(3))
         pair.meet()
-        await writing.answer(winner.peer, again, True)
+        await actions.answer(winner.peer, again, True)
         pair.meet()
         assert (pair.totals(), loser.statement().waiting) == ({Decimal(3)}, [])
 
@@ -219,16 +219,16 @@ def test_a_correction_that_repeats_a_withdrawn_but_confirmed_one_is_refused() ->
     async def scene(pair: Pair) -> None:
         await pair.begin()
         first = await pair.paid(5)
-        early = await writing.correct(pair.ada.peer, first, Decimal(3))
+        early = await actions.correct(pair.ada.peer, first, Decimal(3))
         pair.meet()
-        await writing.answer(pair.bo.peer, early, True)
-        await writing.answer(pair.ada.peer, early, False)
-        late = await writing.correct(pair.ada.peer, first, Decimal(4))
+        await actions.answer(pair.bo.peer, early, True)
+        await actions.answer(pair.ada.peer, early, False)
+        late = await actions.correct(pair.ada.peer, first, Decimal(4))
         pair.meet()
         with pytest.raises(ApiError, match="confirmed meanwhile"):
-            await writing.answer(pair.bo.peer, late, True)
+            await actions.answer(pair.bo.peer, late, True)
         await pair.confirm_unchecked(pair.bo, late)
-        assert pair.bo.statement().advice == {late: Advice(rivals.DOUBLE, early, Decimal(4))}
+        assert pair.bo.statement().advice == {late: Advice(conflicts.DOUBLE, early, Decimal(4))}
 
     asyncio.run(scene(Pair(0)))
 
@@ -239,7 +239,7 @@ def test_a_confirmed_double_is_marked_until_the_offered_correction(kind: str) ->
         await pair.begin()
         if kind == "correction":
             first = await pair.paid(5)
-            keys = [await writing.correct(each.peer, first, Decimal(3)) for each in pair.both]
+            keys = [await actions.correct(each.peer, first, Decimal(3)) for each in pair.both]
         else:
             keys = [await pair.pay(e, deal=DEAL if kind == "deal" else None) for e in pair.both]
         pair.meet()
@@ -250,8 +250,8 @@ def test_a_confirmed_double_is_marked_until_the_offered_correction(kind: str) ->
         assert pair.totals() == {Decimal(1 if kind == "correction" else 4)}
         for who in pair.both:
             ((key, advice),) = who.statement().advice.items()
-            assert (key, advice.kind, advice.other) == (max(keys), rivals.DOUBLE, min(keys))
-            await writing.correct(who.peer, key, advice.amount)
+            assert (key, advice.kind, advice.other) == (max(keys), conflicts.DOUBLE, min(keys))
+            await actions.correct(who.peer, key, advice.amount)
         pair.meet()
         for who in pair.both:
             statement = who.statement()
@@ -270,12 +270,12 @@ def test_equal_entries_that_follow_each_other_are_no_doubles() -> None:
         first = await pair.paid(5)
         for who, other, write in (
             (pair.bo, pair.ada, lambda: pair.pay(pair.bo, Decimal(5))),
-            (pair.ada, pair.bo, lambda: writing.correct(pair.ada.peer, first, Decimal(4))),
-            (pair.bo, pair.ada, lambda: writing.correct(pair.bo.peer, first, Decimal(3))),
+            (pair.ada, pair.bo, lambda: actions.correct(pair.ada.peer, first, Decimal(4))),
+            (pair.bo, pair.ada, lambda: actions.correct(pair.bo.peer, first, Decimal(3))),
         ):
             key = await write()
             pair.meet()
-            await writing.answer(other.peer, key, True)
+            await actions.answer(other.peer, key, True)
             pair.meet()
             assert who.statement().advice == {}
         assert pair.totals() == {Decimal(8)}

@@ -12,8 +12,9 @@ from typing import Any
 import pytest
 from commanding import run_command
 
-from lichen.apps.market.deals import reading
-from lichen.apps.market.deals.part import deal_path
+from lichen.apps.market.deals import queries
+from lichen.apps.market.offers.wording import day_of
+from lichen.apps.market.paths import deal_path
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.node.errors import ApiError
@@ -58,8 +59,8 @@ async def step(house: Any, deal: str, act: str) -> Any:
     return (await house.call("market.step", {"id": deal, "act": act}))["state"]
 
 
-async def case_of(house: Any, deal: str) -> reading.Case:
-    return await reading.open_case(house.service.peer_for("market"), deal, time.time())
+async def case_of(house: Any, deal: str) -> queries.Case:
+    return await queries.open_case(house.service.peer_for("market"), deal, time.time())
 
 
 async def status(house: Any, deal: str) -> str:
@@ -377,7 +378,7 @@ def test_things_rates_and_dates_are_read_as_typed(visit: Visit) -> None:
         assert "6 eggs" in page
         (offer,) = house.own_messages()
         assert offer["quantity"] == {"value": "6", "unit": "one"}
-        assert reading.day_of(offer["from"] / 1000) == soon
+        assert day_of(offer["from"]) == soon
 
     visit(scene)
 

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from lichen.apps.market.offers import reading
+from lichen.apps.market.offers import queries
 from lichen.apps.market.offers.content import DAY_MS, OFFER, encode_promise, encode_state
-from lichen.apps.market.offers.part import offer_path
+from lichen.apps.market.paths import offer_path
 from lichen.node.errors import ApiError
 
 Visit = Callable[[Any], None]
@@ -67,7 +67,7 @@ def test_nearby_has_what_is_current_in_the_circle(
 
         await house.call("market.add", {"title": "Mon velo"})
         assert "These may fit" in (await house.get("/market")).text
-        monkeypatch.setattr(reading, "AUTHOR_OFFERS_MAX", 1)
+        monkeypatch.setattr(queries, "AUTHOR_OFFERS_MAX", 1)
         assert await listed(house) == ["Mon velo", title]
         await house.call("social.block", {"id": anna.id})
         for path in ("/market", offer_path(key)):

@@ -1,13 +1,19 @@
 """The members of a group: who they are, who invited them, inviting more, and leaving."""
 
 import asyncio
+from collections.abc import Iterable, Mapping
 
-from lichen.apps.groups import reading, writing
-from lichen.apps.groups.pages.shared import group_at, path_of, show_inviting
-from lichen.apps.groups.reading import Group
+from lichen.apps.groups import actions, queries
+from lichen.apps.groups.pages.paths import group_at, invitation_at, message_at, path_of
+from lichen.apps.groups.queries import Group
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
+from lichen.node.groups import INVITED_MAX
 from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.node.typed import chosen_in
+from lichen.node.peer import Peer
+from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
+from lichen.people.choosing import people_called
+from lichen.words import Phrase
 
 
 async def show(visit: Visit) -> Answer:
@@ -16,7 +22,7 @@ async def show(visit: Visit) -> Answer:
 
 
 async def _show(visit: Visit, group: Group, fault: ApiError | None = None) -> Answer:
-    invited_by = await asyncio.to_thread(reading.inviters, visit.peer, group)
+    invited_by = await asyncio.to_thread(queries.inviters, visit.peer, group)
     people = {*group.info.members, *invited_by.values()}
     data = {
         "group": group,
@@ -32,7 +38,7 @@ async def rename(visit: Visit) -> Answer:
     """Give a group another name."""
     group = await group_at(visit)
     try:
-        await writing.rename(visit.peer, group, visit.form.get("name", ""))
+        await actions.rename(visit.peer, group, visit.form.get("name", ""))
     except ApiError as fault:
         return await _show(visit, group, fault)
     return Moved(f"{path_of(group.info.root)}/people")
@@ -44,14 +50,14 @@ async def invite(visit: Visit) -> Answer:
     if visit.form.get("act") == "invite":
         people, text = chosen_in(visit.form), visit.form.get("text", "")
         try:
-            await writing.invite(visit.peer, group, people, text)
+            await actions.invite(visit.peer, group, people, text)
             return Moved(f"{path_of(group.info.root)}/people")
         except ApiError as error:
             fault = error
-    return await show_inviting(visit, group, fault)
+    return await _show_invite(visit, group, fault)
 
 
-async def show_leaving(visit: Visit, status: int = 200) -> Answer:
+async def show_leave(visit: Visit, status: int = 200) -> Answer:
     """Say what leaving a group means and what is not settled in it, and ask whether to do so."""
     group = await group_at(visit)
     data = {
@@ -67,6 +73,98 @@ async def leave(visit: Visit) -> Answer:
     """Leave a group for good."""
     group = await group_at(visit)
     if not visit.form.get("anyway") and await visit.peer.groups.unsettled(group.info.id):
-        return await show_leaving(visit, 400)
-    await writing.leave(visit.peer, group, is_forced=True)
+        return await show_leave(visit, 400)
+    await actions.leave(visit.peer, group, is_forced=True)
     return Moved("/groups")
+
+
+async def create(visit: Visit) -> Answer:
+    """Ask for a name and the first members, and begin the group."""
+    name = visit.form.get("name", "")
+    if visit.form.get("act") != "begin":
+        return await _show_picker(visit, "groups/new.html", {"name_typed": name})
+    people, text = chosen_in(visit.form), visit.form.get("text", "")
+    try:
+        group, refusal = await actions.create(visit.peer, name, people, text)
+    except ApiError as fault:
+        return await _show_picker(visit, "groups/new.html", {"name_typed": name}, fault=fault)
+    if refusal is not None:
+        # The group is there: only the choice of people is to be mended.
+        return await _show_invite(visit, group, refusal)
+    return Moved(path_of(group.info.root))
+
+
+async def show_invitation(visit: Visit) -> Answer:
+    """Show who invites the viewer to which group, and what accepting means."""
+    invitation = await invitation_at(visit)
+    if invitation is None:
+        return Moved(path_of(message_at(visit, "group")))
+    return Shown(
+        "groups/invitation.html",
+        {
+            "invitation": invitation,
+            "path": f"{path_of(invitation.root)}/invitation",
+            "faces": await visit.peer.faces([invitation.invited_by, invitation.creator]),
+        },
+    )
+
+
+async def answer_invitation(visit: Visit) -> Answer:
+    """Accept or decline an invitation."""
+    invitation = await invitation_at(visit)
+    if invitation is None:
+        return Moved(path_of(message_at(visit, "group")))
+    if visit.form.get("act") == "accept":
+        await visit.peer.groups.accept(invitation.id)
+        return Moved(path_of(invitation.root))
+    if visit.form.get("act") == "decline":
+        await visit.peer.groups.decline(invitation.id)
+    return Moved("/groups")
+
+
+async def _show_picker(
+    visit: Visit,
+    template: str,
+    data: Mapping[str, object],
+    group: Group | None = None,
+    *,
+    fault: ApiError | None = None,
+) -> Answer:
+    """Show a page on which people are chosen by name, for a group or for a new one.
+
+    ``refused`` says why somebody who is offered cannot be invited.
+    """
+    peer = visit.peer
+    await actions.folded(peer)
+    wanted = visit.form.get("find", "").strip()[:NAME_TYPED_MAX]
+    chosen = chosen_in(visit.form)
+    active = await asyncio.to_thread(queries.active_members, peer, group) if group else ()
+    left_out = {*chosen, *active}
+    offered = await asyncio.to_thread(people_called, peer, peer.id, wanted, besides=left_out)
+    people = [*chosen, *offered]
+    reasons = await asyncio.to_thread(_reasons, peer, group, people) if group else {}
+    shown = {
+        "wanted": wanted,
+        "chosen": chosen,
+        "offered": offered,
+        "refused": reasons,
+        "invited": group.info.members if group else (),
+        "field": CHOSEN,
+        "invited_max": INVITED_MAX,
+        "note": visit.form.get("text", ""),
+        "fault": fault,
+        "faces": await peer.faces(people),
+    }
+    return Shown(template, {**shown, **data}, 400 if fault else 200)
+
+
+async def _show_invite(visit: Visit, group: Group, fault: ApiError | None = None) -> Answer:
+    """Show the page on which people are chosen for a group."""
+    data = {"group": group, "group_path": path_of(group.info.root)}
+    return await _show_picker(visit, "groups/invite.html", data, group, fault=fault)
+
+
+def _reasons(peer: Peer, group: Group, people: Iterable[FeedId]) -> dict[FeedId, Phrase]:
+    """Return why people cannot be invited to a group; nothing of those who can be."""
+    reasons = {feed: peer.groups.why_not_invite(group.info.id, feed) for feed in people}
+    return {feed: reason for feed, reason in reasons.items() if reason is not None}

@@ -7,7 +7,7 @@ import click
 import msgspec
 
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
-from lichen.apps.market.accounts.telling import ADVICE, tell_gap
+from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.cli.command import OPENS_DATA, command, limit_option, section
 from lichen.cli.exits import Exit
@@ -226,7 +226,9 @@ def _warnings(statement: Statement, names: Names) -> Iterator[str]:
 
 
 def _gap(gap: Gap, names: Names) -> str:
-    return WORDS.tell(tell_gap(gap, names.name(gap.person), names.name(gap.other or gap.person)))
+    return WORDS.tell(
+        describe_gap(gap, names.name(gap.person), names.name(gap.other or gap.person))
+    )
 
 
 def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:

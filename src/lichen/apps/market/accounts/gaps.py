@@ -10,7 +10,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import reading
+from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
@@ -33,15 +33,15 @@ SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
 async def folded(peer: Peer) -> None:
     """Wait until the books and the blocks hold what the log got last, but not for long."""
     await peer.folded("contacts")
-    await reading.folded(peer)
+    await queries.folded(peer)
 
 
 async def open_statement(
-    peer: Peer, account: Account, after: Entry | None, count: int = reading.PAGE_ENTRIES
+    peer: Peer, account: Account, after: Entry | None, count: int = queries.PAGE_ENTRIES
 ) -> Statement:
     """Return a page of an account with its gaps, also those of the kind ``unanswered``."""
     await folded(peer)
-    statement = await asyncio.to_thread(reading.statement_of, peer, account, after, count)
+    statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
     gaps = await asyncio.to_thread(lambda: gaps_of(peer, account) + _unanswered(peer, account))
     return replace(statement, gaps=gaps)
 
@@ -63,23 +63,13 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
     """Return what the owner would leave unsettled in the accounts of a group."""
-    await reading.folded(peer)
+    await queries.folded(peer)
     return await asyncio.to_thread(_open_in_group, peer, group)
-
-
-def feeds_to_settle(peer: Peer) -> set[FeedId]:
-    """Return whose feeds no group brings, although a balance of a former member needs them."""
-    feeds: set[FeedId] = set()
-    for account in reading.accounts_of(peer):
-        if account.group and peer.id in account.traders:
-            is_member = peer.id in account.people
-            feeds.update(f for f in account.traders if not (is_member and f in account.people))
-    return feeds - {peer.id}
 
 
 def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
     found = []
-    for account in reading.accounts_of(peer):
+    for account in queries.accounts_of(peer):
         if account.group != group:
             continue
         balance, name = account.balances[peer.id], account.name or N_("Account")
@@ -89,7 +79,7 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
         elif balance > 0:
             owed = N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name)
             found.append(owed)
-        if reading.statement_of(peer, account, count=1).waiting:
+        if queries.statement_of(peer, account, count=1).waiting:
             found.append(N_("The account “{name}” has open entries with you.", name=name))
     return found
 

@@ -6,7 +6,7 @@ from decimal import Decimal
 import msgspec
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import gaps, reading, writing
+from lichen.apps.market.accounts import actions, gaps, queries
 from lichen.apps.market.accounts.rules import Account
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -23,7 +23,7 @@ async def list_accounts(call: Call) -> JsonValue:
     """Return the owner's accounts, each with its ``gaps``."""
     peer, listed = call.peer, []
     await gaps.folded(peer)
-    for account in await asyncio.to_thread(reading.accounts_of, peer):
+    for account in await asyncio.to_thread(queries.accounts_of, peer):
         found = await asyncio.to_thread(gaps.gaps_of, peer, account)
         listed.append({**msgspec.to_builtins(account), "gaps": found})
     return to_json(listed)
@@ -32,9 +32,9 @@ async def list_accounts(call: Call) -> JsonValue:
 async def statement(call: Call) -> JsonValue:
     """Return a page of an account: ``{id, after, limit}``."""
     peer, limit = call.peer, call.options().get("limit")
-    account = await reading.open_account(peer, _text(call, "id"))
-    after = await reading.open_entry(peer, key) if (key := _text(call, "after")) else None
-    count = max(1, min(limit, PAGE_MAX)) if isinstance(limit, int) else reading.PAGE_ENTRIES
+    account = await queries.open_account(peer, _text(call, "id"))
+    after = await queries.open_entry(peer, key) if (key := _text(call, "after")) else None
+    count = max(1, min(limit, PAGE_MAX)) if isinstance(limit, int) else queries.PAGE_ENTRIES
     return to_json(await gaps.open_statement(peer, account, after, count))
 
 
@@ -45,57 +45,57 @@ async def propose(call: Call) -> JsonValue:
     if people != given:
         raise ApiError("usage", N_("{name} must be a list of feed ids.", name="people"))
     group, name = _text(call, "group"), _text(call, "name")
-    limit = writing.read_typed(*_typed(call, "limit"), None)
-    return {"id": await writing.propose(call.peer, people, group, limit, name)}
+    limit = actions.read_typed(*_typed(call, "limit"), None)
+    return {"id": await actions.propose(call.peer, people, group, limit, name)}
 
 
 async def agree(call: Call) -> JsonValue:
     """Take part in an account, or change the limit that the owner agrees to: ``{id, limit}``."""
-    account = await reading.open_account(call.peer, _text(call, "id"))
+    account = await queries.open_account(call.peer, _text(call, "id"))
     limit = _value(call, "limit", account)
-    return {"id": await writing.set_limit(call.peer, account.id, limit)}
+    return {"id": await actions.set_limit(call.peer, account.id, limit)}
 
 
 async def leave(call: Call) -> JsonValue:
     """Decline or leave an account: ``{id}``."""
-    return {"id": await writing.set_limit(call.peer, MsgId(_text(call, "id")), None)}
+    return {"id": await actions.set_limit(call.peer, MsgId(_text(call, "id")), None)}
 
 
 async def pay(call: Call) -> JsonValue:
     """Claim that the owner pays somebody: ``{id, person, amount, note}``."""
     key, other, amount = await _payment(call)
     peer, note = call.peer, _text(call, "note")
-    return {"id": await writing.record(peer, key, peer.id, other, amount, note)}
+    return {"id": await actions.record(peer, key, peer.id, other, amount, note)}
 
 
 async def charge(call: Call) -> JsonValue:
     """Claim that somebody pays the owner: ``{id, person, amount, note}``."""
     key, other, amount = await _payment(call)
     peer, note = call.peer, _text(call, "note")
-    return {"id": await writing.record(peer, key, other, peer.id, amount, note)}
+    return {"id": await actions.record(peer, key, other, peer.id, amount, note)}
 
 
 async def confirm(call: Call) -> JsonValue:
     """Confirm an entry: ``{id}``."""
-    return {"id": await writing.answer(call.peer, MsgId(_text(call, "id")), confirms=True)}
+    return {"id": await actions.answer(call.peer, MsgId(_text(call, "id")), confirms=True)}
 
 
 async def dispute(call: Call) -> JsonValue:
     """Dispute an entry, or withdraw an own one: ``{id, note}``."""
     key, note = MsgId(_text(call, "id")), _text(call, "note")
-    return {"id": await writing.answer(call.peer, key, confirms=False, note=note)}
+    return {"id": await actions.answer(call.peer, key, confirms=False, note=note)}
 
 
 async def correct(call: Call) -> JsonValue:
     """Claim the right amount of a confirmed entry: ``{id, amount, note}``."""
-    entry = await reading.open_entry(call.peer, _text(call, "id"))
-    amount = _value(call, "amount", await reading.open_account(call.peer, entry.account))
-    key = await writing.correct(call.peer, entry.id, amount, _text(call, "note"))
-    return {"id": key, "state": (await reading.open_entry(call.peer, key)).state}
+    entry = await queries.open_entry(call.peer, _text(call, "id"))
+    amount = _value(call, "amount", await queries.open_account(call.peer, entry.account))
+    key = await actions.correct(call.peer, entry.id, amount, _text(call, "note"))
+    return {"id": key, "state": (await queries.open_entry(call.peer, key)).state}
 
 
 async def _payment(call: Call) -> tuple[MsgId, FeedId, Decimal]:
-    account = await reading.open_account(call.peer, _text(call, "id"))
+    account = await queries.open_account(call.peer, _text(call, "id"))
     named = FeedId(_text(call, "person"))
     others = [named] if named else [feed for feed in account.everybody if feed != call.peer.id]
     if len(others) != 1:
@@ -104,7 +104,7 @@ async def _payment(call: Call) -> tuple[MsgId, FeedId, Decimal]:
 
 
 def _value(call: Call, name: str, account: Account) -> Decimal:
-    return writing.read_value(*_typed(call, name), account)
+    return actions.read_value(*_typed(call, name), account)
 
 
 def _typed(call: Call, name: str) -> tuple[str, str]:

@@ -217,8 +217,8 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
     if not ((corrects is None or is_msg_id(corrects)) and (deal is None or is_msg_id(deal))):
         return None
     note, total = parse_line(content, "note"), parse_thousandths(content, "total")
-    said = (payer, payee, amount, note, _time_of(row), corrects, deal)
-    return row.key, book, row.feed, *said, row.sequence, total
+    fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
+    return row.key, book, row.feed, *fields, row.sequence, total
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:

@@ -4,9 +4,9 @@ from decimal import Decimal
 
 import click
 
-from lichen.apps.market.accounts.telling import ADVICE
+from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, read_amount
-from lichen.apps.market.deals import telling
+from lichen.apps.market.deals import wording
 from lichen.apps.market.deals.content import parse_due
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
@@ -74,7 +74,9 @@ async def accept_command(
 @click.argument(
     "act",
     metavar="[STEP]",
-    type=click.Choice([act for act in telling.SAYINGS if act != "accept"], case_sensitive=False),
+    type=click.Choice(
+        [act for act in wording.STEP_LABELS if act != "accept"], case_sensitive=False
+    ),
     required=False,
 )
 @click.option("--due", metavar="DATE", help=_("With extend: the new day of the return."))
@@ -101,7 +103,7 @@ async def deal_command(
         await names.learn(_people(case))
     session.out.value(case, "\n".join(_deal_lines(case, names)))
     for each in map(str, list_member(case, "acts")):
-        saying = WORDS.tell(telling.SAYINGS[each])
+        saying = WORDS.tell(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
         session.out.words(f"lichen market deal {key[:12]} {each + more:8}  # {saying}")
 
@@ -133,7 +135,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
         await names.learn(feed for case in cases for feed in _people(case))
     for case in cases:
         terms, key = member(case, "deal", "terms"), text_member(case, "deal", "id")
-        section = WORDS.tell(telling.SECTIONS[text_member(case, "section")])
+        section = WORDS.tell(wording.SECTIONS[text_member(case, "section")])
         facts = (section, _between(terms, names), _due(case), _standing(case))
         head = f"{short_id(key)}  {clean_line(text_member(terms, 'title'))}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
@@ -154,13 +156,13 @@ async def history_command(session: Session, since: Since, offer: str) -> None:
         await names.learn(text_member(move, role) for move in moves for role in ("giver", "taker"))
     lines = []
     for move in moves:
-        what = WORDS.tell(telling.MOVES[text_member(move, "what")])
+        what = WORDS.tell(wording.MOVES[text_member(move, "what")])
         lines.append(f"{_when(move)}  {what}: {_between(move, names)}  {_amount(move, 'quantity')}")
     for each in list_member(thing, "holdings"):
         holder = names.name(text_member(each, "holder"))
         lines.append(f"{_('Who has it')}: {holder}  {_amount(each, 'quantity')}")
     if member(thing, "isOverdrawn"):
-        lines.append(WORDS.tell(telling.WARNINGS["twice"]))
+        lines.append(WORDS.tell(wording.WARNINGS["twice"]))
     session.out.value(thing, "\n".join(lines) or _("No deals here"))
 
 
@@ -186,7 +188,7 @@ def _deal_lines(case: JsonValue, names: Names) -> list[str]:
     for step in list_member(case, "deal", "steps"):
         author, day = text_member(step, "author"), parse_due(member(step, "due"))
         who, is_giver = names.name(author), author == text_member(terms, "giver")
-        saying = telling.tell_step(text_member(step, "act"), day, is_giver, WORDS)
+        saying = wording.describe_step(text_member(step, "act"), day, is_giver, WORDS)
         lines.append(f"{_when(step)}  {who}: {saying}. {text_member(step, 'text')}".rstrip())
     return lines
 
@@ -204,10 +206,10 @@ def _between(value: JsonValue, names: Names) -> str:
 
 def _standing(case: JsonValue) -> str:
     parts = (
-        telling.STATES[text_member(case, "deal", "state")],
+        wording.STATES[text_member(case, "deal", "state")],
         _("Your turn") if member(case, "isTurn") else "",
-        telling.URGENCIES.get(text_member(case, "urgency")),
-        telling.WARNINGS.get(text_member(case, "warning")),
+        wording.URGENCIES.get(text_member(case, "urgency")),
+        wording.WARNINGS.get(text_member(case, "warning")),
     )
     return " · ".join(WORDS.tell(part) for part in parts if part)
 
@@ -217,7 +219,7 @@ def _due(case: JsonValue) -> str:
 
 
 def _payment(entry: JsonValue) -> str:
-    state = telling.PAYMENTS.get(text_member(entry, "state"), telling.STATES["cancelled"])
+    state = wording.PAYMENTS.get(text_member(entry, "state"), wording.STATES["cancelled"])
     parts = [f"{WORDS.tell(state)}: {_paid(entry, 'amount')}"]
     if member(entry, "corrected") not in (None, member(entry, "amount")):
         corrected = _("With confirmed corrections: %(amount)s")

@@ -7,19 +7,18 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from lichen.apps.market.accounts import reading as accounts
-from lichen.apps.market.accounts.telling import ADVICE
+from lichen.apps.market.accounts import queries as accounts
+from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, typed
-from lichen.apps.market.deals import content, reading, telling, things, writing
-from lichen.apps.market.deals.part import deal_path
-from lichen.apps.market.deals.reading import Case
+from lichen.apps.market.deals import actions, content, queries, things, wording
+from lichen.apps.market.deals.queries import Case
 from lichen.apps.market.offers.content import Offer
-from lichen.apps.market.offers.reading import open_offer
+from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.paths import deal_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.paths import message_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.node.typed import chosen_in, number_in
@@ -33,11 +32,11 @@ CANDIDATES_MAX = 300
 
 async def show_request(visit: Visit) -> Answer:
     """Show the form that asks for a deal, or the request that was already sent."""
-    await reading.folded(visit.peer)
+    await queries.folded(visit.peer)
     offer = await open_offer(visit.peer, _key(visit))
-    if earlier := await asyncio.to_thread(writing.open_request, visit.peer, offer):
+    if earlier := await asyncio.to_thread(actions.open_request, visit.peer, offer):
         return Moved(deal_path(earlier.id))
-    writing.check_open(visit.peer, offer, visit.now)
+    actions.check_open(visit.peer, offer, visit.now)
     form = {
         name: typed(each, visit.words.language, is_price=name == "price")
         for name, each in zip(("quantity", "price"), offer.rest, strict=True)
@@ -49,7 +48,7 @@ async def show_request(visit: Visit) -> Answer:
 async def send_request(visit: Visit) -> Answer:
     """Ask for a deal; after a fault show the form again with all that was typed."""
     offer, form = await open_offer(visit.peer, _key(visit)), visit.form
-    request = writing.Request(
+    request = actions.Request(
         form.get("quantity", ""),
         form.get("price"),
         form.get("due", ""),
@@ -59,7 +58,7 @@ async def send_request(visit: Visit) -> Answer:
         visit.words.language,
     )
     try:
-        return Moved(deal_path(await writing.accept(visit.peer, offer.id, request, visit.now)))
+        return Moved(deal_path(await actions.accept(visit.peer, offer.id, request, visit.now)))
     except ApiError as fault:
         return await _request_form(visit, offer, form, fault)
 
@@ -67,22 +66,22 @@ async def send_request(visit: Visit) -> Answer:
 async def show_deal(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show a deal, and what the owner can do."""
     data = await _deal_data(visit)
-    reading.mark_read(visit.peer, data["case"].deal)
+    queries.mark_read(visit.peer, data["case"].deal)
     data |= {"version": digest_of(data), "fault": fault, "text": visit.form.get("text", "")}
     data["due"] = visit.form.get("due", "")
-    return await _shown(visit, "deal", data, data["case"].deal.terms.people)
+    return await _render(visit, "deal", data, data["case"].deal.terms.people)
 
 
 async def take_step(visit: Visit) -> Answer:
     """Take the step of the button that was pressed, or pay."""
-    peer, form, deal = visit.peer, visit.form, await reading.open_deal(visit.peer, _key(visit))
+    peer, form, deal = visit.peer, visit.form, await queries.open_deal(visit.peer, _key(visit))
     act, text = form.get("act", ""), form.get("text", "")
     try:
         if "account" in form:
             # Where the price is rounded, the button says so.
-            await writing.pay(peer, deal.id, form["account"], may_round=True)
+            await actions.pay(peer, deal.id, form["account"], may_round=True)
         else:
-            await writing.take_step(peer, deal.id, act, text, visit.now, form.get("due", ""))
+            await actions.take_step(peer, deal.id, act, text, visit.now, form.get("due", ""))
     except ApiError as fault:
         return await show_deal(visit, fault)
     return Moved(deal_path(deal.id))
@@ -91,24 +90,24 @@ async def take_step(visit: Visit) -> Answer:
 async def show_mine(visit: Visit) -> Answer:
     """Show requests, promises, loans and a page of earlier deals."""
     cases, start = await _cases(visit), number_in(visit.query, "from") or 0
-    lists = {name: [case for case in cases if case.section == name] for name in reading.LISTS}
+    lists = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
     end = start + PAGE_DEALS
     more = end if len(lists["past"]) > end else None
     lists = {**({} if start else lists), "past": lists["past"][start:end]}
     people = (feed for some in lists.values() for case in some for feed in case.deal.terms.people)
     data = {"lists": lists, "more": more, "version": digest_of(cases)}
-    return await _shown(visit, "mine", data, people)
+    return await _render(visit, "mine", data, people)
 
 
 async def show_thing(visit: Visit) -> Answer:
     """Show who has what is offered, how it got there, and the owner's open deals about it."""
     mine, offer = await _cases(visit), await open_offer(visit.peer, _key(visit))
-    deals = await asyncio.to_thread(reading.agreed_deals, visit.peer, offer.id, offer.author)
+    deals = await asyncio.to_thread(queries.agreed_deals, visit.peer, offer.id, offer.author)
     cases = [case for case in mine if case.deal.terms.offer == offer.id and not case.deal.is_over]
     thing = await asyncio.to_thread(things.thing_of, offer, deals)
     people = [feed for deal in (*deals, *(c.deal for c in cases)) for feed in deal.terms.people]
     data = {"offer": offer, "thing": thing, "cases": cases, "version": digest_of(mine)}
-    return await _shown(visit, "thing", data, [offer.author, *people])
+    return await _render(visit, "thing", data, [offer.author, *people])
 
 
 async def watch_waiting(visit: Visit) -> int:
@@ -133,35 +132,32 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the path of the deal that a private message belongs to."""
     act = content.TYPES.get(str(opened.content.get("type")))
     key = opened.stored.key if act == "accept" else opened.content.get("deal")
-    deal = reading.read_deal(peer, key) if act else None
+    deal = queries.read_deal(peer, key) if act else None
     return deal_path(deal.id) if deal else None
 
 
 def _key(visit: Visit) -> MsgId | None:
-    try:
-        return message_of(visit.path.get("message") or visit.query.get("of", ""))
-    except ValueError:
-        return None
+    return parse_key(visit.path.get("message") or visit.query.get("of", ""))
 
 
 async def _cases(visit: Visit, *, has_done: bool = True) -> list[Case]:
-    await reading.folded(visit.peer)
-    return await asyncio.to_thread(reading.my_cases, visit.peer, visit.now, has_done=has_done)
+    await queries.folded(visit.peer)
+    return await asyncio.to_thread(queries.my_cases, visit.peer, visit.now, has_done=has_done)
 
 
 async def _deal_data(visit: Visit) -> dict[str, Any]:
-    peer, case = visit.peer, await reading.open_case(visit.peer, _key(visit), visit.now)
+    peer, case = visit.peer, await queries.open_case(visit.peer, _key(visit), visit.now)
     await accounts.folded(peer)
-    payments = await asyncio.to_thread(writing.payments_of, peer, case.deal)
-    possible = await asyncio.to_thread(writing.accounts_for, peer, case.deal)
+    payments = await asyncio.to_thread(actions.payments_of, peer, case.deal)
+    possible = await asyncio.to_thread(actions.accounts_for, peer, case.deal)
     circle = await asyncio.to_thread(circle_of, peer, peer.id)
     return {
         "case": replace(case, is_new=False),
         "payments": payments,
-        "is_payable": not writing.standing_of(payments),
-        "claim": writing.claim_of(case.deal, payments, peer.id),
+        "is_payable": not actions.viable_payments(payments),
+        "claim": actions.claim_of(case.deal, payments, peer.id),
         "accounts": [
-            (account.id, account.name, None if writing.is_exact(case.deal, price) else price)
+            (account.id, account.name, None if actions.is_exact(case.deal, price) else price)
             for account, price in possible
         ],
         "hidden": [feed for feed in case.deal.terms.people if feed in circle.hidden],
@@ -176,15 +172,15 @@ async def _request_form(
     faces = await visit.peer.faces(known)
     known.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
     data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": fault}
-    return await _shown(visit, "request", data, [offer.author, *known])
+    return await _render(visit, "request", data, [offer.author, *known])
 
 
-async def _shown(
+async def _render(
     visit: Visit, name: str, data: Mapping[str, object], people: Iterable[FeedId]
 ) -> Answer:
     shared = {
         "faces": await visit.peer.faces(people),
-        "telling": telling,
+        "telling": wording,
         "advice": ADVICE,
         "amount_in": Amount,
         "amount": partial(format_amount, words=visit.words),

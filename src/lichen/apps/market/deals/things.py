@@ -16,7 +16,7 @@ from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.rules import Books, Event, reduce
 
 ONE = Amount(Decimal(1), "one")
-_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
+MODE_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
 
 
 class Move(Struct, frozen=True, rename="camel"):
@@ -75,7 +75,7 @@ def left_of(offer: Offer, deals: Sequence[Deal]) -> Decimal:
     return (offer.quantity or ONE).value - taken
 
 
-def left_to_tell(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
+def left_to_publish(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
     """Return what the author should say is left; None for all, or if a mark says it is nothing."""
     left = max(left_of(offer, deals), Decimal(0))
     if offer.quantity is None or left == offer.quantity.value or not (left or offer.left):
@@ -110,7 +110,7 @@ def events_of(deal: Deal) -> list[Event]:
     terms, handover = deal.terms, deal.step("handover")
     if not (handover and deal.step("receipt")) or deal.state not in {"lent", "returning", "done"}:
         return []
-    action, quantity = _ACTIONS[terms.mode], terms.quantity or ONE
+    action, quantity = MODE_ACTIONS[terms.mode], terms.quantity or ONE
     events = [Event(handover.key, action, terms.giver, terms.taker, quantity)]
     if back := deal.step("returned"):
         after = (handover.key,)

@@ -63,8 +63,8 @@ class DealsView:
                     self._add(db, _ADD_PERSON, feed, row.received_no, row.key, row.feed)
             due = parse_due(content.get("due")) if act == "extend" else None
             if is_msg_id(deal) and (due or act != "extend"):
-                said = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
-                self._add(db, _ADD_STEP, row.feed, deal, act, *said, str(due) if due else None)
+                fields = (row.key, row.sequence, row.timestamp, line_in(content, "text"))
+                self._add(db, _ADD_STEP, row.feed, deal, act, *fields, str(due) if due else None)
 
     def _add(self, db: apsw.Connection, sql: str, *values: str | float | bytes | None) -> None:
         db.execute(sql_for(sql, self._is_public), values)

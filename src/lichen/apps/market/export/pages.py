@@ -4,7 +4,7 @@ from contextlib import suppress
 from functools import partial
 
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.deals.reading import PRIVATE, PUBLIC
+from lichen.apps.market.deals.queries import PRIVATE, PUBLIC
 from lichen.apps.market.export.records import read_records
 from lichen.apps.market.export.service import FORMATS, Format
 from lichen.node.page import Answer, Download, Page, Shown, Visit

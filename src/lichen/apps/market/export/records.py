@@ -5,12 +5,12 @@ from collections.abc import Mapping
 
 from msgspec import Struct
 
-from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.rules import Account
-from lichen.apps.market.deals import reading as deals
+from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.offers.content import Offer
-from lichen.apps.market.offers.reading import own_offers, read_offers
+from lichen.apps.market.offers.queries import own_offers, read_offers
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.words import Words

@@ -7,9 +7,9 @@ from itertools import islice
 from msgspec import Struct
 
 from lichen.apps.market.export.calendar import encode_due_dates
-from lichen.apps.market.export.linked import encode_graph
+from lichen.apps.market.export.jsonld import encode_graph
 from lichen.apps.market.export.records import Records, read_records
-from lichen.apps.market.export.tables import encode_deals, encode_entries
+from lichen.apps.market.export.spreadsheets import encode_deals, encode_entries
 from lichen.node.app import Call, Item, source
 from lichen.node.errors import ApiError
 from lichen.words import N_, choose_language, words_for

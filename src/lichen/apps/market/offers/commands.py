@@ -8,7 +8,7 @@ import click
 import msgspec
 
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
-from lichen.apps.market.offers.wording import tell_offer
+from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.command import OPENS_DATA, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
@@ -200,7 +200,7 @@ async def _write(session: Session, method: str, options: dict[str, JsonValue]) -
 
 def _read(plain: JsonValue) -> tuple[Offer, dict[str, str]]:
     offer = msgspec.convert(plain, Offer)
-    return offer, tell_offer(offer, WORDS, time.time() * 1000)
+    return offer, describe_offer(offer, WORDS, time.time() * 1000)
 
 
 def _summary(plain: JsonValue, names: Names) -> str:

@@ -7,25 +7,25 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from lichen.apps.market.offers import writing
+from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.content import KINDS, LINE_CHARACTERS_MAX, Offer
-from lichen.apps.market.offers.finding import LISTS, Filter, find_matches, list_offers
-from lichen.apps.market.offers.part import offer_path
-from lichen.apps.market.offers.reading import (
+from lichen.apps.market.offers.queries import (
     cause_of,
     due_offers,
     folded,
     open_offer,
     read_offers,
 )
-from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, tell_offer
+from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
+from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, describe_offer
+from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.paths import message_of, segment_of
+from lichen.node.paths import segment_of
 from lichen.people.circle import BLOCKS, circle_of
 
 PAGE_ROWS = 24
@@ -38,7 +38,7 @@ async def show_nearby(visit: Visit) -> Answer:
     await folded(peer)
     found = await asyncio.to_thread(_listed, visit)
     due = await asyncio.to_thread(due_offers, peer, now_ms)
-    after = _key_in(visit.query.get("after", ""))
+    after = parse_key(visit.query.get("after", ""))
     is_front = wanted == Filter() and after is None
     matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
     shown = [*found, *due, *(each.found for each in matches)]
@@ -55,7 +55,7 @@ async def show_nearby(visit: Visit) -> Answer:
             "due": due,
             "matches": matches,
             "kind_labels": KIND_LABELS,
-            "told": await asyncio.to_thread(_told, visit, shown),
+            "told": await asyncio.to_thread(_describe, visit, shown),
             "version": _version(visit, found),
             "faces": await peer.faces(each.author for each in shown),
         },
@@ -65,7 +65,7 @@ async def show_nearby(visit: Visit) -> Answer:
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer, now_ms = visit.peer, visit.now * 1000
-    offer = await open_offer(peer, _key_in(visit.path["offer"]))
+    offer = await open_offer(peer, parse_key(visit.path["offer"]))
     matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
     cause, shown = cause_of(circle_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
@@ -78,7 +78,7 @@ async def show_one(visit: Visit) -> Answer:
             "is_blocked": peer.relation(offer.author) == BLOCKS,
             "cause": cause,
             "matches": matches,
-            "told": await asyncio.to_thread(_told, visit, shown),
+            "told": await asyncio.to_thread(_describe, visit, shown),
             "version": _version(visit, [offer]),
             "faces": await peer.faces([*(each.author for each in shown), *named]),
         },
@@ -89,12 +89,12 @@ async def show_form(visit: Visit) -> Answer:
     """Show the form, with the area of the last own offer or with an offer that is replaced."""
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
-        old = await writing.open_own(peer, _key_in(visit.path["offer"]))
-        return _form(writing.details_of(old, visit.words.language, now_ms))
+        old = await actions.open_own(peer, parse_key(visit.path["offer"]))
+        return _form(actions.details_of(old, visit.words.language, now_ms))
     await folded(peer)
     last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
-    return _form({"side": side, "area": area, "days": str(writing.DAYS)})
+    return _form({"side": side, "area": area, "days": str(actions.DAYS)})
 
 
 async def save(visit: Visit) -> Answer:
@@ -106,22 +106,22 @@ async def save(visit: Visit) -> Answer:
         if (upload := visit.uploads.get("picture")) is not None:
             picture = await prepare_picture(upload.data)
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
-        return _go_to(await writing.add(peer, typed, visit.words.language, visit.now * 1000))
+        return _redirect(await actions.add(peer, typed, visit.words.language, visit.now * 1000))
     except ApiError as fault:
         return _form(typed, fault)
 
 
 async def renew(visit: Visit) -> Answer:
     """List an own offer again or for longer."""
-    key = _key_in(visit.path["offer"])
-    written = await writing.renew(visit.peer, key, "", visit.now * 1000)
-    return Moved("/market") if visit.form.get("back") else _go_to(written)
+    key = parse_key(visit.path["offer"])
+    written = await actions.renew(visit.peer, key, "", visit.now * 1000)
+    return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def withdraw(visit: Visit) -> Answer:
     """Close an own offer."""
-    written = await writing.withdraw(visit.peer, _key_in(visit.path["offer"]))
-    return Moved("/market") if visit.form.get("back") else _go_to(written)
+    written = await actions.withdraw(visit.peer, parse_key(visit.path["offer"]))
+    return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def watch_due(visit: Visit) -> JsonValue:
@@ -136,23 +136,23 @@ async def watch_list(visit: Visit) -> JsonValue:
 
 async def watch_one(visit: Visit) -> JsonValue:
     """Tell the version of the offer ``of``."""
-    return {"version": _version(visit, await _asked(visit))}
+    return {"version": _version(visit, await _watched_offers(visit))}
 
 
 async def watch_lines(visit: Visit) -> JsonValue:
     """Tell way, price and status of the offers ``of``, for their messages on other pages."""
-    found = await asyncio.to_thread(_told, visit, await _asked(visit))
+    found = await asyncio.to_thread(_describe, visit, await _watched_offers(visit))
     return {
         segment_of(key): {
-            "text": " · ".join(filter(None, (told["way"], told["price"], told["status"]))),
+            "text": " · ".join(filter(None, (facts["way"], facts["price"], facts["status"]))),
             "mayChange": True,
         }
-        for key, told in found.items()
+        for key, facts in found.items()
     }
 
 
-async def _asked(visit: Visit) -> list[Offer]:
-    keys = set(filter(None, map(_key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+async def _watched_offers(visit: Visit) -> list[Offer]:
+    keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
     return list((await asyncio.to_thread(read_offers, visit.peer, keys)).values())
 
 
@@ -167,7 +167,7 @@ def _filter(visit: Visit) -> Filter:
 
 
 def _listed(visit: Visit) -> list[Offer]:
-    after = _key_in(visit.query.get("after", ""))
+    after = parse_key(visit.query.get("after", ""))
     return list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
 
 
@@ -176,31 +176,24 @@ def _version(visit: Visit, offers: Sequence[Offer]) -> str:
     return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
 
 
-def _told(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
-    return {each.id: tell_offer(each, visit.words, visit.now * 1000) for each in offers}
+def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
+    return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
 
-def _form(typed: writing.Details, fault: ApiError | None = None) -> Answer:
+def _form(typed: actions.Details, fault: ApiError | None = None) -> Answer:
     data = {
-        "typed": {name: typed.get(name, "") for name in writing.DETAILS},
+        "typed": {name: typed.get(name, "") for name in actions.DETAILS},
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
-        "days_max": writing.DAYS_MAX,
+        "days_max": actions.DAYS_MAX,
         "fault": fault,
     }
     return Shown("market/offers/form.html", data, 400 if fault else 200)
 
 
-def _go_to(written: writing.Written) -> Answer:
+def _redirect(written: actions.Written) -> Answer:
     assert written.id, "a page makes no dry run"
     return Moved(offer_path(written.id))
-
-
-def _key_in(segment: str) -> MsgId | None:
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
 
 
 PAGES = (

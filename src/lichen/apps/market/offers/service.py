@@ -4,10 +4,10 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 
-from lichen.apps.market.offers import writing
+from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.content import KINDS, Offer
-from lichen.apps.market.offers.finding import LISTS, Filter, find_matches, list_offers
-from lichen.apps.market.offers.reading import due_offers, folded, open_offer
+from lichen.apps.market.offers.queries import due_offers, folded, open_offer
+from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Call, answer, finish, source, to_json
 from lichen.node.errors import ApiError
@@ -21,8 +21,8 @@ async def nearby(call: Call) -> AsyncIterator[JsonValue]:
     """Yield a page of a list: ``{list, kind, area, words, limit, after}``."""
     peer, limit = call.peer, call.options().get("limit")
     wanted = Filter(
-        writing.one_of(_text(call, "list"), LISTS, "all"),
-        writing.one_of(_text(call, "kind"), KINDS, ""),
+        actions.one_of(_text(call, "list"), LISTS, "all"),
+        actions.one_of(_text(call, "kind"), KINDS, ""),
         _text(call, "area"),
         _text(call, "words"),
     )
@@ -51,22 +51,22 @@ async def add(call: Call) -> JsonValue:
     """Publish an offer or need: ``{side, title, …, language, dryRun}``."""
     if call.options().get("recps") is not None:
         raise ApiError("usage", N_("Offers and needs are public; they cannot have recipients."))
-    details = {name: _text(call, name) for name in writing.DETAILS}
+    details = {name: _text(call, name) for name in actions.DETAILS}
     language = code if (code := _text(call, "language")) in LANGUAGES else "en"
-    work = writing.add(call.peer, details, language, _now_ms(), is_dry_run=_is_dry_run(call))
+    work = actions.add(call.peer, details, language, _now_ms(), is_dry_run=_is_dry_run(call))
     return to_json(await finish(work))
 
 
 async def renew(call: Call) -> JsonValue:
     """List an own offer again or for longer: ``{id, days, dryRun}``."""
     key, days, is_dry_run = _text(call, "id"), _text(call, "days"), _is_dry_run(call)
-    return to_json(await writing.renew(call.peer, key, days, _now_ms(), is_dry_run=is_dry_run))
+    return to_json(await actions.renew(call.peer, key, days, _now_ms(), is_dry_run=is_dry_run))
 
 
 async def withdraw(call: Call) -> JsonValue:
     """Close an own offer: ``{id, dryRun}``."""
     key = _text(call, "id")
-    return to_json(await writing.withdraw(call.peer, key, is_dry_run=_is_dry_run(call)))
+    return to_json(await actions.withdraw(call.peer, key, is_dry_run=_is_dry_run(call)))
 
 
 def _told(offer: Offer) -> dict[str, JsonValue]:

@@ -21,41 +21,47 @@ _SIDE_LABELS = {"have": N_("On offer"), "need": N_("Needed")}
 _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed": N_("Closed")}
 
 
-def tell_terms(terms: Terms, words: Words) -> dict[str, str]:
+def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
     """Return the terms as a person reads them; what is absent is empty."""
     return {
         "side": words.tell(_SIDE_LABELS[terms.side]),
         "way": words.tell(WAY_LABELS[terms.way]),
         "kind": words.tell(KIND_LABELS.get(terms.kind, "")),
-        "quantity": _tell_quantity(terms, words),
+        "quantity": _format_quantity(terms, words),
         "price": format_amount(terms.price, words) if terms.price else "",
-        "start": _tell_day(terms.from_ms, words) if terms.from_ms else "",
+        "start": _format_day(terms.from_ms, words) if terms.from_ms else "",
     }
 
 
-def tell_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
+def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
     """Return the same with the expiry, and with the status unless it is open."""
     status = words.tell(_STATUS_LABELS.get(offer.status(now_ms), ""))
-    told = {**tell_terms(offer, words), "status": status, "end": _tell_day(offer.expires_ms, words)}
+    facts = {
+        **_describe_terms(offer, words),
+        "status": status,
+        "end": _format_day(offer.expires_ms, words),
+    }
     if offer.left and offer.quantity and offer.state == "open":
-        left, whole = format_amount(offer.left, words), told["quantity"]
-        told["quantity"] = words.tell(N_("{left} left of {whole}", left=left, whole=whole))
+        left, whole = format_amount(offer.left, words), facts["quantity"]
+        facts["quantity"] = words.tell(N_("{left} left of {whole}", left=left, whole=whole))
         if offer.price:
-            told["price"] = words.tell(N_("{price} for {whole}", price=told["price"], whole=whole))
-    return told
+            facts["price"] = words.tell(
+                N_("{price} for {whole}", price=facts["price"], whole=whole)
+            )
+    return facts
 
 
-def day_of(epoch_ms: int) -> dt.date:
+def day_of(epoch_ms: float) -> dt.date:
     """Return the date of a time in the time zone of this computer."""
     return dt.datetime.fromtimestamp(epoch_ms / 1000, dt.UTC).astimezone().date()
 
 
-def _tell_quantity(terms: Terms, words: Words) -> str:
+def _format_quantity(terms: Terms, words: Words) -> str:
     if terms.quantity is None:
         return ""
     counted = words.isolate(terms.counted) if terms.counted and terms.quantity.unit == "one" else ""
     return f"{format_amount(terms.quantity, words)} {counted}".rstrip()
 
 
-def _tell_day(epoch_ms: int, words: Words) -> str:
-    return words.ago(epoch_ms / 1000, 0)  # a time in the future is told as its whole date
+def _format_day(epoch_ms: int, words: Words) -> str:
+    return words.ago(epoch_ms / 1000, 0)  # a time in the future is facts as its whole date

@@ -6,7 +6,7 @@ from lichen.cli.words import _
 COMMANDS = Commands(
     {
         _("Read"): {
-            "private": ("reading", _("List private conversations, or show one.")),
+            "private": ("private", _("List private conversations, or show one.")),
         },
     },
 )

@@ -5,14 +5,13 @@ the page.
 """
 
 from lichen.apps.private.pages.conversation import (
-    keep_draft,
+    save_draft,
     send_browser_key,
     show_one,
     watch_conversation,
     write,
 )
-from lichen.apps.private.pages.listing import mark_all_read, show_all, watch_unread
-from lichen.apps.private.pages.people import choose
+from lichen.apps.private.pages.inbox import choose, mark_all_read, show_all, watch_unread
 from lichen.node.page import Page, Watch
 
 PAGES = (
@@ -22,7 +21,7 @@ PAGES = (
     Page("/private/key", send_browser_key),
     Page("/private/{people}", show_one),
     Page("/private/{people}", write, "POST"),
-    Page("/private/{people}/draft", keep_draft, "POST"),
+    Page("/private/{people}/draft", save_draft, "POST"),
 )
 WATCHES = (
     Watch("private.unread", watch_unread),

@@ -9,8 +9,8 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.apps.private import drafting, reading, writing
-from lichen.apps.private.drafting import Draft
+from lichen.apps.private import actions, drafts, queries
+from lichen.apps.private.drafts import Draft
 from lichen.apps.private.pages.paths import path_of, people_at, people_in
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
@@ -30,24 +30,24 @@ from lichen.store.errors import StoreError
 async def show_one(visit: Visit) -> Answer:
     """Show a conversation, and a form to write in it; it may be empty yet."""
     others = people_at(visit)
-    await writing.folded(visit.peer)
-    draft = await asyncio.to_thread(_begun, visit, others)
+    await actions.folded(visit.peer)
+    draft = await asyncio.to_thread(_initial_draft, visit, others)
     asked = visit.query.get("answer")
     if asked is not None:
         draft = msgspec.structs.replace(draft, answers=_message_in(asked))
     return await _show(visit, draft)
 
 
-def _begun(visit: Visit, others: tuple[FeedId, ...]) -> Draft:
+def _initial_draft(visit: Visit, others: tuple[FeedId, ...]) -> Draft:
     """Return the draft that a page names, else the last one for these people, else an empty one."""
     named = visit.query.get("draft")
-    for draft in drafting.drafts_of(visit.peer, others):
+    for draft in drafts.drafts_of(visit.peer, others):
         if named in {None, draft.word}:
             # The peer may have ended between sending a message and forgetting its draft.
-            if not writing.find_sent(visit.peer, others, draft.text, draft.since):
+            if not actions.find_sent(visit.peer, others, draft.text, draft.since):
                 return draft
             with suppress(StoreError):
-                drafting.drop(visit.peer, draft.word, {})
+                drafts.drop(visit.peer, draft.word, {})
     return Draft("", others, "", since=visit.peer.log.received(visit.peer.id))
 
 
@@ -69,14 +69,14 @@ async def _show(
     fault: ApiError | None = None,
 ) -> Answer:
     peer, others, before = visit.peer, draft.others, number_in(visit.query, "before")
-    found = await asyncio.to_thread(reading.read_conversation, peer, others, before=before)
+    found = await asyncio.to_thread(queries.read_conversation, peer, others, before=before)
     people = frozenset({peer.id, *others})
     answered = (
         None
         if draft.answers is None
-        else await asyncio.to_thread(reading.read_message, peer, draft.answers, people)
+        else await asyncio.to_thread(queries.read_message, peer, draft.answers, people)
     )
-    others_begun = [each for each in drafting.drafts_of(peer, others) if each.word != draft.word]
+    other_drafts = [each for each in drafts.drafts_of(peer, others) if each.word != draft.word]
     said = said or Resolved(draft.text)
     named = {each.feed for each in said.named if each.feed is not None}
     candidates = {feed for each in said.named for fit in each.fits for feed in fit.feeds}
@@ -89,7 +89,7 @@ async def _show(
             "others_max": OTHERS_MAX,
             "draft": draft,
             "new_word": new_word(),
-            "begun": others_begun,
+            "begun": other_drafts,
             "answered": answered,
             "said": said,
             "readers": people,
@@ -102,7 +102,7 @@ async def _show(
         400 if fault else 200,
     )
     with suppress(StoreError):
-        reading.mark_read(peer, found)
+        queries.mark_read(peer, found)
     return shown
 
 
@@ -112,16 +112,16 @@ async def write(visit: Visit) -> Answer:
     Where several people fit a name in it, the form comes back and asks. So it does with new files.
     """
     peer, act = visit.peer, visit.form.get("act")
-    await writing.folded(peer)
+    await actions.folded(peer)
     try:
         written = await attach_files(visit, is_private=True)
     except ApiError as fault:
-        return await _show(visit, _kept(visit, _typed(visit)), fault=fault)
+        return await _show(visit, _try_save(visit, _draft_in(visit)), fault=fault)
     visit = msgspec.structs.replace(visit, form={**visit.form, "text": written.text})
-    draft = _typed(visit)
+    draft = _draft_in(visit)
     if act == "unanswer":
         draft = msgspec.structs.replace(draft, answers=None)
-    draft = _kept(visit, draft)
+    draft = _try_save(visit, draft)
     if act == "unanswer":
         return await _show(visit, draft)
     choices = choices_in(visit.form)
@@ -131,28 +131,28 @@ async def write(visit: Visit) -> Answer:
     key = await _find_sent(visit, draft)
     if key is None:
         try:
-            letter = await writing.prepare(
+            prepared = await actions.prepare(
                 peer, draft.others, draft.text, draft.answers, choices=choices
             )
-            if letter.said.open_names:
-                return await _show(visit, draft, letter.said, is_asked=True)
-            key = (await writing.send(peer, letter)).key
+            if prepared.said.open_names:
+                return await _show(visit, draft, prepared.said, is_asked=True)
+            key = (await actions.send(peer, prepared)).key
         except ApiError as fault:
             return await _show(visit, draft, fault=fault)
     # It is sent: a draft that cannot be dropped must not make anybody send it again.
     with suppress(StoreError):
-        drafting.drop(peer, draft.word, visit.form)
+        drafts.drop(peer, draft.word, visit.form)
     return Moved(f"{path_of(draft.others)}#m-{segment_of(key)}")
 
 
-def _kept(visit: Visit, draft: Draft) -> Draft:
+def _try_save(visit: Visit, draft: Draft) -> Draft:
     """Keep a draft if that can be; else (too long, disk full) the page that answers holds it."""
     with suppress(StoreError):
-        drafting.keep(visit.peer, draft, visit.form, visit.now * 1000)
+        drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
     return draft
 
 
-def _typed(visit: Visit) -> Draft:
+def _draft_in(visit: Visit) -> Draft:
     """Return what a form holds. Raises ApiError: its address names nobody."""
     form, answers = visit.form, visit.form.get("answers", "")
     return Draft(
@@ -168,17 +168,17 @@ async def _find_sent(visit: Visit, draft: Draft) -> MsgId | None:
     """Return the message that a form has become already: its answer got lost on the way."""
     if number_in(visit.form, "since") is None:
         return None
-    find = writing.find_sent
+    find = actions.find_sent
     return await asyncio.to_thread(find, visit.peer, draft.others, draft.text, draft.since)
 
 
-async def keep_draft(visit: Visit) -> Answer:
+async def save_draft(visit: Visit) -> Answer:
     """Keep what is typed so far; what was sent in the meantime is no draft. Raises StoreError."""
-    draft = _typed(visit)
+    draft = _draft_in(visit)
     if await _find_sent(visit, draft) is None:
-        drafting.keep(visit.peer, draft, visit.form, visit.now * 1000)
+        drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
     else:
-        drafting.drop(visit.peer, draft.word, visit.form)
+        drafts.drop(visit.peer, draft.word, visit.form)
     return Sent(b"", "text/plain")
 
 
@@ -199,6 +199,6 @@ async def watch_conversation(visit: Visit) -> JsonValue:
     except ValueError:
         return None
     await visit.peer.private.folded(ConversationsView.name)
-    count = await asyncio.to_thread(reading.count_after, visit.peer, people, after)
+    count = await asyncio.to_thread(queries.count_after, visit.peer, people, after)
     words = visit.words.ngettext("{n} new message", "{n} new messages", count)
     return {"text": words.format(n=visit.words.number(count))} if count else None

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from lichen.apps.private.reading import read_conversation, read_message
+from lichen.apps.private.queries import read_conversation, read_message
 from lichen.apps.private.rules import others_of
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
@@ -11,13 +11,13 @@ from lichen.node.paths import feed_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 
-BETWEEN = "."
+SEPARATOR = "."
 """What stands between people in the address of a conversation."""
 
 
 def path_of(people: Iterable[FeedId]) -> str:
     """Return the path of the conversation with these people."""
-    return f"/private/{BETWEEN.join(map(segment_of, sorted(people)))}"
+    return f"/private/{SEPARATOR.join(map(segment_of, sorted(people)))}"
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
@@ -32,7 +32,7 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
 
 def people_in(segment: str) -> frozenset[FeedId]:
     """Return who is named in the address of a conversation. Raises ValueError."""
-    return frozenset(map(feed_of, segment.split(BETWEEN)))
+    return frozenset(map(feed_of, segment.split(SEPARATOR)))
 
 
 def people_at(visit: Visit) -> tuple[FeedId, ...]:

@@ -1,49 +1,37 @@
 """What the owner signs in accounts. Each function raises ApiError, and then publishes nothing."""
 
 import asyncio
-from collections.abc import AsyncIterator, Collection, Mapping, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
 from decimal import Decimal
 from math import inf
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import content, reading, rules
-from lichen.apps.market.accounts.rivals import DONE
+from lichen.apps.market.accounts import content, queries, rules
+from lichen.apps.market.accounts.conflicts import DONE
 from lichen.apps.market.accounts.rules import ZERO, Account, Entry
-from lichen.apps.market.accounts.telling import ADVICE, PAID
 from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.accounts.wording import ADVICE, PAID
+from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.circle import BLOCKS
-from lichen.text.lines import clean_line
 from lichen.words import N_
-
-INDEXING_S_MAX = 10
-"""How long a step waits for complete books: a person is waiting, too."""
 
 
 def read_typed(text: str, language: str, unit: str | None, bare: str = "") -> amounts.Amount:
     """Return the one amount that a text means; without a unit, as a price or a limit."""
     if unit is None:
-        return sure_of(amounts.parse_price(text, language, may_be_zero=True), language)
+        return require_amount(amounts.parse_price(text, language, may_be_zero=True), language)
     found = amounts.parse_amount(text, language, unit, may_be_zero=True, bare=bare)
-    return sure_of(found, language)
+    return require_amount(found, language)
 
 
 def read_value(text: str, language: str, account: Account) -> Decimal:
     """Return what a text means in the unit of an account."""
     return read_typed(text, language, account.unit, account.typed_unit).value
-
-
-def sure_of(found: amounts.Reading, language: str) -> amounts.Amount:
-    """Return an amount that was read; several readings are shown back."""
-    if isinstance(found, amounts.Ambiguous):
-        raise ApiError("usage", amounts.question_of(found, language))
-    if isinstance(found, amounts.Unreadable):
-        raise ApiError("usage", found.reason)
-    return found
 
 
 async def propose(
@@ -61,20 +49,20 @@ async def propose(
     if limit.unit == "one":
         raise ApiError("usage", N_("Write the limit with its unit: 10 h, 100 credit or 50 EUR."))
     typed = "h" if limit.unit == "h" else ""
-    limit = sure_of(amounts.convert(limit, "min"), "en") if typed else limit
-    said = content.encode_account(limit.unit, limit.value, _line(name), typed)
-    sent = peer.groups.publish(said, group) if group else peer.private.publish(said, others)
+    limit = require_amount(amounts.convert(limit, "min"), "en") if typed else limit
+    message = content.encode_account(limit.unit, limit.value, _line(name), typed)
+    sent = peer.groups.publish(message, group) if group else peer.private.publish(message, others)
     return (await sent).key
 
 
 async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
     """Take part in an account up to a limit; with None, decline or leave it."""
-    async with _whole_books(peer):
-        account = await reading.open_account(peer, key)
+    async with _locked(peer):
+        account = await queries.open_account(peer, key)
         if peer.id not in account.people:
             raise ApiError("not-found", N_("This account is not here."))
         if limit is None:
-            waiting = (await asyncio.to_thread(reading.statement_of, peer, account)).waiting
+            waiting = (await asyncio.to_thread(queries.statement_of, peer, account)).waiting
             if account.balances[peer.id] or any(each.author == peer.id for each in waiting):
                 reason = N_("You can leave when your balance is zero and you have no open entry.")
                 raise ApiError("refused", reason)
@@ -91,14 +79,14 @@ async def record(
     deal: MsgId | None = None,
 ) -> MsgId:
     """Claim that the owner pays somebody, or that somebody pays the owner."""
-    async with _whole_books(peer):
-        account = await reading.open_account(peer, key)
+    async with _locked(peer):
+        account = await queries.open_account(peer, key)
         earlier = []
         if deal:
-            found = await asyncio.to_thread(reading.entries_of_deal, peer, deal, (payer, payee))
+            found = await asyncio.to_thread(queries.entries_of_deal, peer, deal, (payer, payee))
             earlier = [each for each in found if each.payer == payer and not each.corrects]
-            standing = await asyncio.to_thread(_standing, peer, earlier)
-            if any(each.state != "disputed" or each.author == peer.id for each in standing):
+            viable = await asyncio.to_thread(_viable, peer, earlier)
+            if any(each.state != "disputed" or each.author == peer.id for each in viable):
                 raise ApiError("refused", PAID)
         more = {"note": _line(note), "deal": deal}
         return await _claim(peer, account, (payer, payee), amount, earlier, more)
@@ -109,13 +97,13 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
 
     If the other person has claimed just that, their entry is confirmed instead.
     """
-    async with _whole_books(peer):
+    async with _locked(peer):
         entry, account = await _own_entry(peer, key)
-        first, *later = await asyncio.to_thread(reading.history_of, peer, entry)
+        first, *later = await asyncio.to_thread(queries.history_of, peer, entry)
         if first.state != "confirmed" or first.corrects:
             raise ApiError("refused", N_("This entry cannot be corrected. Write a new one."))
         change, note = amount - rules.corrected_amount(first, later), _line(note) or first.note
-        for each in await asyncio.to_thread(_standing, peer, [e for e in later if e.is_open]):
+        for each in await asyncio.to_thread(_viable, peer, [e for e in later if e.is_open]):
             is_same = each.change_for(first.payee) == change
             if each.author == peer.id:
                 waits = N_("You have entered this correction. It waits for the other person.")
@@ -133,7 +121,7 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
 
 async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgId:
     """Confirm or dispute the entry of the other person, or withdraw an own one."""
-    async with _whole_books(peer):
+    async with _locked(peer):
         entry, account = await _own_entry(peer, key)
         if not entry.is_open:
             raise ApiError("refused", N_("This entry is already confirmed or withdrawn."))
@@ -142,27 +130,16 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
         return await _reject(peer, entry, _line(note))
 
 
-@asynccontextmanager
-async def _whole_books(peer: Peer) -> AsyncIterator[None]:
-    """Take one step at a time, and none on books that lack a part of the log."""
-    async with peer.lock(AccountsView.name):
-        newest, views = peer.log.last_no, peer.private.views
-        await reading.folded(peer)
-        for _ in range(10 * INDEXING_S_MAX):
-            parts = views.folded(AccountsView.name)
-            if not newest or any(first <= 1 and newest <= last for first, last in parts):
-                yield
-                return
-            await asyncio.sleep(0.1)
-    raise ApiError(
-        "refused", N_("Accounts are still being indexed."), N_("Try again when it is done.")
-    )
+def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
+    """Serialise writes, and refuse them while a balance could be incomplete."""
+    refusal = N_("Accounts are still being indexed.")
+    return lock_when_folded(peer, AccountsView.name, queries.folded, queries.is_folded_to, refusal)
 
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
-    entry = await reading.open_entry(peer, key)
+    entry = await queries.open_entry(peer, key)
     _refuse_others(peer, entry.payer, entry.payee)
-    return entry, await reading.open_account(peer, entry.account)
+    return entry, await queries.open_account(peer, entry.account)
 
 
 def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
@@ -170,9 +147,9 @@ def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
         raise ApiError("refused", N_("The entry must be between you and one other person."))
 
 
-def _standing(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
+def _viable(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
     """Return the entries that are confirmed, or can still be."""
-    advice = reading.advice_for(peer, (each for each in entries if each.is_open))
+    advice = queries.advice_for(peer, (each for each in entries if each.is_open))
     barred = {key for key, each in advice.items() if each.forbids}
     return [each for each in entries if each.state != "withdrawn" and each.id not in barred]
 
@@ -181,27 +158,27 @@ async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> Msg
     """Confirm an entry, and withdraw the owner's rivals of it."""
     if entry.author == peer.id:
         raise ApiError("refused", N_("Only the other person can confirm your entry."))
-    advice = (await asyncio.to_thread(reading.advice_for, peer, [entry])).get(entry.id)
+    advice = (await asyncio.to_thread(queries.advice_for, peer, [entry])).get(entry.id)
     if advice and advice.forbids:
         other = N_("The other entry: {id}", id=advice.other)
         is_paid = entry.deal and advice.kind == DONE
         raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
-    series = await asyncio.to_thread(reading.series_of, peer, entry)
+    series = await asyncio.to_thread(queries.series_of, peer, entry)
     own = [each for each in series if each.is_open and each.author == peer.id]
     # Leaving a group does not take back what one has signed there.
     bound = [peer.id, entry.author] if entry.author in account.people else [peer.id]
     _check_people(account, {feed: entry.change_for(feed) for feed in bound})
     await _check_limit(peer, account, entry.payer, entry.amount, own)
-    said = content.encode_answer(account.id, account.unit, entry.id, True, note)
-    key = await _publish(peer, account, said)
+    message = content.encode_answer(account.id, account.unit, entry.id, True, note)
+    key = await _publish(peer, account, message)
     for each in own:
         await _reject(peer, each)
     return key
 
 
 async def _reject(peer: Peer, entry: Entry, note: str = "") -> MsgId:
-    said = content.encode_answer(entry.account, entry.unit, entry.id, False, note)
-    return await _publish(peer, await reading.open_account(peer, entry.account), said)
+    message = content.encode_answer(entry.account, entry.unit, entry.id, False, note)
+    return await _publish(peer, await queries.open_account(peer, entry.account), message)
 
 
 async def _claim(
@@ -215,18 +192,18 @@ async def _claim(
     """Claim an entry in place of the unconfirmed ones among some earlier entries."""
     payer, payee = people
     _refuse_others(peer, payer, payee)
-    said = content.encode_entry(account.id, account.unit, payer, payee, amount, **more)
-    if not content.parse_thousandths(said, "amount"):
+    message = content.encode_entry(account.id, account.unit, payer, payee, amount, **more)
+    if not content.parse_thousandths(message, "amount"):
         raise ApiError("usage", N_("An amount must be more than zero."))
     own = [each for each in earlier if each.is_open and each.author == peer.id]
     _check_people(account, {payer: -amount, payee: amount})
     await _check_limit(peer, account, payer, amount, own)
     # Also what the other has withdrawn is answered: only that shows the new entry to be no rival.
     theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
-    answers = await asyncio.to_thread(reading.signed, peer, theirs)
+    answers = await asyncio.to_thread(queries.signed, peer, theirs)
     for each in (*own, *(each.entry for each in answers if each.disputed == inf)):
         await _reject(peer, each)
-    return await _publish(peer, account, said)
+    return await _publish(peer, account, message)
 
 
 def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
@@ -244,7 +221,7 @@ async def _check_limit(
 ) -> None:
     """Refuse a payment beyond the limit, given that some own claims are being withdrawn."""
     limit = min((each for each in account.limits.values() if each is not None), default=ZERO)
-    reserved = await asyncio.to_thread(reading.reserved_for, peer, account, payer)
+    reserved = await asyncio.to_thread(queries.reserved_for, peer, account, payer)
     reserved -= sum(e.amount for e in withdrawn if (e.account, e.payer) == (account.id, payer))
     if not rules.is_within_limit(account.balances.get(payer, ZERO), reserved, amount, limit):
         raise ApiError(
@@ -255,15 +232,12 @@ async def _check_limit(
 
 
 def _line(text: str) -> str:
-    most = content.LINE_CHARACTERS_MAX
-    if len(text) > most:
-        raise ApiError("usage", N_("A name or note can have {most} characters.", most=most))
-    return clean_line(text, most)
+    return check_line(text, content.LINE_CHARACTERS_MAX)
 
 
-async def _publish(peer: Peer, account: Account, said: content.Content) -> MsgId:
+async def _publish(peer: Peer, account: Account, message: content.Content) -> MsgId:
     if account.group is None:
-        return (await peer.private.publish(said, account.people)).key
+        return (await peer.private.publish(message, account.people)).key
     if peer.id in account.people:
-        return (await peer.groups.publish(said, account.group)).key
-    return (await peer.groups.publish_after_leaving(said, account.group)).key
+        return (await peer.groups.publish(message, account.group)).key
+    return (await peer.groups.publish_after_leaving(message, account.group)).key

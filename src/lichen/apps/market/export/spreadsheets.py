@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from datetime import date
 from decimal import Decimal
 
-from lichen.apps.market.accounts.reading import all_entries
+from lichen.apps.market.accounts.queries import all_entries
 from lichen.apps.market.amounts import Amount, decimal_mark, encode_value
 from lichen.apps.market.export.records import Records
 from lichen.feed.uris import to_uri

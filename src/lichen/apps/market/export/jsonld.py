@@ -9,11 +9,11 @@ from decimal import Decimal
 
 import orjson
 
-from lichen.apps.market.accounts.reading import all_entries, history_of
+from lichen.apps.market.accounts.queries import all_entries, history_of
 from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.amounts import Amount, encode_value
 from lichen.apps.market.deals.rules import Deal
-from lichen.apps.market.deals.things import ONE, events_of, mode_of
+from lichen.apps.market.deals.things import MODE_ACTIONS, ONE, events_of, mode_of
 from lichen.apps.market.export.records import Records
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.units import UNITS
@@ -24,7 +24,6 @@ from lichen.feed.uris import to_uri
 Node = dict[str, JsonValue]
 VF = "https://w3id.org/valueflows/ont/vf#"
 _OM2 = "http://www.ontology-of-units-of-measure.org/resource/om-2/"
-_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverService"}
 _CONTROLS = {code: f"\\u{code:04x}" for code in range(0x7F, 0xA0)}
 """JSON allows them unescaped, but a terminal would obey them."""
 _TYPED = {
@@ -186,7 +185,7 @@ class _Graph:
         """Return the members that intents, commitments and events share."""
         return _node(
             "",
-            action=_ACTIONS[mode],
+            action=MODE_ACTIONS[mode],
             provider=provider and self._person(provider),
             receiver=receiver and self._person(receiver),
             resourceQuantity=self._measure(amount) if amount else None,

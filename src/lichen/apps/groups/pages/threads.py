@@ -9,10 +9,9 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.apps.groups import reading, writing
-from lichen.apps.groups.pages.joining import invitation_at
-from lichen.apps.groups.pages.shared import group_at, message_at, path_of
-from lichen.apps.groups.reading import Group, Place, Thread
+from lichen.apps.groups import actions, queries
+from lichen.apps.groups.pages.paths import group_at, invitation_at, message_at, path_of
+from lichen.apps.groups.queries import Cursor, Group, Thread
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
@@ -43,8 +42,8 @@ class Form(msgspec.Struct, frozen=True):
 async def show_all(visit: Visit) -> Answer:
     """Show the invitations, and all groups: those with something new first."""
     peer = visit.peer
-    await writing.folded(peer)
-    found = await asyncio.to_thread(reading.summaries, peer)
+    await actions.folded(peer)
+    found = await asyncio.to_thread(queries.summaries, peer)
     invitations = await asyncio.to_thread(peer.groups.invitations, with_declined=True)
     people = {feed for each in found for feed in each.group.first_members}
     people |= {each.last.feed for each in found if each.last is not None}
@@ -70,14 +69,14 @@ async def show_group(visit: Visit) -> Answer:
 
 
 async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> Answer:
-    typed = typed or await _begun(visit, group)
-    peer, before = visit.peer, _place_in(visit.query.get("before", ""))
-    found = await asyncio.to_thread(reading.read_threads, peer, group, before)
-    unread = await asyncio.to_thread(reading.count_unread, peer, [group])
+    typed = typed or await _initial_form(visit, group)
+    peer, before = visit.peer, _parse_cursor(visit.query.get("before", ""))
+    found = await asyncio.to_thread(queries.read_threads, peer, group, before)
+    unread = await asyncio.to_thread(queries.count_unread, peer, [group])
     shown = {
-        **await _frame_of(visit, group, found.threads, typed),
+        **await _common_data(visit, group, found.threads, typed),
         "threads": found.threads,
-        "older": "" if found.older_before is None else _written(found.older_before),
+        "older": "" if found.older_before is None else _encode_cursor(found.older_before),
         "is_first": before is None,
         "is_writing": bool(typed.draft.text or typed.fault) or "write" in visit.query,
         "newest_no": found.newest_no,
@@ -95,16 +94,16 @@ async def show_thread(visit: Visit) -> Answer:
 
 
 async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | None = None) -> Answer:
-    typed = typed or await _begun(visit, group, key)
+    typed = typed or await _initial_form(visit, group, key)
     peer, before = visit.peer, number_in(visit.query, "before")
-    found = await asyncio.to_thread(reading.read_thread, peer, group, key, before=before)
+    found = await asyncio.to_thread(queries.read_thread, peer, group, key, before=before)
     if not found.count:
         raise ApiError(
             "not-found",
             visit.words.gettext("This thread is not in this group, or has not arrived yet."),
         )
     shown = {
-        **await _frame_of(visit, group, [found], typed),
+        **await _common_data(visit, group, [found], typed),
         "thread": found,
         "is_first": before is None,
         "path": path_of(group.info.root, key),
@@ -112,11 +111,11 @@ async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | Non
         "new_word": new_word(),
     }
     with suppress(StoreError):
-        reading.mark_thread_read(peer, group, found)
+        queries.mark_thread_read(peer, group, found)
     return Shown("groups/thread.html", shown, 400 if typed.fault else 200)
 
 
-async def _frame_of(
+async def _common_data(
     visit: Visit, group: Group, threads: Iterable[Thread], typed: Form
 ) -> dict[str, object]:
     """Return what every page with messages of a group shows around them."""
@@ -138,7 +137,7 @@ async def write_in_group(visit: Visit) -> Answer:
     if visit.form.get("act") == "read":
         newest_no = number_in(visit.form, "newest")
         if newest_no is not None:
-            reading.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
+            queries.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
         return Moved(path_of(group.info.root))
     written = await _write(visit, group)
     return await _show_group(visit, group, written) if isinstance(written, Form) else written
@@ -153,7 +152,7 @@ async def write_in_thread(visit: Visit) -> Answer:
     return written
 
 
-async def _begun(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
+async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
     """Return what was typed there before and is not sent yet; else an empty form."""
     peer = visit.peer
     draft = await asyncio.to_thread(_drafts(peer).at, {"group": group.info.id, "thread": thread})
@@ -182,10 +181,10 @@ async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Mov
             key = await _find_sent(visit, group, thread, draft)
         if key is None:
             choices = choices_in(visit.form)
-            letter = await writing.prepare(visit.peer, group, draft.text, thread, choices)
-            if is_preview or letter.said.open_names:
-                return Form(draft, letter.said, is_preview, is_asked=not is_preview)
-            key = (await writing.send(visit.peer, group, letter)).key
+            prepared = await actions.prepare(visit.peer, group, draft.text, thread, choices)
+            if is_preview or prepared.said.open_names:
+                return Form(draft, prepared.said, is_preview, is_asked=not is_preview)
+            key = (await actions.send(visit.peer, group, prepared)).key
     except ApiError as fault:
         return Form(draft, fault=fault)
     # It is sent: a draft that cannot be dropped must not make anybody send it again.
@@ -208,11 +207,11 @@ def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> Typed:
 async def _find_sent(
     visit: Visit, group: Group, thread: MsgId | None, draft: Typed
 ) -> MsgId | None:
-    find = writing.find_sent
+    find = actions.find_sent
     return await asyncio.to_thread(find, visit.peer, group, thread, draft.text, draft.since)
 
 
-async def keep(visit: Visit) -> Answer:
+async def save_draft(visit: Visit) -> Answer:
     """Keep what is typed so far; what was sent in the meantime is no draft. Raises StoreError."""
     group = await group_at(visit)
     thread = message_at(visit, "thread") if "thread" in visit.path else None
@@ -228,15 +227,15 @@ async def watch_unread(visit: Visit) -> JsonValue:
     """Tell in how many groups there is something new, and how many invitations there are."""
     await visit.peer.groups.folded()
     await visit.peer.private.folded(GroupsView.name)
-    return await asyncio.to_thread(_count_news, visit.peer)
+    return await asyncio.to_thread(_count_unread, visit.peer)
 
 
-def _count_news(peer: Peer) -> int:
-    groups = reading.groups_of(peer, peer.groups.all())
-    return len(reading.count_unread(peer, groups)) + len(peer.groups.invitations())
+def _count_unread(peer: Peer) -> int:
+    groups = queries.groups_of(peer, peer.groups.all())
+    return len(queries.count_unread(peer, groups)) + len(peer.groups.invitations())
 
 
-async def watch_fresh(visit: Visit) -> JsonValue:
+async def watch_new(visit: Visit) -> JsonValue:
     """Tell how many messages of others came into a group, or a thread of it; null for none."""
     after = number_in(visit.query, "after") or 0
     try:
@@ -245,15 +244,15 @@ async def watch_fresh(visit: Visit) -> JsonValue:
     except ValueError:
         return None
     await visit.peer.private.folded(GroupsView.name)
-    group = await asyncio.to_thread(reading.find_group, visit.peer, root)
+    group = await asyncio.to_thread(queries.find_group, visit.peer, root)
     if group is None:
         return None
-    count = await asyncio.to_thread(reading.count_after, visit.peer, group, after, thread)
+    count = await asyncio.to_thread(queries.count_after, visit.peer, group, after, thread)
     words = visit.words.ngettext("{n} new message", "{n} new messages", count)
     return {"text": words.format(n=visit.words.number(count))} if count else None
 
 
-def _place_in(text: str) -> Place | None:
+def _parse_cursor(text: str) -> Cursor | None:
     """Return the place in a list of threads that an address says; None for its beginning."""
     at_ms, _, number = text.partition("-")
     parts = {"ms": at_ms, "no": number}
@@ -261,5 +260,5 @@ def _place_in(text: str) -> Place | None:
     return None if found[0] is None or found[1] is None else (found[0], found[1])
 
 
-def _written(place: Place) -> str:
-    return f"{place[0]}-{place[1]}"
+def _encode_cursor(cursor: Cursor) -> str:
+    return f"{cursor[0]}-{cursor[1]}"

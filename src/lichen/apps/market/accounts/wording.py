@@ -1,6 +1,6 @@
 """The words for accounts that pages, commands and refusals share."""
 
-from lichen.apps.market.accounts.rivals import DONE, DOUBLE, RIVAL, VOID
+from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
 from lichen.apps.market.accounts.rules import Gap
 from lichen.words import N_, Phrase
 
@@ -15,7 +15,7 @@ ADVICE = {
 }
 
 
-def tell_gap(gap: Gap, name: str, other: str) -> Phrase:
+def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
     """Return the warning about a gap, given what its people are called."""
     if gap.kind == "block":
         return N_(

@@ -14,7 +14,7 @@ from itertools import islice
 import msgspec
 
 from lichen.apps.market.offers.content import Offer
-from lichen.apps.market.offers.reading import AUTHOR_OFFERS_MAX, current_offers, own_offers
+from lichen.apps.market.offers.queries import AUTHOR_OFFERS_MAX, current_offers, own_offers
 from lichen.feed.message import MsgId
 from lichen.node.peer import Peer
 

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Iterator, Sequence
-from datetime import date, datetime
+from datetime import date
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -14,8 +14,9 @@ from lichen.apps.market.deals.content import Terms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
 from lichen.apps.market.offers.content import Offer
-from lichen.apps.market.offers.reading import read_offers
+from lichen.apps.market.offers.queries import read_offers
 from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
@@ -83,7 +84,7 @@ async def folded(peer: Peer) -> None:
 def is_folded_to(peer: Peer, newest: int) -> bool:
     """Tell whether the views hold every message up to a ``received_no``."""
     views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
-    return not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
+    return all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
 
 
 async def open_deal(peer: Peer, key: object) -> Deal:
@@ -124,9 +125,9 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         some[0].id
         for key, some in agreed.items()
         if offers[key].state == "open"
-        and offers[key].left != things.left_to_tell(offers[key], some)
+        and offers[key].left != things.left_to_publish(offers[key], some)
     }
-    today, cases = day_of(now), []
+    today, cases = day_of(now * 1000), []
     for deal in deals:
         offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
         warning = things.warning_of(deal, offer) if offer else ""
@@ -145,11 +146,6 @@ def mark_read(peer: Peer, deal: Deal) -> None:
     """Note that the owner has seen a deal."""
     if number := _unread_answer(peer, deal):
         peer.desk.mark_read(peer.private.mark_of(deal.id.encode()), number)
-
-
-def day_of(now: float) -> date:
-    """Return the day in the time zone of this machine."""
-    return datetime.fromtimestamp(now).astimezone().date()
 
 
 def read_deal(peer: Peer, key: object) -> Deal | None:

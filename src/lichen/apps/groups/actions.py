@@ -6,17 +6,23 @@ from collections.abc import Collection
 import msgspec
 
 from lichen.apps.groups.content import encode_name
-from lichen.apps.groups.measuring import check_content
-from lichen.apps.groups.reading import Group, active_members, read_thread
+from lichen.apps.groups.queries import Group, active_members, read_thread
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
+from lichen.feed.boxes.curves import KEY_BYTES
+from lichen.feed.boxes.envelope import box2
+from lichen.feed.boxes.groups import Group as KeyedGroup
+from lichen.feed.boxes.groups import Tips, encode_for_group
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.canonical import JsonValue
+from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.formats.recipients import group_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import Said, encode_said, parse_said
 from lichen.node.attachments.attaching import file_mentions, share_files
 from lichen.node.errors import ApiError
+from lichen.node.fitting import check_sealed
 from lichen.node.groups import INVITED_MAX
 from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
@@ -26,7 +32,10 @@ from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-SAID_LOOKED_AT_MAX = 100
+NO_KEY = bytes(KEY_BYTES)
+"""What a message is sealed for to be measured only. Such a box never leaves this module."""
+NO_ENTROPY = bytes([1]) * KEY_BYTES
+DUPLICATE_SEARCH_MAX = 100
 """Own messages among which one is looked for that was sent before."""
 
 
@@ -37,7 +46,7 @@ async def folded(peer: Peer) -> None:
     await peer.private.folded(GroupsView.name)
 
 
-async def begin(
+async def create(
     peer: Peer, name: str, people: Collection[FeedId] = (), text: str = ""
 ) -> tuple[Group, ApiError | None]:
     """Begin a group with its name and invitation, or do nothing. Raises ApiError.
@@ -106,7 +115,7 @@ def invitation_text(name: str, text: str) -> str:
     return "\n\n".join(filter(None, (name, words)))
 
 
-class Letter(Hidden, frozen=True):
+class Prepared(Hidden, frozen=True):
     """A message that can be sealed for a group. ``said``: the text with whom it names."""
 
     content: dict[str, JsonValue]
@@ -122,7 +131,7 @@ async def prepare(
     *,
     is_as_written: bool = False,
     warning: str = "",
-) -> Letter:
+) -> Prepared:
     """Return a message for a group, in a thread of it or as a new one. Raises ApiError.
 
     ``choices``: who is meant by the names in the text.
@@ -148,19 +157,19 @@ async def prepare(
         said = msgspec.structs.replace(said, root=thread, branch=branch)
     content = encode_said(said)
     check_content(peer, group, content)
-    return Letter(content, named)
+    return Prepared(content, named)
 
 
-async def send(peer: Peer, group: Group, letter: Letter) -> Stored:
+async def send(peer: Peer, group: Group, prepared: Prepared) -> Stored:
     """Seal a message and publish it; return it once it is durable.
 
     Only then do other peers hear of its files. Raises ApiError: also if a name fits several people.
     """
-    if letter.said.open_names:
+    if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-        raise SeveralFit(letter.said.open_names, hint)
-    stored = await peer.groups.publish(letter.content, group.info.id)
-    share_files(peer.blobs, letter.said.text)
+        raise SeveralFit(prepared.said.open_names, hint)
+    stored = await peer.groups.publish(prepared.content, group.info.id)
+    share_files(peer.blobs, prepared.said.text)
     return stored
 
 
@@ -172,7 +181,7 @@ def find_sent(
     A form whose answer got lost is sent again, also after the peer was started anew.
     """
     last = peer.log.received(peer.id)
-    for sequence in range(last, max(since, last - SAID_LOOKED_AT_MAX), -1):
+    for sequence in range(last, max(since, last - DUPLICATE_SEARCH_MAX), -1):
         stored = peer.log.at(peer.id, sequence)
         opened = None if stored is None else peer.private.get(stored.key)
         if opened is not None and group_of(opened.content) == group.info.id:
@@ -180,3 +189,16 @@ def find_sent(
             if said and said.root == thread and was_typed_as(peer, peer.id, said.text, text):
                 return opened.stored.key
     return None
+
+
+def check_content(peer: Peer, group: Group, content: dict[str, JsonValue]) -> None:
+    """Refuse what cannot be published in a group. Raises ApiError."""
+
+    def seal() -> bytes:
+        check_publishable({**content, "recps": [group.info.id]}, peer.id)
+        keyed = KeyedGroup(group.info.id, NO_KEY, group.info.root)
+        plain = encode_for_group(content, keyed, Tips(()))
+        box = box2(plain, peer.id, None, [keyed.recipient], message_key=NO_ENTROPY)
+        return encode_boxed(Boxed(BoxKind.BOX2, box))
+
+    check_sealed(peer, seal)

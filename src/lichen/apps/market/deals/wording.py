@@ -22,7 +22,7 @@ SECTIONS = {
     "witnessed": N_("As a witness"),
     "past": N_("Earlier deals"),
 }
-SAYINGS = {
+STEP_LABELS = {
     "accept": N_("I ask for this deal"),
     "agree": N_("I agree"),
     "handover": N_("I have given it"),
@@ -58,16 +58,16 @@ MOVES = {
 }
 
 
-def tell_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
+def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
     """Return what a step says."""
     if day is None:
-        return words.tell(SAYINGS[act])
+        return words.tell(STEP_LABELS[act])
     if is_giver:
-        return words.tell(N_("You can keep it until {day}", day=tell_day(day, words)))
-    return words.tell(N_("I ask to keep it until {day}", day=tell_day(day, words)))
+        return words.tell(N_("You can keep it until {day}", day=format_day(day, words)))
+    return words.tell(N_("I ask to keep it until {day}", day=format_day(day, words)))
 
 
-def tell_day(day: date, words: Words) -> str:
+def format_day(day: date, words: Words) -> str:
     """Return a day for a reader."""
     from babel import dates, localedata  # noqa: PLC0415 (slow to import)
 

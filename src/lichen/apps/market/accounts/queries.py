@@ -6,8 +6,8 @@ from decimal import Decimal
 from math import inf
 from typing import Any
 
-from lichen.apps.market.accounts import rivals
-from lichen.apps.market.accounts.rivals import TWIN_MS_MAX, Signed
+from lichen.apps.market.accounts import conflicts
+from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
 from lichen.apps.market.accounts.rules import (
     STATES,
     ZERO,
@@ -83,6 +83,12 @@ AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2)
 async def folded(peer: Peer) -> None:
     """Wait until the books hold what the log got last, but not for long."""
     await peer.private.folded(AccountsView.name, "groups")
+
+
+def is_folded_to(peer: Peer, newest: int) -> bool:
+    """Return whether the view covers every message up to a ``received_no``."""
+    parts = peer.private.views.folded(AccountsView.name)
+    return any(first <= 1 and newest <= last for first, last in parts)
 
 
 async def open_account(peer: Peer, key: object) -> Account:
@@ -201,7 +207,7 @@ def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
         first = history_of(peer, entry)[0] if entry.corrects else None
         for one in (each for each in series if left.pop(each.entry.id, None)):
             if first:
-                advice = rivals.on_correction(one, first, series)
+                advice = conflicts.on_correction(one, first, series)
             else:
                 advice = _on_payment(peer, one, series)
             found |= {one.entry.id: advice} if advice else {}
@@ -228,7 +234,7 @@ def waiting_in(peer: Peer, account: Account) -> int:
         return int(peer.id in account.people and peer.id not in account.limits)
     asked = _asked(peer, account)
     advice = advice_for(peer, (each for each in asked if each.corrects or each.deal))
-    beaten = sum(each.kind == rivals.RIVAL for each in advice.values())
+    beaten = sum(each.kind == conflicts.RIVAL for each in advice.values())
     sql = "SELECT sum(state) FROM market_entries WHERE book = ? AND author = ? AND state < 2"
     return len(asked) - beaten + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
 
@@ -249,7 +255,7 @@ def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
         return None
     counted = (each.entry for each in (*series, *equal) if each.is_confirmed)
     now = {each.id: amount_now(peer, each) for each in counted}
-    return rivals.on_price(one, series, now) or rivals.on_payment(one, equal, now)
+    return conflicts.on_price(one, series, now) or conflicts.on_payment(one, equal, now)
 
 
 def _asked(peer: Peer, account: Account) -> list[Entry]:

@@ -10,8 +10,8 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
-from lichen.apps.private.begun import old_until
 from lichen.apps.private.content import parse_people
+from lichen.apps.private.cutoff import old_until
 from lichen.apps.private.rules import (
     NETWORK_BEGAN_MS,
     Placed,

@@ -24,7 +24,7 @@ from lichen.apps.market.offers.content import (
     encode_offer,
     encode_state,
 )
-from lichen.apps.market.offers.reading import open_offer
+from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId, MsgId
 from lichen.feed.refs import is_blob_id
@@ -197,7 +197,7 @@ def _picture(peer: Peer, link: str) -> BlobId:
 
 
 def _start(text: str, now_ms: float) -> int:
-    today = day_of(int(now_ms))
+    today = day_of(now_ms)
     try:
         day = parse_day(text, today)
     except ApiError as fault:

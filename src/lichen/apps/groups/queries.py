@@ -21,7 +21,7 @@ from lichen.node.private_post import PrivatePost
 from lichen.people.circle import as_marks, circle_of
 from lichen.store.log import Stored, feed_mark
 
-THREADS_LOOKED_AT_MAX = 1_000
+UNREAD_SEARCH_MAX = 1_000
 """Threads among which the unread ones are looked for: where something came in last."""
 THREADS_MAX = 20
 """Threads of one page."""
@@ -34,9 +34,9 @@ MESSAGES_MAX = 100
 NUMBER_MAX = 2**62
 """Greater than the number of any message."""
 
-Place = tuple[int, int]
+Cursor = tuple[int, int]
 """Where a thread stands among those of its group: the time and the number of its last message."""
-FIRST: Place = (NUMBER_MAX, NUMBER_MAX)
+FIRST: Cursor = (NUMBER_MAX, NUMBER_MAX)
 
 
 class Group(msgspec.Struct, frozen=True):
@@ -102,7 +102,7 @@ class Threads(msgspec.Struct, frozen=True):
 
     threads: tuple[Thread, ...]
     newest_no: int
-    older_before: Place | None
+    older_before: Cursor | None
 
 
 def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
@@ -180,22 +180,22 @@ def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
     What is new in a group that the viewer left does not count.
     """
     known = {group.mark: group for group in groups if not group.info.is_left}
-    open_ones = []
+    unread = []
     for mark, thread, newest_no in peer.private.views.read(
         "SELECT group_id, thread, newest_no FROM groups_threads"
         " WHERE newest_no > 0 ORDER BY newest_no DESC LIMIT ?",
-        (THREADS_LOOKED_AT_MAX,),
+        (UNREAD_SEARCH_MAX,),
     ):
         if _bytes(mark) in known:
             read_to = _read_to(peer, known[_bytes(mark)], msg_id_from_bytes(_bytes(thread)))
             if _number(newest_no) > read_to:
-                open_ones.append((_bytes(mark).hex(), _bytes(thread).hex(), read_to))
+                unread.append((_bytes(mark).hex(), _bytes(thread).hex(), read_to))
     rows = peer.private.views.read(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
         " AND received_no > (t.value ->> 2)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?)) GROUP BY 1",
-        (orjson.dumps(open_ones).decode(), _unseen(peer)),
+        (orjson.dumps(unread).decode(), _never_unread(peer)),
     )
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
@@ -210,7 +210,7 @@ def open_message(peer: Peer, stored: Stored) -> Message | None:
     return None if said is None else Message.of(stored, said)
 
 
-def read_threads(peer: Peer, group: Group, before: Place | None = None) -> Threads:
+def read_threads(peer: Peer, group: Group, before: Cursor | None = None) -> Threads:
     """Return the threads of a group in which somebody wrote last, or those before a place."""
     rows = peer.private.views.read(
         "SELECT thread, last_ms, last_no, newest_no FROM groups_threads"
@@ -284,7 +284,7 @@ def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = Non
             for (each,) in peer.private.views.read(
                 "SELECT thread FROM groups_threads WHERE newest_no > ? AND group_id = ?"
                 " ORDER BY newest_no DESC LIMIT ?",
-                (after, group.mark, THREADS_LOOKED_AT_MAX),
+                (after, group.mark, UNREAD_SEARCH_MAX),
             )
         ]
     )
@@ -292,7 +292,7 @@ def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = Non
         "SELECT count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = ? AND thread = unhex(t.value) AND received_no > ?"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))",
-        (_listed(map(msg_key_bytes, threads)), group.mark, after, _unseen(peer)),
+        (_listed(map(msg_key_bytes, threads)), group.mark, after, _never_unread(peer)),
     )
     return _number(count)
 
@@ -323,7 +323,7 @@ def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
     return msg_id_from_bytes(hashlib.sha256(parts).digest())
 
 
-def _unseen(peer: Peer) -> str:
+def _never_unread(peer: Peer) -> str:
     """Return whose messages are never new, as a list for SQL: the viewer's and blocked people's."""
     return as_marks({peer.id, *circle_of(peer, peer.id).blocks})
 

@@ -54,7 +54,7 @@ def drafts_of(peer: Peer, others: Collection[FeedId] | None = None) -> list[Draf
     return found
 
 
-def keep(peer: Peer, draft: Draft, form: Mapping[str, str], now_ms: float) -> None:
+def save(peer: Peer, draft: Draft, form: Mapping[str, str], now_ms: float) -> None:
     """Keep what is typed in a form; nothing at all drops the draft. Raises StoreError."""
     place: dict[str, JsonValue] = {"people": [*draft.others], "answers": draft.answers}
     _forms(peer).keep(Typed(draft.word, draft.text, place, draft.since), form, now_ms)

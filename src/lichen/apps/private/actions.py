@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Collection
 
-from lichen.apps.private.reading import place_in, read_message
+from lichen.apps.private.queries import place_in, read_message
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.boxes.hidden import Hidden
@@ -20,13 +20,13 @@ from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_
 from lichen.store.log import Stored
 from lichen.words import N_
 
-SAID_LOOKED_AT_MAX = 100
+DUPLICATE_SEARCH_MAX = 100
 """Own messages among which one is looked for that was sent before."""
 NO_ENTROPY = bytes(SEAL_BYTES)
 """What a message is sealed with to be measured only. Such a box never leaves this module."""
 
 
-class Letter(Hidden, frozen=True):
+class Prepared(Hidden, frozen=True):
     """A message that can be sealed. ``recps``: who will be able to read it, the writer too.
 
     ``said``: the text with whom it names.
@@ -46,7 +46,7 @@ async def prepare(
     choices: Choices | None = None,
     is_as_written: bool = False,
     warning: str = "",
-) -> Letter:
+) -> Prepared:
     """Return a message for people; it continues what was said there last. Raises ApiError.
 
     ``answers``: the message of this conversation that is answered. ``choices``: who is meant by the
@@ -78,28 +78,28 @@ async def prepare(
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
     mentions = (*linked_in(said.text), *files)
-    letter = Letter(encode_said(Said(said.text, root, branch, warning, mentions)), recps, said)
-    _check(peer, letter)
-    return letter
+    prepared = Prepared(encode_said(Said(said.text, root, branch, warning, mentions)), recps, said)
+    _check(peer, prepared)
+    return prepared
 
 
-def _check(peer: Peer, letter: Letter) -> None:
+def _check(peer: Peer, prepared: Prepared) -> None:
     """Refuse what cannot be published, before anybody is told that it can. Raises ApiError."""
-    content: JsonValue = {**letter.content, "recps": list(letter.recps)}
+    content: JsonValue = {**prepared.content, "recps": list(prepared.recps)}
     text = encode_compact(content).encode("utf-8", "surrogatepass")
     check_sealed(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
 
 
-async def send(peer: Peer, letter: Letter) -> Stored:
+async def send(peer: Peer, prepared: Prepared) -> Stored:
     """Seal a message and publish it; return it once it is durable.
 
     Only then do other peers hear of its files. Raises ApiError: also if a name fits several people.
     """
-    if letter.said.open_names:
+    if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
-        raise SeveralFit(letter.said.open_names, hint)
-    stored = await peer.private.publish(letter.content, letter.recps)
-    share_files(peer.blobs, letter.said.text)
+        raise SeveralFit(prepared.said.open_names, hint)
+    stored = await peer.private.publish(prepared.content, prepared.recps)
+    share_files(peer.blobs, prepared.said.text)
     return stored
 
 
@@ -115,7 +115,7 @@ def find_sent(peer: Peer, others: Collection[FeedId], text: str, since: int) -> 
     A form whose answer got lost is sent again, also after the peer was started anew.
     """
     last, people = peer.log.received(peer.id), frozenset({peer.id, *others})
-    for sequence in range(last, max(since, last - SAID_LOOKED_AT_MAX), -1):
+    for sequence in range(last, max(since, last - DUPLICATE_SEARCH_MAX), -1):
         stored = peer.log.at(peer.id, sequence)
         found = None if stored is None else read_message(peer, stored.key, people)
         if found is not None and was_typed_as(peer, peer.id, found.said.text, text):

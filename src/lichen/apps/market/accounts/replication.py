@@ -5,31 +5,30 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from math import inf
 
-from lichen.apps.market.accounts import reading
-from lichen.apps.market.accounts.gaps import feeds_to_settle
+from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.peer import Peer
 
-LOOK_S = 5.0
+POLL_S = 5.0
 """How often a running peer looks whether accounts or groups have changed."""
 
 
-async def keep_feeds(peer: Peer) -> set[FeedId] | None:
+async def request_feeds(peer: Peer) -> set[FeedId] | None:
     """Ask for these feeds, and return them; None while the books cannot be read."""
     with suppress(ApiError), store_faults():
-        await reading.folded(peer)
-        feeds = await asyncio.to_thread(feeds_to_settle, peer)
+        await queries.folded(peer)
+        feeds = await asyncio.to_thread(_feeds_to_settle, peer)
         peer.further.keep_feeds(dict.fromkeys(feeds, inf), is_private=True)
         return feeds
     return None
 
 
 @asynccontextmanager
-async def keeping_feeds(peer: Peer) -> AsyncIterator[None]:
+async def replicate_while_running(peer: Peer) -> AsyncIterator[None]:
     """Keep these feeds while the peer serves."""
-    task = asyncio.create_task(_follow_books(peer))
+    task = asyncio.create_task(_poll(peer))
     try:
         yield
     finally:
@@ -37,11 +36,21 @@ async def keeping_feeds(peer: Peer) -> AsyncIterator[None]:
         await asyncio.wait([task])
 
 
-async def _follow_books(peer: Peer) -> None:
+async def _poll(peer: Peer) -> None:
     seen = None
     while True:
         with suppress(ApiError):
             version = [peer.private.views.changes(name) for name in (AccountsView.name, "groups")]
-            if version != seen and await keep_feeds(peer) is not None:
+            if version != seen and await request_feeds(peer) is not None:
                 seen = version
-        await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(POLL_S)
+
+
+def _feeds_to_settle(peer: Peer) -> set[FeedId]:
+    """Return whose feeds no group brings, although a balance of a former member needs them."""
+    feeds: set[FeedId] = set()
+    for account in queries.accounts_of(peer):
+        if account.group and peer.id in account.traders:
+            is_member = peer.id in account.people
+            feeds.update(f for f in account.traders if not (is_member and f in account.people))
+    return feeds - {peer.id}

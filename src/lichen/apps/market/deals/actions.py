@@ -2,19 +2,18 @@
 
 import asyncio
 import secrets
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager
 from datetime import date
 from decimal import Decimal
 
 from msgspec import Struct
 from msgspec.structs import asdict
 
-from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.accounts import queries as accounts
+from lichen.apps.market.accounts.actions import answer, record
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
 from lichen.apps.market.accounts.rules import Account, Advice, Entry
-from lichen.apps.market.accounts.telling import PAID
-from lichen.apps.market.accounts.writing import answer, record, sure_of
+from lichen.apps.market.accounts.wording import PAID
 from lichen.apps.market.amounts import (
     Amount,
     convert,
@@ -23,12 +22,14 @@ from lichen.apps.market.amounts import (
     phrase_of,
     rounded,
 )
-from lichen.apps.market.deals import content, reading, things
+from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
+from lichen.apps.market.deals import content, queries, things
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.rules import Deal, Step, settle
-from lichen.apps.market.deals.telling import STATES, WARNINGS
+from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
-from lichen.apps.market.offers.reading import open_offer
+from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
@@ -37,8 +38,6 @@ from lichen.people.circle import BLOCKS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-INDEXING_S_MAX = 10
-"""Seconds that a step waits for the views: enough for what arrives after some days offline."""
 _OVER = N_("This offer or need has expired or is closed. Its author can renew it.")
 
 
@@ -64,19 +63,21 @@ class Payment(Entry, frozen=True):
 
 async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId:
     """Ask the author of an offer or need for a deal, and return its id."""
-    async with _all_deals(peer):
+    async with _locked(peer):
         offer = await open_offer(peer, key)
         check_open(peer, offer, now)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))
-        said = content.encode_accept(terms, _note(request.text))
-        if content.parse_terms(said, peer.id) is None:
+        message = content.encode_accept(
+            terms, check_line(request.text, content.TEXT_CHARACTERS_MAX)
+        )
+        if content.parse_terms(message, peer.id) is None:
             most = content.WITNESSES_MAX
             raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
         if any(peer.real_relation(feed) == BLOCKS for feed in terms.people):
             raise ApiError("refused", N_("You block this person."))
-        return (await peer.publish([_addressed(said, terms, request.public)]))[0].key
+        return (await peer.publish([_addressed(message, terms, request.public)]))[0].key
 
 
 def check_open(peer: Peer, offer: Offer, now: float) -> None:
@@ -89,7 +90,7 @@ def check_open(peer: Peer, offer: Offer, now: float) -> None:
 
 def open_request(peer: Peer, offer: Offer) -> Deal | None:
     """Return the owner's unanswered request for an offer. Blocks."""
-    asked = (deal for deal in reading.my_deals(peer) if deal.state == "asked")
+    asked = (deal for deal in queries.my_deals(peer) if deal.state == "asked")
     own = (deal for deal in asked if deal.steps[0].author == peer.id)
     return next((deal for deal in own if deal.terms.offer == offer.id), None)
 
@@ -98,8 +99,8 @@ async def take_step(
     peer: Peer, key: object, act: str, text: str, now: float, due: str = ""
 ) -> bool:
     """Publish a step together with what it changes in public. False: it was taken before."""
-    async with _all_deals(peer):
-        case = await reading.open_case(peer, key, now)
+    async with _locked(peer):
+        case = await queries.open_case(peer, key, now)
         deal = case.deal
         day = _day(due, now)
         if day and act != "extend":
@@ -109,8 +110,12 @@ async def take_step(
         if act not in case.acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
-        said = content.encode_step(act, deal.id, _note(text), day)
-        step = [] if act in reading.PUBLIC_ACTS else [_addressed(said, deal.terms, deal.is_public)]
+        message = content.encode_step(
+            act, deal.id, check_line(text, content.TEXT_CHARACTERS_MAX), day
+        )
+        step = (
+            [] if act in queries.PUBLIC_ACTS else [_addressed(message, deal.terms, deal.is_public)]
+        )
         marks: list[Content] = []
         if deal.owner == peer.id and case.offer and case.warning != "unfit":
             marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
@@ -151,17 +156,17 @@ def is_exact(deal: Deal, paid: Amount) -> bool:
     return deal.terms.price is not None and convert(deal.terms.price, paid.unit) == paid
 
 
-def standing_of(payments: list[Payment]) -> list[Payment]:
+def viable_payments(payments: list[Payment]) -> list[Payment]:
     """Return the payments that are confirmed, or can still be."""
     return [each for each in payments if not (each.advice and each.advice.forbids)]
 
 
 def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
     """Return the other party's claim if no other payment stands, and it is the price."""
-    standing, price = standing_of(payments), deal.terms.price
-    if len(standing) != 1 or price is None or deal.state in {"asked", "cancelled"}:
+    viable, price = viable_payments(payments), deal.terms.price
+    if len(viable) != 1 or price is None or deal.state in {"asked", "cancelled"}:
         return None
-    (entry,) = standing
+    (entry,) = viable
     is_asked = entry.state == "claimed" and deal.is_party(own) and entry.author != own
     is_price = rounded(price, entry.unit) == Amount(entry.amount, entry.unit)
     return entry if is_asked and is_price else None
@@ -169,17 +174,17 @@ def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
 
 async def pay(peer: Peer, key: object, account: object = None, *, may_round: bool = False) -> MsgId:
     """Enter the price of a deal in an account, or confirm the other party's entry."""
-    async with _all_deals(peer):
-        deal = await reading.open_deal(peer, key)
+    async with _locked(peer):
+        deal = await queries.open_deal(peer, key)
         await accounts.folded(peer)
         payments = await asyncio.to_thread(payments_of, peer, deal)
         if claim := claim_of(deal, payments, peer.id):
             await answer(peer, claim.id, True)
             return claim.id
-        if any(each.state != "disputed" for each in standing_of(payments)):
+        if any(each.state != "disputed" for each in viable_payments(payments)):
             raise ApiError("refused", PAID)
         possible = await asyncio.to_thread(accounts_for, peer, deal)
-        book, price = _choose(deal, [each for each in possible if account in (None, each[0].id)])
+        chosen, price = _choose(deal, [each for each in possible if account in (None, each[0].id)])
         if not (may_round or is_exact(deal, price)):
             question = N_(
                 "This account cannot hold the price exactly. Round it to {near}?",
@@ -188,9 +193,9 @@ async def pay(peer: Peer, key: object, account: object = None, *, may_round: boo
             raise ApiError("usage", question, N_("If so, add: --round"))
         terms = deal.terms
         # Other members of a common account must not learn what a private deal is about.
-        is_told = deal.is_public or (not book.group and {*book.people} <= {*terms.people})
-        note = clean_line(terms.title, LINE_CHARACTERS_MAX) if is_told else ""
-        return await record(peer, book.id, terms.taker, terms.giver, price.value, note, deal.id)
+        may_name = deal.is_public or (not chosen.group and {*chosen.people} <= {*terms.people})
+        note = clean_line(terms.title, LINE_CHARACTERS_MAX) if may_name else ""
+        return await record(peer, chosen.id, terms.taker, terms.giver, price.value, note, deal.id)
 
 
 def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account, Amount]:
@@ -205,27 +210,17 @@ def _choose(deal: Deal, possible: list[tuple[Account, Amount]]) -> tuple[Account
     return chosen[0]
 
 
-@asynccontextmanager
-async def _all_deals(peer: Peer) -> AsyncIterator[None]:
+def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
-    async with peer.lock("market.write"):
-        newest = peer.log.last_no
-        await reading.folded(peer)
-        for _ in range(10 * INDEXING_S_MAX):
-            if reading.is_folded_to(peer, newest):
-                yield
-                return
-            await asyncio.sleep(0.1)
-    raise ApiError(
-        "refused", N_("Deals are still being indexed."), N_("Try again when it is done.")
-    )
+    refusal = N_("Deals are still being indexed.")
+    return lock_when_folded(peer, "market.write", queries.folded, queries.is_folded_to, refusal)
 
 
 def _day(text: str, now: float) -> date | None:
     """Read a typed day that lies ahead; None for no text."""
     if not text.strip():
         return None
-    today = reading.day_of(now)
+    today = day_of(now * 1000)
     day = parse_day(text, today)
     if day < today:
         raise ApiError("usage", N_("Write a day that is not in the past, such as 2031-05-17."))
@@ -247,7 +242,7 @@ def _terms(own: FeedId, offer: Offer, request: Request, due: date | None) -> Ter
     quantity = left
     if request.quantity.strip():
         found = parse_amount(request.quantity, language, left.unit if left else None)
-        quantity = sure_of(found, language)
+        quantity = require_amount(found, language)
     if left and quantity and not 0 < quantity.value <= left.value:
         reason = N_("This is more than the offer or need has left.")
         raise ApiError("usage", reason, N_("Left: {left}", left=phrase_of(left)))
@@ -274,7 +269,7 @@ def _terms(own: FeedId, offer: Offer, request: Request, due: date | None) -> Ter
 def _price(
     text: str, language: str, offered: Amount | None, quantity: Amount | None
 ) -> Amount | None:
-    price = sure_of(
+    price = require_amount(
         parse_price(text.strip() or "0", language, quantity, may_be_zero=True), language
     )
     if not price.value:
@@ -286,20 +281,13 @@ def _price(
     return Amount(price.value, offered.unit)
 
 
-def _note(text: str) -> str:
-    most = content.TEXT_CHARACTERS_MAX
-    if len(text) > most:
-        raise ApiError("usage", N_("A name or note can have {most} characters.", most=most))
-    return clean_line(text, most)
-
-
-def _addressed(said: Content, terms: Terms, is_public: bool) -> Content:
-    return said if is_public else {**said, "recps": [*terms.people]}
+def _addressed(message: Content, terms: Terms, is_public: bool) -> Content:
+    return message if is_public else {**message, "recps": [*terms.people]}
 
 
 def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
     """Return what the author of an offer says in public with a step."""
-    others = [each for each in reading.agreed_deals(peer, offer.id, peer.id) if each.id != deal.id]
+    others = [each for each in queries.agreed_deals(peer, offer.id, peer.id) if each.id != deal.id]
     deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
     stale = things.stale_marks(offer, others if act == "agree" else deals)
     marks = [encode_promise(offer.id, mark, is_released=True) for mark in stale]
@@ -316,7 +304,7 @@ def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
             marks.append(encode_promise(offer.id, deal.promise))
     elif is_gone and act in {"handover", "receipt"} and (offer.side, offer.way) != ("have", "lend"):
         state = "closed"
-    told = things.left_to_tell(offer, deals)
-    if offer.state == "open" and (state, told) != (offer.state, offer.left):
-        marks.append(encode_state(offer.id, state, offer.expires_ms, told))
+    rest = things.left_to_publish(offer, deals)
+    if offer.state == "open" and (state, rest) != (offer.state, offer.left):
+        marks.append(encode_state(offer.id, state, offer.expires_ms, rest))
     return marks

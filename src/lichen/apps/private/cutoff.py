@@ -17,18 +17,18 @@ OLD_FOR_S = 30 * 86_400
 
 
 @asynccontextmanager
-async def noting_begin(peer: Peer) -> AsyncIterator[None]:
+async def record_first_use(peer: Peer) -> AsyncIterator[None]:
     """Note when this peer began to show private messages of its owner."""
-    await asyncio.to_thread(begun_ms, peer)
+    await asyncio.to_thread(first_use_ms, peer)
     yield
 
 
-def begun_ms(peer: Peer) -> float:
+def first_use_ms(peer: Peer) -> float:
     """Return when private messages of this identity were first shown here: now, if never."""
     noted = peer.note(NOTE)
-    begun = noted.get(peer.id) if isinstance(noted, dict) else None
-    if isinstance(begun, int | float):
-        return begun
+    since_ms = noted.get(peer.id) if isinstance(noted, dict) else None
+    if isinstance(since_ms, int | float):
+        return since_ms
     now_ms = float(int(time.time() * 1000))
     peer.set_note(NOTE, {peer.id: now_ms})
     return now_ms
@@ -39,9 +39,9 @@ def old_until(peer: Peer) -> tuple[float, int]:
 
     For an identity that began here nothing is: an early claim is the wrong clock of its author.
     """
-    begun = begun_ms(peer)
+    since_ms = first_use_ms(peer)
     first = peer.log.at(peer.id, 1)
     claimed_ms = None if first is None else decode_value(first.data).get("timestamp")
-    if not isinstance(claimed_ms, int | float) or claimed_ms >= begun:
+    if not isinstance(claimed_ms, int | float) or claimed_ms >= since_ms:
         return 0.0, 0
-    return begun, peer.log.last_no_at(begun + OLD_FOR_S * 1000)
+    return since_ms, peer.log.last_no_at(since_ms + OLD_FOR_S * 1000)

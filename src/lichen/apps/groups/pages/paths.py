@@ -1,0 +1,70 @@
+"""What the pages of groups have in common: their paths, and the choice of people.
+
+A group's part of a path is that of the message which began it. Everything that tells something of a
+group is sent by forms, so that no address holds it.
+"""
+
+import asyncio
+
+from lichen.apps.groups.actions import folded
+from lichen.apps.groups.queries import Group, find_group, read_thread
+from lichen.feed.message import MsgId
+from lichen.feed.posts import parse_said
+from lichen.node.errors import ApiError
+from lichen.node.groups import Invitation
+from lichen.node.page import Visit
+from lichen.node.paths import message_of, segment_of
+from lichen.node.peer import Peer
+from lichen.node.private import Opened
+
+
+def path_of(root: MsgId, thread: MsgId | None = None) -> str:
+    """Return the path of a group, or of a thread in it."""
+    path = f"/groups/{segment_of(root)}"
+    return path if thread is None else f"{path}/thread/{segment_of(thread)}"
+
+
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of a message on its page of its thread; None if it is in no group."""
+    info = None if opened.group is None else peer.groups.get(opened.group)
+    if info is None:
+        return None
+    key, said = opened.stored.key, parse_said(opened.content)
+    if said is None:
+        return path_of(info.root)
+    thread = read_thread(peer, Group(info, ""), said.root or key)
+    is_recent = any(each.key == key for each in thread.messages)
+    page = "" if is_recent else f"?before={opened.stored.received_no + 1}"
+    return f"{path_of(info.root, thread.key)}{page}#m-{segment_of(key)}"
+
+
+def message_at(visit: Visit, name: str) -> MsgId:
+    """Return the message that a part of the path stands for. Raises ApiError."""
+    try:
+        return message_of(visit.path[name])
+    except ValueError as error:
+        raise ApiError(
+            "not-found", visit.words.gettext("This address is incomplete or mistyped.")
+        ) from error
+
+
+async def group_at(visit: Visit) -> Group:
+    """Return the group that the path names. Raises ApiError: the viewer is not in it."""
+    root = message_at(visit, "group")
+    await folded(visit.peer)
+    group = await asyncio.to_thread(find_group, visit.peer, root)
+    if group is None:
+        raise ApiError(
+            "not-found",
+            visit.words.gettext("You are not a member of this group."),
+            visit.words.gettext("A member can invite you; the invitation appears under Groups."),
+        )
+    return group
+
+
+async def invitation_at(visit: Visit) -> Invitation | None:
+    """Return the invitation to the group of a path; None if it was accepted, or never came."""
+    root = message_at(visit, "group")
+    await folded(visit.peer)
+    found = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)
+    return next((each for each in found if each.root == root), None)

@@ -1,0 +1,83 @@
+"""All conversations: unread ones first, and what was begun and not sent."""
+
+import asyncio
+
+from lichen.apps.private import actions, queries
+from lichen.apps.private.drafts import drafts_of
+from lichen.apps.private.pages.paths import path_of
+from lichen.apps.private.queries import partners
+from lichen.apps.private.rules import OTHERS_MAX
+from lichen.apps.private.view import ConversationsView
+from lichen.feed.canonical import JsonValue
+from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in, number_in
+from lichen.people.choosing import people_called
+
+DRAFTS_LISTED_MAX = 20
+
+
+async def show_all(visit: Visit) -> Answer:
+    """Show all conversations, unread ones first."""
+    await actions.folded(visit.peer)
+    first = number_in(visit.query, "after") or 0
+    found = await asyncio.to_thread(queries.summaries, visit.peer)
+    shown = found[first : first + queries.LISTED_MAX]
+    page = await asyncio.to_thread(queries.with_last, visit.peer, shown)
+    drafts = [] if first else drafts_of(visit.peer)[:DRAFTS_LISTED_MAX]
+    people = {feed for each in page for feed in each.others}
+    people |= {feed for each in drafts for feed in each.others}
+    people |= {each.last.feed for each in page if each.last is not None}
+    next_first = first + len(shown)
+    return Shown(
+        "private/all.html",
+        {
+            "conversations": page,
+            "drafts": drafts,
+            "path_of": path_of,
+            "newest_no": max((each.last_no for each in found), default=0),
+            "has_unread": any(each.unread for each in found),
+            "next_first": next_first if next_first < len(found) else None,
+            "faces": await visit.peer.faces(people),
+        },
+    )
+
+
+async def mark_all_read(visit: Visit) -> Answer:
+    """Count as read what came up to a message: what came since was on no page yet."""
+    newest_no = number_in(visit.form, "newest")
+    await asyncio.to_thread(queries.mark_all_read, visit.peer, newest_no or 0)
+    return Moved("/private")
+
+
+async def watch_unread(visit: Visit) -> JsonValue:
+    """Tell in how many conversations there is something new."""
+    await visit.peer.private.folded(ConversationsView.name)
+    return await asyncio.to_thread(queries.count_unread, visit.peer)
+
+
+async def choose(visit: Visit) -> Answer:
+    """Offer people by name, keep who is chosen, and lead to the conversation with them."""
+    await actions.folded(visit.peer)
+    query = visit.query
+    name = query.get("name", "").strip()[:NAME_TYPED_MAX]
+    chosen = [feed for feed in chosen_in(query) if feed != visit.peer.id]
+    if query.get("act") == "write" and chosen and len(chosen) <= OTHERS_MAX:
+        return Moved(path_of(chosen))
+    peer = visit.peer
+    first = await asyncio.to_thread(partners, peer)
+    offered = await asyncio.to_thread(
+        people_called, peer, peer.id, name, first=first, besides=chosen
+    )
+    return Shown(
+        "private/choose.html",
+        {
+            "called": name,
+            "chosen": chosen,
+            "offered": offered,
+            "field": CHOSEN,
+            "is_asked": query.get("act") == "write",
+            "others_max": OTHERS_MAX,
+            "path_of": path_of,
+            "faces": await visit.peer.faces([*chosen, *offered]),
+        },
+    )
