@@ -456,7 +456,7 @@ def test_programs_may_name_a_group_unless_two_are_called_so(visit: Visit) -> Non
         await begin(house, "KIN")
         with pytest.raises(ApiError, match="Several groups are called kin"):
             await house.call("groups.write", {"group": "kin", "text": "Hello"})
-        for nothing in (None, "", 7, "folk"):
+        for nothing in ("", 7, "folk"):
             with pytest.raises(ApiError, match="You are in no group"):
                 await house.call("groups.leave", {"group": nothing})
 

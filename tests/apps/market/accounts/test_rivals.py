@@ -41,7 +41,7 @@ class Member:
         )
         self.private = SimpleNamespace(views=views, folded=self._folded, publish=self.publish)
 
-    def alone(self, _kind: str) -> asyncio.Lock:
+    def lock(self, _name: str) -> asyncio.Lock:
         return asyncio.Lock()
 
     async def _folded(self, *_views: str) -> None:

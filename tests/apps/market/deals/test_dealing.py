@@ -13,6 +13,7 @@ import pytest
 from commanding import run_command
 
 from lichen.apps.market.deals import queries
+from lichen.apps.market.deals.api import Case
 from lichen.apps.market.offers.wording import day_of
 from lichen.apps.market.paths import deal_path
 from lichen.feed.boxes.private_box import box1
@@ -59,7 +60,7 @@ async def step(house: Any, deal: str, act: str) -> Any:
     return (await house.call("market.step", {"id": deal, "act": act}))["state"]
 
 
-async def case_of(house: Any, deal: str) -> queries.Case:
+async def case_of(house: Any, deal: str) -> Case:
     return await queries.open_case(house.service.peer_for("market"), deal, time.time())
 
 

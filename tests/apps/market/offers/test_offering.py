@@ -140,7 +140,7 @@ def test_bad_details_publish_nothing(visit: Visit) -> None:
         ({"from": "soon"}, "first day"),
         ({"way": "swap"}, "Choose one"),
         ({"image": "x"}, "picture"),
-        ({"area": []}, "must be a text"),
+        ({"area": []}, "at `area`"),
         ({"recps": []}, "are public"),
     ]
 

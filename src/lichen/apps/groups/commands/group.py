@@ -5,7 +5,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
+import msgspec
 
+from lichen.apps.groups import api
 from lichen.cli.again import giving_back
 from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
 from lichen.cli.exits import Exit
@@ -22,11 +24,11 @@ from lichen.cli.publishing import (
     read_stdin,
 )
 from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -64,11 +66,9 @@ async def new_command(session: Session, name: str, people: tuple[str, ...], text
     With --json it is given as groups.list does.
     """
     async with session.client() as client:
-        feeds = await _feeds(client, people)
-        request: JsonValue = {"name": name, "people": feeds, "text": text}
-        group = await client.call("groups.create", request)
-        session.out.value(group, text_member(group, "id"))
-        await _tell_members(session, client, group)
+        group = await api.CreateGroup(name, await _feeds(client, people), text).call(client)
+        session.out.value(group, group.id)
+        await _print_members(session, client, group)
     session.out.words(_("Next: lichen group write GROUP TEXT"))
 
 
@@ -87,14 +87,11 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
     --json there is a line for each member, as groups.members gives it.
     """
     async with session.client() as client:
-        found = await find_group(client, group)
-        ref, feeds = text_member(found, "id"), await _feeds(client, people)
-        request: JsonValue = {"group": ref, "people": feeds, "text": text}
-        members = list_member(await client.call("groups.invite", request))
-        names = Names(client)
-        await names.learn(text_member(each, "id") for each in members)
+        found, names = await _find(client, group), Names(client)
+        members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
+        await names.learn(each.id for each in members)
         for each in members:
-            session.out.value(each, names.name(text_member(each, "id")))
+            session.out.value(each, names.name(each.id))
 
 
 @command("accept", examples=("lichen group accept family",), exits=CHANGES)
@@ -107,10 +104,10 @@ async def accept_command(session: Session, group: str) -> None:
     as groups.list does.
     """
     async with session.client() as client:
-        ref = text_member(await find_invitation(client, group), "id")
-        found = await client.call("groups.accept", {"group": ref})
+        ref = await _find_invited(client, group)
+        found = await api.AcceptInvitation(ref).call(client)
         session.out.value(found, ref)
-        await _tell_members(session, client, found)
+        await _print_members(session, client, found)
 
 
 @command("decline", examples=("lichen group decline family",), exits=CHANGES)
@@ -122,8 +119,8 @@ async def decline_command(session: Session, group: str) -> None:
     it: lichen group list. With --json the invitation is given as groups.invitations does.
     """
     async with session.client() as client:
-        ref = text_member(await find_invitation(client, group), "id")
-        session.out.value(await client.call("groups.decline", {"group": ref}), ref)
+        ref = await _find_invited(client, group)
+        session.out.value(await api.DeclineInvitation(ref).call(client), ref)
     session.out.words(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
 
 
@@ -140,33 +137,42 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     --json the group is given as groups.list does.
     """
     async with session.client() as client:
-        asked: dict[str, JsonValue] = {"group": text_member(await find_group(client, group), "id")}
-        unsettled = list_member(await client.call("groups.unsettled", asked))
+        ref = (await _find(client, group)).id
+        unsettled = await api.ListUnsettled(ref).call(client)
         # A refusal of the peer names the first.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            said = parse_phrase(member(each, "phrase")) or text_member(each, "text")
-            session.out.words(clean_line(WORDS.tell(said)))
+            session.out.words(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
             raise usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
                 _("If you are sure, add: --for-good"),
             )
-        left = await client.call("groups.leave", {**asked, "anyway": anyway})
-        session.out.value(left, text_member(left, "id"))
+        session.out.value(await api.LeaveGroup(ref, anyway).call(client), ref)
     session.out.words(_("You have left this group."))
 
 
-async def _feeds(client: "Client", people: Iterable[str]) -> list[JsonValue]:
-    return [await resolve(client, who, FEED) for who in people]
+async def _find(client: "Client", text: str) -> api.GroupSummary:
+    return msgspec.convert(await find_group(client, text), api.GroupSummary)
 
 
-async def _tell_members(session: Session, client: "Client", group: JsonValue) -> None:
-    """Say who can read what is written in a group."""
-    refs, names = [str(each) for each in list_member(group, "members")], Names(client)
-    await names.learn(refs)
-    session.out.words(called(group, names))
-    words = _("Members: {people}").format(people=", ".join(map(names.name, refs)))
-    session.out.words(words)
+async def _find_invited(client: "Client", text: str) -> str:
+    return msgspec.convert(await find_invitation(client, text), api.GroupInvitation).id
+
+
+def _title(group: api.GroupSummary, names: Names) -> str:
+    return called(msgspec.to_builtins(group), names)
+
+
+async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
+    return [FeedId(await resolve(client, who, FEED)) for who in people]
+
+
+async def _print_members(session: Session, client: "Client", group: api.GroupSummary) -> None:
+    names = Names(client)
+    await names.learn(group.members)
+    session.out.words(_title(group, names))
+    people = ", ".join(map(names.name, group.members))
+    session.out.words(_("Members: {people}").format(people=people))
 
 
 @command(
@@ -181,50 +187,40 @@ async def list_command(session: Session, declined: bool) -> None:
     invitation, as groups.invitations gives it, and one for each group, as groups.list does.
     """
     async with session.client() as client:
-        invitations = list_member(await client.call("groups.invitations", {"declined": declined}))
-        groups = list_member(await client.call("groups.list"))
-        names = Names(client)
-        await names.learn(
-            str(ref)
-            for each in (*invitations, *groups)
-            for ref in (*list_member(each, "members")[:3], text_member(each, "invitedBy"))
-            if ref
-        )
+        invitations = await api.ListInvitations(declined).call(client)
+        groups, names = await api.ListGroups().call(client), Names(client)
+        people = [each.invited_by for each in invitations]
+        await names.learn(people + [feed for group in groups for feed in group.members[:3]])
         for each in invitations:
             session.out.value(each, _invitation(each, names))
-        for each in groups:
-            session.out.value(each, _summary(each, names))
+        for group in groups:
+            session.out.value(group, _summary(group, names))
         if not groups and not invitations:
             session.out.words(_("You are in no group yet."))
             session.out.words(_("Next: lichen group new NAME"))
         await tell_missing(session.out, client)
 
 
-def _invitation(invitation: JsonValue, names: Names) -> str:
-    """Return an invitation in two or three lines: who sends it, its words, how to accept it."""
-    ref = short_id(text_member(invitation, "id"))
-    head = _("{name} invites you to the group {id}").format(
-        name=names.name(text_member(invitation, "invitedBy")), id=ref
-    )
-    said = first_words(text_member(invitation, "text"))
-    if member(invitation, "declined"):
+def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
+    """Format an invitation: its sender, the start of its text, and how to accept it."""
+    ref, name = short_id(invitation.id), names.name(invitation.invited_by)
+    head = _("{name} invites you to the group {id}").format(name=name, id=ref)
+    if invitation.declined:
         head += "  " + _("declined")
-    lines = [said, _("Next: lichen group accept {id}").format(id=ref)]
+    lines = [first_words(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
     return "\n".join([head, *(indented(line) for line in lines if line), ""])
 
 
-def _summary(group: JsonValue, names: Names) -> str:
-    """Return a group in two lines: when, which and how much is new; the last words."""
-    last = member(group, "last")
-    head = called(group, names)
+def _summary(group: api.GroupSummary, names: Names) -> str:
+    """Format a group: time, name and unread count, then the start of its last message."""
+    head, last = _title(group, names), group.last
     if last is not None:
-        head = f"{local_time(number_member(last, 'timestamp'))}  {head}"
-    unread = int(number_member(group, "unread"))
-    if member(group, "left"):
+        head = f"{local_time(last.timestamp)}  {head}"
+    if group.left:
         head += "  " + _("left")
-    elif unread:
-        head += "  " + _("{count} new").format(count=WORDS.number(unread))
-    return f"{head}\n{indented(first_words(text_member(last, 'text')))}\n"
+    elif group.unread:
+        head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
+    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
 
 
 @command(
@@ -252,18 +248,17 @@ async def show_command(
     Code 4: there is no such group, or nothing is written there.
     """
     async with session.client() as client:
-        found, names = await find_group(client, group), Names(client)
-        request: dict[str, JsonValue] = {"group": text_member(found, "id"), "limit": limit}
+        found, names = await _find(client, group), Names(client)
         if thread is None:
             await _show_members(session, client, found, names)
+            request = api.ListThreads(found.id, limit)
             is_empty = await _show_threads(session, client, request, names, since)
         else:
-            request["root"] = await resolve(client, thread, MESSAGE)
-            is_empty = True
-            async for message in client.source("groups.messages", request):
+            root, is_empty = MsgId(await resolve(client, thread, MESSAGE)), True
+            async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
                 is_empty = False
-                await names.learn([text_member(message, "author")])
-                if since.holds(number_member(message, "timestamp")):
+                await names.learn([message.author])
+                if since.holds(message.timestamp):
                     session.out.value(message, _message(message, names, session))
         if is_empty:
             session.out.words(_("Nothing is written there yet."))
@@ -271,50 +266,50 @@ async def show_command(
     return Exit.NOT_FOUND if is_empty else Exit.DONE
 
 
-async def _show_members(session: Session, client: "Client", group: JsonValue, names: Names) -> None:
-    members = list_member(await client.call("groups.members", {"group": text_member(group, "id")}))
-    refs = [text_member(each, name) for each in members for name in ("id", "invitedBy")]
-    await names.learn(filter(None, refs))
-    session.out.words(called(group, names))
+async def _show_members(
+    session: Session, client: "Client", group: api.GroupSummary, names: Names
+) -> None:
+    members = await api.ListMembers(group.id).call(client)
+    await names.learn(feed for each in members for feed in (each.id, each.invited_by) if feed)
+    session.out.words(_title(group, names))
     for each in members:
-        line, by = names.name(text_member(each, "id")), text_member(each, "invitedBy")
-        if by:
-            line += "  " + _("invited by {name}").format(name=names.name(by))
+        line = names.name(each.id)
+        if each.invited_by:
+            line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
         session.out.words(indented(line))
     session.out.words("")
 
 
 async def _show_threads(
-    session: Session, client: "Client", request: JsonValue, names: Names, since: Since
+    session: Session, client: "Client", request: api.ListThreads, names: Names, since: Since
 ) -> bool:
     """Show threads, each with its first and its newest messages; tell whether there are none."""
     is_empty = True
-    async for thread in client.source("groups.threads", request):
+    async for thread in request.stream(client):
         is_empty = False
-        messages = list_member(thread, "messages")
-        if since.ms is not None and not since.keep(messages, "timestamp"):
+        messages = thread.messages
+        if since.ms is not None and not any(since.holds(each.timestamp) for each in messages):
             continue
-        await names.learn(text_member(each, "author") for each in messages)
-        left_out = int(number_member(thread, "count")) - len(messages)
+        await names.learn(each.author for each in messages)
+        left_out = thread.count - len(messages)
         parts = [_message(each, names, session) for each in messages]
         if left_out > 0:
             words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
-            ref = short_id(text_member(thread, "root"))
+            ref = short_id(thread.root)
             parts.insert(1, f"{words.format(n=WORDS.number(left_out))}  {ref}\n")
         first, *others = parts or [""]
         session.out.value(thread, "\n".join([first, *map(indented, others)]))
     return is_empty
 
 
-def _message(message: JsonValue, names: Names, session: Session) -> str:
-    head = "  ".join(
-        [
-            session.out.style(local_time(number_member(message, "timestamp")), "dim"),
-            session.out.style(names.name(text_member(message, "author")), "bold"),
-            session.out.style(short_id(text_member(message, "key")), "dim"),
-        ]
+def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
+    head = (
+        session.out.style(local_time(message.timestamp), "dim"),
+        session.out.style(names.name(message.author), "bold"),
+        session.out.style(short_id(message.key), "dim"),
     )
-    return f"{head}\n{indented(clean_block(text_member(message, 'text')).strip(chr(10)))}\n"
+    text = indented(clean_block(message.text).strip("\n"))
+    return f"{'  '.join(head)}\n{text}\n"
 
 
 @command(

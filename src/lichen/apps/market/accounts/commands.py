@@ -4,8 +4,9 @@ from collections.abc import Iterator
 from decimal import Decimal
 
 import click
-import msgspec
+from msgspec.structs import replace
 
+from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
@@ -14,15 +15,22 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
 from lichen.cli.private_groups import find_group
-from lichen.cli.session import Session, list_member, text_member
+from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 
 FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
+_Change = (
+    api.AgreeToAccount
+    | api.LeaveAccount
+    | api.EntryRequest
+    | api.ConfirmEntry
+    | api.DisputeEntry
+    | api.CorrectEntry
+)
 _STATES = {
     "claimed": _("claimed"),
     "confirmed": _("confirmed"),
@@ -31,7 +39,7 @@ _STATES = {
 }
 _account = click.argument("key", metavar="ACCOUNT")
 _entry = click.argument("key", metavar="ENTRY")
-_note = click.argument("note", required=False)
+_note = click.argument("note", default="")
 _person = click.option(
     "--with", "person", metavar="PERSON", help=_("In a common account, name the other person.")
 )
@@ -41,29 +49,28 @@ _person = click.option(
 async def list_command(session: Session) -> None:
     """List your accounts and those proposed to you."""
     async with session.client() as client:
-        found = list_member(await client.call("market.accounts.list"))
+        accounts = await api.ListAccounts().call(client)
         own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
-        accounts = msgspec.convert(found, list[Account])
         await names.learn(feed for each in accounts for feed in each.balances)
         await tell_missing(session.out, client)
-    if not found:
+    if not accounts:
         session.out.words(_("No accounts yet. Propose one: lichen market account new"))
     elif session.out.is_json:
-        for plain in found:
-            session.out.line_of_json(plain)
+        for account in accounts:
+            session.out.line_of_json(account)
     else:
         rows = [
             (
                 short_id(each.id),
-                _told(each, each.balances.get(own)),
-                _told(each, each.limit) if each.has(own) else _limit_of(each, own),
+                _amount(each, each.balances.get(own)),
+                _amount(each, each.limit) if each.has(own) else _limit_of(each, own),
                 each.name or ", ".join(names.name(feed) for feed in each.people if feed != own),
             )
             for each in accounts
         ]
         session.out.table(("ID", _("Your balance"), _("Limit"), _("Name")), rows)
-        for account, plain in zip(accounts, found, strict=True):
-            for gap in msgspec.convert(list_member(plain, "gaps"), list[Gap]):
+        for account in accounts:
+            for gap in account.gaps:
                 session.out.warning(f"{short_id(account.id)}  {_gap(gap, names)}")
 
 
@@ -77,25 +84,20 @@ async def show_command(
 ) -> None:
     """Show the balances and the statement of an account."""
     async with session.client() as client:
-        asked: JsonValue = {
-            "id": await resolve(client, key, MESSAGE),
-            "after": after and await resolve(client, after, MESSAGE),
-            "limit": limit,
-        }
-        plain = await client.call("market.accounts.statement", asked)
-        assert isinstance(plain, dict), "a statement is an object"
-        shown = since.keep(list_member(plain, "entries"), "atMs")
-        if shown != plain["entries"]:  # they are sorted by time, so later pages have none
-            plain |= {"entries": shown, "older": None}
-        statement, names, out = msgspec.convert(plain, Statement), Names(client), session.out
-        account = statement.account
+        key = await resolve(client, key, MESSAGE)
+        after = await resolve(client, after, MESSAGE) if after else ""
+        statement = await api.GetStatement(key, after, limit).call(client)
+        shown = [each for each in statement.entries if since.holds(each.at_ms)]
+        if shown != statement.entries:  # they are sorted by time, so later pages have none
+            statement = replace(statement, entries=shown, older=None)
+        account, names, out = statement.account, Names(client), session.out
         await names.learn(account.balances)
         await tell_missing(out, client)
     if out.is_json:
-        out.line_of_json(plain)
+        out.line_of_json(statement)
         return
     members = [
-        (names.name(feed), _told(account, balance), _limit_of(account, feed))
+        (names.name(feed), _amount(account, balance), _limit_of(account, feed))
         for feed, balance in account.balances.items()
     ]
     out.table((_("Name"), _("Balance"), _("Limit")), members)
@@ -130,30 +132,26 @@ async def new_command(
     LIMIT is the most that anybody may owe. Its unit becomes the unit of the account.
     """
     async with session.client() as client:
-        asked: JsonValue = {
-            "people": [await resolve(client, each, FEED) for each in people],
-            "group": group and text_member(await find_group(client, group), "id"),
-            "limit": limit,
-            "name": name,
-            "language": WORDS.language,
-        }
-        written = await client.call("market.accounts.propose", asked)
-    session.out.value(written, text_member(written, "id"))
+        feeds = [FeedId(await resolve(client, each, FEED)) for each in people]
+        group = text_member(await find_group(client, group), "id") if group else ""
+        request = api.ProposeAccount(limit, feeds, group, name or "", WORDS.language)
+        published = await request.call(client)
+    session.out.value(published, published.id)
 
 
 @command("agree", examples=('lichen market account agree %Kwa6Ey "10 h"',), exits=PUBLISHES)
 @_account
 @click.argument("limit")
-async def agree_command(session: Session, **given: str | None) -> None:
+async def agree_command(session: Session, key: MsgId, limit: str) -> None:
     """Take part in an account, or change your limit. The lowest limit applies."""
-    await _write(session, "agree", given)
+    await _publish(session, api.AgreeToAccount(key, limit, WORDS.language))
 
 
 @command("leave", examples=("lichen market account leave %Kwa6Ey",), exits=PUBLISHES)
 @_account
-async def leave_command(session: Session, **given: str | None) -> None:
+async def leave_command(session: Session, key: MsgId) -> None:
     """Decline an account, or leave it when your balance is zero."""
-    await _write(session, "leave", given)
+    await _publish(session, api.LeaveAccount(key))
 
 
 @command("pay", examples=('lichen market account pay %Kwa6Ey 1.5h "Hedge"',), exits=PUBLISHES)
@@ -161,9 +159,11 @@ async def leave_command(session: Session, **given: str | None) -> None:
 @click.argument("amount")
 @_note
 @_person
-async def pay_command(session: Session, **given: str | None) -> None:
+async def pay_command(
+    session: Session, key: MsgId, amount: str, note: str, person: str | None
+) -> None:
     """Pay for something that you got. Your balance goes down."""
-    await _write(session, "pay", given)
+    await _publish(session, api.Pay(key, amount, note, person or "", WORDS.language))
 
 
 @command("charge", examples=('lichen market account charge %Kwa6Ey 2h "Roof"',), exits=PUBLISHES)
@@ -171,46 +171,48 @@ async def pay_command(session: Session, **given: str | None) -> None:
 @click.argument("amount")
 @_note
 @_person
-async def charge_command(session: Session, **given: str | None) -> None:
+async def charge_command(
+    session: Session, key: MsgId, amount: str, note: str, person: str | None
+) -> None:
     """Charge for something that you gave. Your balance goes up."""
-    await _write(session, "charge", given)
+    await _publish(session, api.Charge(key, amount, note, person or "", WORDS.language))
 
 
 @command("confirm", examples=("lichen market account confirm %p0Lm2c",), exits=PUBLISHES)
 @_entry
-async def confirm_command(session: Session, **given: str | None) -> None:
+async def confirm_command(session: Session, key: MsgId) -> None:
     """Confirm an entry. After that only a correction can change it."""
-    await _write(session, "confirm", given)
+    await _publish(session, api.ConfirmEntry(key))
 
 
 @command("dispute", examples=('lichen market account dispute %p0Lm2c "Twice"',), exits=PUBLISHES)
 @_entry
 @_note
-async def dispute_command(session: Session, **given: str | None) -> None:
+async def dispute_command(session: Session, key: MsgId, note: str) -> None:
     """Dispute an entry, or withdraw your own."""
-    await _write(session, "dispute", given)
+    await _publish(session, api.DisputeEntry(key, note))
 
 
 @command("correct", examples=("lichen market account correct %p0Lm2c 1h",), exits=PUBLISHES)
 @_entry
 @click.argument("amount")
 @_note
-async def correct_command(session: Session, **given: str | None) -> None:
+async def correct_command(session: Session, key: MsgId, amount: str, note: str) -> None:
     """Give the right amount of a confirmed entry. The difference becomes a new entry."""
-    await _write(session, "correct", given)
+    await _publish(session, api.CorrectEntry(key, amount, note, WORDS.language))
 
 
-async def _write(session: Session, act: str, given: dict[str, str | None]) -> None:
+async def _publish(session: Session, request: _Change) -> None:
+    """Send a request whose ids are still as they were typed, and print the result."""
     async with session.client() as client:
-        key = await resolve(client, given.pop("key") or "", MESSAGE)
-        asked: dict[str, JsonValue] = {**given, "id": key, "language": WORDS.language}
-        if person := given.get("person"):
-            asked["person"] = await resolve(client, person, FEED)
-        written = await client.call(f"market.accounts.{act}", asked)
-    session.out.value(written, text_member(written, "id"))
-    if text_member(written, "state") == "confirmed":
+        request = replace(request, id=await resolve(client, request.id, MESSAGE))
+        if isinstance(request, api.EntryRequest) and request.person:
+            request = replace(request, person=await resolve(client, request.person, FEED))
+        published = await request.call(client)
+    session.out.value(published, published.id)
+    if isinstance(published, api.Correction) and published.state == "confirmed":
         session.out.words(_("The other person had written the same correction. It is confirmed."))
-    elif "amount" in given:
+    elif isinstance(request, api.EntryRequest | api.CorrectEntry):
         session.out.words(_("An entry counts once the other person confirms it."))
 
 
@@ -238,20 +240,20 @@ def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
         WORDS.moment(entry.at_ms / 1000),
         names.name(entry.payer),
         names.name(entry.payee),
-        _told(statement.account, entry.amount),
+        _amount(statement.account, entry.amount),
         _STATES[entry.state],
-        _told(statement.account, statement.balances.get(entry.id)),
+        _amount(statement.account, statement.balances.get(entry.id)),
         ": ".join(filter(None, notes)),
     )
 
 
 def _limit_of(account: Account, feed: FeedId) -> str:
     if account.has(feed):
-        return _told(account, account.limits[feed])
+        return _amount(account, account.limits[feed])
     return _("not taking part") if feed in account.limits else _("not agreed yet")
 
 
-def _told(account: Account, value: Decimal | None) -> str:
+def _amount(account: Account, value: Decimal | None) -> str:
     return "-" if value is None else format_amount(account.amount(value), WORDS)
 
 

@@ -4,15 +4,13 @@ import asyncio
 import secrets
 from contextlib import AbstractAsyncContextManager
 from datetime import date
-from decimal import Decimal
 
-from msgspec import Struct
 from msgspec.structs import asdict
 
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.actions import answer, record
 from lichen.apps.market.accounts.content import LINE_CHARACTERS_MAX
-from lichen.apps.market.accounts.rules import Account, Advice, Entry
+from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.wording import PAID
 from lichen.apps.market.amounts import (
     Amount,
@@ -24,6 +22,7 @@ from lichen.apps.market.amounts import (
 )
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.apps.market.deals import content, queries, things
+from lichen.apps.market.deals.api import AcceptOffer, Payment
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
@@ -41,30 +40,10 @@ from lichen.words import N_
 _OVER = N_("This offer or need has expired or is closed. Its author can renew it.")
 
 
-class Request(Struct, frozen=True):
-    """What a person types to ask for a deal. Without quantity and price, the offer's apply."""
-
-    quantity: str = ""
-    price: str | None = None
-    due: str = ""
-    text: str = ""
-    witnesses: tuple[FeedId, ...] = ()
-    public: bool = False
-    language: str = "en"
-
-
-class Payment(Entry, frozen=True):
-    """An entry for a deal."""
-
-    corrected: Decimal
-    """Its amount with its confirmed corrections."""
-    advice: Advice | None
-
-
-async def accept(peer: Peer, key: object, request: Request, now: float) -> MsgId:
+async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
     """Ask the author of an offer or need for a deal, and return its id."""
     async with _locked(peer):
-        offer = await open_offer(peer, key)
+        offer = await open_offer(peer, request.offer)
         check_open(peer, offer, now)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
@@ -237,17 +216,17 @@ def _extension(deal: Deal, own: FeedId, day: date | None) -> date:
     return day
 
 
-def _terms(own: FeedId, offer: Offer, request: Request, due: date | None) -> Terms:
+def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) -> Terms:
     left, price, language = offer.left or offer.quantity, offer.price, request.language
     quantity = left
-    if request.quantity.strip():
-        found = parse_amount(request.quantity, language, left.unit if left else None)
+    if str(request.quantity).strip():
+        found = parse_amount(str(request.quantity), language, left.unit if left else None)
         quantity = require_amount(found, language)
     if left and quantity and not 0 < quantity.value <= left.value:
         reason = N_("This is more than the offer or need has left.")
         raise ApiError("usage", reason, N_("Left: {left}", left=phrase_of(left)))
     if request.price is not None:
-        price = _price(request.price, language, offer.price, quantity)
+        price = _price(str(request.price), language, offer.price, quantity)
     elif price and offer.quantity and quantity and quantity != offer.quantity:
         hint = N_("Left: {left}", left=phrase_of(offer.left)) if offer.left else ""
         raise ApiError("usage", N_("Name the price for this quantity."), hint)

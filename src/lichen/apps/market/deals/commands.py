@@ -1,21 +1,22 @@
 """``market accept``, ``deal``, ``pay``, ``mine`` and ``history``."""
 
-from decimal import Decimal
-
 import click
+from msgspec.structs import replace
 
+from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.accounts.wording import ADVICE
-from lichen.apps.market.amounts import Amount, format_amount, read_amount
-from lichen.apps.market.deals import wording
-from lichen.apps.market.deals.content import parse_due
+from lichen.apps.market.amounts import Amount, format_amount
+from lichen.apps.market.deals import api, wording
+from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.things import Move
 from lichen.cli.command import OPENS_DATA, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, MESSAGE, Names, resolve
-from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 
 FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
@@ -46,19 +47,28 @@ _note_option = click.option(
 @click.option("--public", is_flag=True, help=_("Everybody can read this deal."))
 @_note_option
 async def accept_command(
-    session: Session, offer: str, witnesses: tuple[str, ...], **typed: JsonValue
+    session: Session,
+    offer: str,
+    quantity: str | None,
+    price: str | None,
+    due: str | None,
+    witnesses: tuple[str, ...],
+    public: bool,
+    text: str | None,
 ) -> None:
     """Answer an offer or need, and print the id of the deal.
 
     The deal is private. It binds you both when the other person agrees.
     """
     async with session.client() as client:
-        typed["offer"] = await resolve(client, offer, MESSAGE)
-        typed["witnesses"] = [await resolve(client, each, FEED) for each in witnesses]
-        written = await client.call("market.accept", {**typed, "language": WORDS.language})
-    key = text_member(written, "id")
-    session.out.value(written, key)
-    session.out.words(_("Show the deal: lichen market deal {id}").format(id=key))
+        key = await resolve(client, offer, MESSAGE)
+        feeds = [FeedId(await resolve(client, each, FEED)) for each in witnesses]
+        request = api.AcceptOffer(
+            key, quantity or "", price, due or "", text or "", feeds, public, WORDS.language
+        )
+        deal = await request.call(client)
+    session.out.value(deal, deal.id)
+    session.out.words(_("Show the deal: lichen market deal {id}").format(id=deal.id))
 
 
 @command(
@@ -96,16 +106,15 @@ async def deal_command(
         raise usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
         key, names = await resolve(client, deal, MESSAGE), Names(client)
-        step: JsonValue = {"id": key, "act": act, "text": text, "due": due}
-        if act and member(await client.call("market.step", step), "already"):
+        if act and (await api.TakeStep(key, act, text or "", due or "").call(client)).already:
             session.out.words(_("Nothing to change; nothing was published."))
-        case = await client.call("market.deal", {"id": key})
-        await names.learn(_people(case))
+        case = await api.GetDeal(key).call(client)
+        await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
-    for each in map(str, list_member(case, "acts")):
-        saying = WORDS.tell(wording.STEP_LABELS[each])
+    for each in case.acts:
+        label = WORDS.tell(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
-        session.out.words(f"lichen market deal {key[:12]} {each + more:8}  # {saying}")
+        session.out.words(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
 
 
 @command("pay", examples=("lichen market pay %p3Rt0c",), exits=PUBLISHES)
@@ -118,9 +127,9 @@ async def pay_command(session: Session, deal: str, account: str | None, may_roun
     """Enter the price of a deal in an account, or confirm that entry."""
     async with session.client() as client:
         key = await resolve(client, deal, MESSAGE)
-        book = await resolve(client, account, MESSAGE) if account else None
-        entry = await client.call("market.pay", {"id": key, "account": book, "round": may_round})
-    session.out.value(entry, _payment(entry))
+        account = await resolve(client, account, MESSAGE) if account else None
+        entry = await api.PayForDeal(key, account, may_round).call(client)
+    session.out.value(entry, _entry(entry))
 
 
 @command("mine", examples=("lichen market mine", "lichen market mine --all --json"))
@@ -129,15 +138,16 @@ async def pay_command(session: Session, deal: str, account: str | None, may_roun
 async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     """List your requests, promises and loans."""
     async with session.client() as client:
-        cases = [each async for each in client.source("market.mine", {"all": has_past})]
-        cases = [each for each in cases if since.keep(list_member(each, "deal", "steps"), "atMs")]
-        names = Names(client)
-        await names.learn(feed for case in cases for feed in _people(case))
+        cases, names = (
+            [each async for each in api.ListDeals(has_past).stream(client)],
+            Names(client),
+        )
+        cases = [each for each in cases if any(since.holds(s.at_ms) for s in each.deal.steps)]
+        await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
-        terms, key = member(case, "deal", "terms"), text_member(case, "deal", "id")
-        section = WORDS.tell(wording.SECTIONS[text_member(case, "section")])
-        facts = (section, _between(terms, names), _due(case), _standing(case))
-        head = f"{short_id(key)}  {clean_line(text_member(terms, 'title'))}"
+        deal, section = case.deal, WORDS.tell(wording.SECTIONS[case.section])
+        facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
+        head = f"{short_id(deal.id)}  {clean_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
     if not cases:
         session.out.words(_("No deals here"))
@@ -149,100 +159,78 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
 async def history_command(session: Session, since: Since, offer: str) -> None:
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
-        thing = await client.call("market.thing", {"offer": await resolve(client, offer, MESSAGE)})
-        moves, names = since.keep(list_member(thing, "moves"), "atMs"), Names(client)
-        assert isinstance(thing, dict), "a thing is an object"
-        thing["moves"] = moves
-        await names.learn(text_member(move, role) for move in moves for role in ("giver", "taker"))
+        thing = await api.GetThing(await resolve(client, offer, MESSAGE)).call(client)
+        moves, names = [each for each in thing.moves if since.holds(each.at_ms)], Names(client)
+        await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
     for move in moves:
-        what = WORDS.tell(wording.MOVES[text_member(move, "what")])
-        lines.append(f"{_when(move)}  {what}: {_between(move, names)}  {_amount(move, 'quantity')}")
-    for each in list_member(thing, "holdings"):
-        holder = names.name(text_member(each, "holder"))
-        lines.append(f"{_('Who has it')}: {holder}  {_amount(each, 'quantity')}")
-    if member(thing, "isOverdrawn"):
+        when, what = WORDS.moment(move.at_ms / 1000), WORDS.tell(wording.MOVES[move.what])
+        lines.append(f"{when}  {what}: {_between(move, names)}  {_amount(move.quantity)}")
+    for each in thing.holdings:
+        holder = names.name(each.holder)
+        lines.append(f"{_('Who has it')}: {holder}  {_amount(each.quantity)}")
+    if thing.is_overdrawn:
         lines.append(WORDS.tell(wording.WARNINGS["twice"]))
-    session.out.value(thing, "\n".join(lines) or _("No deals here"))
+    session.out.value(replace(thing, moves=moves), "\n".join(lines) or _("No deals here"))
 
 
-def _deal_lines(case: JsonValue, names: Names) -> list[str]:
-    terms = member(case, "deal", "terms")
-    is_loan = text_member(terms, "mode") == "lend"
+def _deal_lines(case: api.CaseWithPayments, names: Names) -> list[str]:
+    deal, terms = case.deal, case.deal.terms
     asked, offered = (
-        [text_member(each, "title"), _amount(each, "quantity"), _amount(each, "price")]
-        for each in (terms, member(case, "offer"))
+        [each.title, _amount(each.quantity), _amount(each.price)] if each else []
+        for each in (terms, case.offer)
     )
     facts = {
-        _("Quantity"): asked[1],
-        _("Price"): asked[2],
+        _("Quantity"): _amount(terms.quantity),
+        _("Price"): _amount(terms.price),
         _("Originally"): "" if asked == offered else " · ".join(filter(None, offered)),
-        _("Due back") if is_loan else _("Due"): _due(case),
-        _("Witnesses"): ", ".join(map(names.name, _people(case)[2:])),
+        _("Due back") if terms.mode == "lend" else _("Due"): deal.due,
+        _("Witnesses"): ", ".join(map(names.name, terms.witnesses)),
     }
-    lines = [asked[0], _between(terms, names), _standing(case)]
+    lines = [terms.title, _between(terms, names), _status(case)]
     lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
-    lines += map(_payment, list_member(case, "payments"))
-    if member(case, "deal", "isPublic"):
+    lines += map(_payment, case.payments)
+    if deal.is_public:
         lines.append(_("Everybody can read this deal."))
-    for step in list_member(case, "deal", "steps"):
-        author, day = text_member(step, "author"), parse_due(member(step, "due"))
-        who, is_giver = names.name(author), author == text_member(terms, "giver")
-        saying = wording.describe_step(text_member(step, "act"), day, is_giver, WORDS)
-        lines.append(f"{_when(step)}  {who}: {saying}. {text_member(step, 'text')}".rstrip())
+    for step in deal.steps:
+        when, who = WORDS.moment(step.at_ms / 1000), names.name(step.author)
+        label = wording.describe_step(step.act, step.due, step.author == terms.giver, WORDS)
+        lines.append(f"{when}  {who}: {label}. {step.text}".rstrip())
     return lines
 
 
-def _people(case: JsonValue) -> list[str]:
-    terms = member(case, "deal", "terms")
-    parties = (member(terms, "giver"), member(terms, "taker"))
-    return [str(feed) for feed in (*parties, *list_member(terms, "witnesses"))]
+def _between(value: Terms | Move, names: Names) -> str:
+    return " → ".join(map(names.name, dict.fromkeys((value.giver, value.taker))))
 
 
-def _between(value: JsonValue, names: Names) -> str:
-    feeds = dict.fromkeys(text_member(value, role) for role in ("giver", "taker"))
-    return " → ".join(map(names.name, feeds))
-
-
-def _standing(case: JsonValue) -> str:
+def _status(case: api.Case) -> str:
     parts = (
-        wording.STATES[text_member(case, "deal", "state")],
-        _("Your turn") if member(case, "isTurn") else "",
-        wording.URGENCIES.get(text_member(case, "urgency")),
-        wording.WARNINGS.get(text_member(case, "warning")),
+        wording.STATES[case.deal.state],
+        _("Your turn") if case.is_turn else "",
+        wording.URGENCIES.get(case.urgency),
+        wording.WARNINGS.get(case.warning),
     )
     return " · ".join(WORDS.tell(part) for part in parts if part)
 
 
-def _due(case: JsonValue) -> str:
-    return text_member(case, "deal", "due") or text_member(case, "deal", "terms", "due")
+def _entry(entry: Entry) -> str:
+    state = wording.PAYMENTS.get(entry.state, wording.STATES["cancelled"])
+    return f"{WORDS.tell(state)}: {_amount(Amount(entry.amount, entry.unit))}"
 
 
-def _payment(entry: JsonValue) -> str:
-    state = wording.PAYMENTS.get(text_member(entry, "state"), wording.STATES["cancelled"])
-    parts = [f"{WORDS.tell(state)}: {_paid(entry, 'amount')}"]
-    if member(entry, "corrected") not in (None, member(entry, "amount")):
-        corrected = _("With confirmed corrections: %(amount)s")
-        parts.append(corrected % {"amount": _paid(entry, "corrected")})
-    if kind := text_member(entry, "advice", "kind"):
-        account = text_member(entry, "account")[:12]
-        parts.append(f"{WORDS.tell(ADVICE[kind])} (lichen market account show {account})")
+def _payment(payment: api.Payment) -> str:
+    parts = [_entry(payment)]
+    if payment.corrected != payment.amount:
+        corrected = _amount(Amount(payment.corrected, payment.unit))
+        parts.append(_("With confirmed corrections: %(amount)s") % {"amount": corrected})
+    if payment.advice:
+        advice = WORDS.tell(ADVICE[payment.advice.kind])
+        parts.append(f"{advice} (lichen market account show {payment.account[:12]})")
     return " · ".join(parts)
 
 
-def _paid(entry: JsonValue, name: str) -> str:
-    return format_amount(
-        Amount(Decimal(text_member(entry, name)), text_member(entry, "unit")), WORDS
-    )
-
-
-def _amount(value: JsonValue, name: str) -> str:
-    amount = read_amount(member(value, name))
+def _amount(amount: Amount | None) -> str:
     return format_amount(amount, WORDS) if amount else ""
-
-
-def _when(value: JsonValue) -> str:
-    return WORDS.moment(number_member(value, "atMs") / 1000)
 
 
 COMMANDS = (accept_command, deal_command, pay_command, mine_command, history_command)

@@ -11,7 +11,7 @@ from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, typed
 from lichen.apps.market.deals import actions, content, queries, things, wording
-from lichen.apps.market.deals.queries import Case
+from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.paths import deal_path, parse_key
@@ -48,17 +48,18 @@ async def show_request(visit: Visit) -> Answer:
 async def send_request(visit: Visit) -> Answer:
     """Ask for a deal; after a fault show the form again with all that was typed."""
     offer, form = await open_offer(visit.peer, _key(visit)), visit.form
-    request = actions.Request(
+    request = AcceptOffer(
+        offer.id,
         form.get("quantity", ""),
         form.get("price"),
         form.get("due", ""),
         form.get("text", ""),
-        tuple(chosen_in(form)),
+        chosen_in(form),
         bool(form.get("public")),
         visit.words.language,
     )
     try:
-        return Moved(deal_path(await actions.accept(visit.peer, offer.id, request, visit.now)))
+        return Moved(deal_path(await actions.accept(visit.peer, request, visit.now)))
     except ApiError as fault:
         return await _request_form(visit, offer, form, fault)
 

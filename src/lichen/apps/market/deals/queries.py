@@ -10,10 +10,10 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.apps.market.deals import things
+from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import Terms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
-from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import read_offers
 from lichen.apps.market.offers.view import OffersView
 from lichen.apps.market.offers.wording import day_of
@@ -49,31 +49,6 @@ WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
 """
 
 _known: WeakKeyDictionary[Peer, tuple[object, tuple[Deal, ...]]] = WeakKeyDictionary()
-
-
-class Case(msgspec.Struct, frozen=True, rename="camel"):
-    """A deal as it stands for the owner today."""
-
-    deal: Deal
-    offer: Offer | None
-    """None if it is not here."""
-    section: str
-    """One of ``LISTS``."""
-    acts: list[str]
-    """The owner's possible steps, and ``PUBLIC_ACTS`` if what the offer says is outdated."""
-    warning: str
-    is_turn: bool
-    urgency: str
-    """``soon``, ``overdue`` or empty."""
-    is_new: bool
-    """The other party has agreed, cancelled or extended since the owner last opened it."""
-
-    @property
-    def is_waiting(self) -> bool:
-        """Tell whether it needs the owner's attention."""
-        is_endangered = self.warning == "twice" and not self.deal.is_over
-        reasons = (self.is_turn, self.is_new, self.urgency, is_endangered)
-        return self.section != "witnessed" and any(reasons)
 
 
 async def folded(peer: Peer) -> None:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 
+from lichen.apps.market.export.api import ExportMarket
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.commands.files import refuse_existing, whole_file
 from lichen.cli.exits import Exit
@@ -12,7 +13,6 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, resolve
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 
 
 @command(
@@ -40,20 +40,19 @@ async def export_command(
     if file and not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
-        key = None if account is None else await resolve(client, account, MESSAGE)
-        asked: JsonValue = {"what": what, "account": key, "language": WORDS.language}
-        pieces = client.source("market.export", asked)
+        key = "" if account is None else await resolve(client, account, MESSAGE)
+        pieces = ExportMarket(what, key, WORDS.language).stream(client)
         if file:
             with whole_file(file) as opened:
                 os.fchmod(opened.fileno(), 0o600)
                 async for piece in pieces:
-                    opened.write(str(piece).encode())
+                    opened.write(piece.encode())
             session.out.value({"file": str(file)}, _("Saved."))
         elif session.out.is_json:
-            session.out.line_of_json({"text": "".join([str(piece) async for piece in pieces])})
+            session.out.line_of_json({"text": "".join([piece async for piece in pieces])})
         else:
             async for piece in pieces:
-                session.out.document(str(piece))
+                session.out.document(piece)
         await tell_missing(session.out, client)
 
 

@@ -6,12 +6,14 @@ from itertools import islice
 
 from msgspec import Struct
 
+from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.export.calendar import encode_due_dates
 from lichen.apps.market.export.jsonld import encode_graph
 from lichen.apps.market.export.records import Records, read_records
 from lichen.apps.market.export.spreadsheets import encode_deals, encode_entries
-from lichen.node.app import Call, Item, source
 from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.sdk.methods import method_table
 from lichen.words import N_, choose_language, words_for
 
 PIECE_LINES = 50
@@ -40,18 +42,16 @@ FORMATS = {
 }
 
 
-async def export(call: Call) -> AsyncIterator[Item]:
-    """Yield a file as pieces of text: ``{what, account?, language?}``."""
-    options = call.options()
-    what, account = str(options.get("what")), options.get("account")
+async def _export(peer: Peer, request: ExportMarket) -> AsyncIterator[str]:
+    what, account = request.what, request.account
     if what not in FORMATS:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(FORMATS)))
     if account and what != "entries":
         raise ApiError("usage", N_("Only entries can be exported for one account."))
-    words = words_for(choose_language(str(options.get("language"))))
-    pieces = FORMATS[what].pieces(await read_records(call.peer, words, account))
+    words = words_for(choose_language(request.language))
+    pieces = FORMATS[what].pieces(await read_records(peer, words, account))
     while piece := await asyncio.to_thread(next, pieces, ""):
         yield piece
 
 
-METHODS = {"market.export": source(export)}
+METHODS = method_table(_export)

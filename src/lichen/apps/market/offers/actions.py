@@ -5,12 +5,11 @@ The details are texts as people type them, by the names in ``DETAILS``.
 
 import datetime as dt
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 
-import msgspec
-
 from lichen.apps.market import amounts
+from lichen.apps.market.offers.api import AddOffer, OfferChange
 from lichen.apps.market.offers.content import (
     DAY_MS,
     KINDS,
@@ -26,7 +25,7 @@ from lichen.apps.market.offers.content import (
 )
 from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
-from lichen.feed.message import BlobId, MsgId
+from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.attaching import facts_of
 from lichen.node.errors import ApiError
@@ -35,50 +34,34 @@ from lichen.node.times import parse_day
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 
-DETAILS = (
-    "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
-    "replaces",
-)  # fmt: skip
 DAYS = 30
 """So long an offer is listed unless its author says otherwise."""
 DAYS_MAX = 365
 """A forgotten offer leaves the lists within a year."""
 LOCK = "market.write"
 
-Details = Mapping[str, str]
 
-
-class Written(msgspec.Struct, frozen=True):
-    """What was published for an offer, or would be in a dry run, where a new one has no id."""
-
-    id: MsgId | None
-    contents: list[Content]
-
-
-async def add(
-    peer: Peer, details: Details, language: str, now_ms: float, *, is_dry_run: bool = False
-) -> Written:
+async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
     """Publish an offer or need, and close the one that it replaces. Raises ApiError."""
-    typed = {name: details.get(name, "").strip() for name in DETAILS}
-    terms = _terms(peer, typed, language, now_ms)
-    contents = [encode_offer(terms, _expiry(terms, typed["days"], now_ms))]
+    terms = _terms(peer, request, now_ms)
+    contents = [encode_offer(terms, _expiry(terms, request.days.strip(), now_ms))]
     async with peer.lock(LOCK):
-        if typed["replaces"]:
-            old = await open_own(peer, typed["replaces"])
+        if replaces := request.replaces.strip():
+            old = await open_own(peer, replaces)
             if old.promises:
                 raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
-            contents.append(closing(old))
-        if is_dry_run:
-            return Written(None, contents)
+            contents.append(_encode_closed(old))
+        if request.dry_run:
+            return OfferChange(None, contents)
         published = await peer.publish(contents)
     if terms.image:
         peer.blobs.share(terms.image)
-    return Written(published[0].key, contents)
+    return OfferChange(published[0].key, contents)
 
 
 async def renew(
     peer: Peer, key: object, days: str, now_ms: float, *, is_dry_run: bool = False
-) -> Written:
+) -> OfferChange:
     """List an own offer for some days from now, also if it is over. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_own(peer, key)
@@ -86,17 +69,17 @@ async def renew(
         contents = [encode_state(old.id, "open", expires_ms, old.left)]
         if not is_dry_run:
             await peer.publish(contents)
-    return Written(old.id, contents)
+    return OfferChange(old.id, contents)
 
 
-async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> Written:
+async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> OfferChange:
     """Take an own offer off the lists. Its promises stand. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_own(peer, key)
-        contents = [closing(old)] if old.state == "open" else []
+        contents = [_encode_closed(old)] if old.state == "open" else []
         if contents and not is_dry_run:
             await peer.publish(contents)
-    return Written(old.id, contents)
+    return OfferChange(old.id, contents)
 
 
 async def open_own(peer: Peer, key: object) -> Offer:
@@ -107,27 +90,9 @@ async def open_own(peer: Peer, key: object) -> Offer:
     return offer
 
 
-def closing(offer: Offer) -> Content:
+def _encode_closed(offer: Offer) -> Content:
     """Return the content that closes an offer."""
     return encode_state(offer.id, "closed", offer.expires_ms, offer.left)
-
-
-def details_of(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
-    """Return the details with which an offer is replaced by one of what is left."""
-    left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
-    # What is lent comes back.
-    quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
-    return {
-        **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
-        "image": offer.image or "",
-        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
-        if quantity
-        else "",
-        "price": amounts.typed(price, language, is_price=True) if price else "",
-        "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
-        "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else DAYS),
-        "replaces": offer.id,
-    }
 
 
 def one_of(text: str, choices: Sequence[str], default: str) -> str:
@@ -137,30 +102,32 @@ def one_of(text: str, choices: Sequence[str], default: str) -> str:
     return text.lower() or default
 
 
-def _terms(peer: Peer, typed: Details, language: str, now_ms: float) -> Terms:
+def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
     title, area = (
-        _within(clean_line(typed[name], LINE_CHARACTERS_MAX + 1), LINE_CHARACTERS_MAX)
-        for name in ("title", "area")
+        _within(clean_line(text.strip(), LINE_CHARACTERS_MAX + 1), LINE_CHARACTERS_MAX)
+        for text in (request.title, request.area)
     )
     if not title:
         raise ApiError("usage", N_("Say in one line what you have or need."))
-    way = one_of(typed["way"], WAYS, "give")
-    quantity = _amount(typed["quantity"], language, amounts.parse_amount)
-    price = _amount(typed["price"], language, partial(amounts.parse_price, quantity=quantity))
+    way, language = one_of(request.way.strip(), WAYS, "give"), request.language
+    quantity_text, price_text = str(request.quantity).strip(), str(request.price).strip()
+    quantity = _amount(quantity_text, language, amounts.parse_amount)
+    price = _amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
     if price and price.unit == "one":
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
+    image, first_day = request.image.strip(), request.first_day.strip()
     return Terms(
-        side=one_of(typed["side"], SIDES, "have"),
+        side=one_of(request.side.strip(), SIDES, "have"),
         title=title,
         way="sell" if price and way == "give" else way,
-        kind=one_of(typed["kind"], KINDS, ""),
-        text=_within(typed["text"].replace("\r\n", "\n"), TEXT_CHARACTERS_MAX),
+        kind=one_of(request.kind.strip(), KINDS, ""),
+        text=_within(request.text.strip().replace("\r\n", "\n"), TEXT_CHARACTERS_MAX),
         area=area,
-        image=_picture(peer, typed["image"]) if typed["image"] else None,
+        image=_picture(peer, image) if image else None,
         quantity=quantity,
         price=price,
-        from_ms=_start(typed["from"], now_ms) if typed["from"] else None,
-        counted=clean_line(amounts.thing_in(typed["quantity"], language), LINE_CHARACTERS_MAX),
+        from_ms=_start(first_day, now_ms) if first_day else None,
+        counted=clean_line(amounts.thing_in(quantity_text, language), LINE_CHARACTERS_MAX),
     )
 
 

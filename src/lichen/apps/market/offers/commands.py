@@ -3,10 +3,13 @@
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
+from typing import Any
 
 import click
 import msgspec
+from msgspec.structs import asdict, replace
 
+from lichen.apps.market.offers import api
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.command import OPENS_DATA, command, limit_option
@@ -14,11 +17,11 @@ from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.publishing import check_files, dry_run_option
-from lichen.cli.session import Session, list_member, member, text_member
+from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.canonical import encode_compact
 
 FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
@@ -45,7 +48,7 @@ _OPTIONS = (
         metavar="FILE",
         help=_("It is made small. Location and camera data are removed."),
     ),
-    click.option("--from", metavar="DATE", help=_("The first day; by default today.")),
+    click.option("--from", "first_day", metavar="DATE", help=_("The first day; by default today.")),
     _DAYS,
     click.option("--replaces", metavar="ID", help=_("Withdraw this one at the same time.")),
     dry_run_option,
@@ -80,28 +83,28 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 @limit_option(50)
 @since_option
 async def nearby_command(
-    session: Session, since: Since, words: Sequence[str], after: str | None, **options: JsonValue
+    session: Session, since: Since, words: Sequence[str], after: str | None, **options: Any
 ) -> None:
     """List what people in your circles have and need, the newest first."""
     out = session.out
     async with session.client() as client:
-        key = None if after is None else await resolve(client, after, MESSAGE)
-        asked = {**options, "words": " ".join(words), "after": key}
-        found = await since.page(client, "market.nearby", asked, "createdMs")
-        due = [each async for each in client.source("market.expiring")]
-        names = Names(client)
-        await names.learn([text_member(each, "author") for each in found])
+        key = "" if after is None else await resolve(client, after, MESSAGE)
+        request = api.ListOffers(words=" ".join(words), after=key, **_given(options))
+        page = await since.page(client, request.METHOD, asdict(request), "createdMs")
+        found, names = msgspec.convert(page, list[api.ListedOffer]), Names(client)
+        due = [each async for each in api.ListExpiring().stream(client)]
+        await names.learn([each.author for each in found])
         await tell_missing(out, client)
     for each in found:
         out.value(each, _summary(each, names))
     if not found:
         empty = _('Nothing in this list. Add something: lichen market have "A ladder"')
         out.words(since.if_empty(empty))
-    elif len(found) == options["limit"]:
-        out.words(_("There may be more. Add: --after {id}").format(id=text_member(found[-1], "id")))
-    for offer, told in map(_read, due):
+    elif len(found) == request.limit:
+        out.words(_("There may be more. Add: --after {id}").format(id=found[-1].id))
+    for offer in due:
         reminder = _("“{title}” has the end date {day}. Keep it listed: lichen market renew {id}")
-        out.words(reminder.format(title=offer.title, day=told["end"], id=offer.id))
+        out.words(reminder.format(title=offer.title, day=_describe(offer)["end"], id=offer.id))
 
 
 @command("offer", examples=("lichen market offer %Kwa6Ey",), exits=FINDS)
@@ -109,13 +112,17 @@ async def nearby_command(
 async def offer_command(session: Session, key: str) -> None:
     """Show an offer or need, and what matches it."""
     async with session.client() as client:
-        one = await client.call("market.offer", {"id": await resolve(client, key, MESSAGE)})
-        matches, names = list_member(one, "matches"), Names(client)
-        await names.learn([text_member(each, "author") for each in (one, *matches)])
+        offer = await api.GetOffer(await resolve(client, key, MESSAGE)).call(client)
+        matches, names = offer.matches, Names(client)
+        await names.learn([each.author for each in (offer, *matches)])
         await tell_missing(session.out, client)
-    offer, told = _read(one)
-    facts = {_("Category"): told["kind"], _("First day"): told["start"], _("Picture"): offer.image}
-    lines = [_summary(one, names), offer.id]
+    texts = _describe(offer)
+    facts = {
+        _("Category"): texts["kind"],
+        _("First day"): texts["start"],
+        _("Picture"): offer.image,
+    }
+    lines = [_summary(offer, names), offer.id]
     lines += [f"{label}: {fact}" for label, fact in facts.items() if fact]
     if len(offer.promises) > 1:
         lines.append(_("This is promised more than once."))
@@ -123,7 +130,7 @@ async def offer_command(session: Session, key: str) -> None:
         lines += ["", clean_block(offer.text)]
     if matches:
         lines += ["", _("These may fit"), *(_summary(each, names) for each in matches)]
-    session.out.value(one, "\n".join(lines))
+    session.out.value(offer, "\n".join(lines))
 
 
 @command(
@@ -135,9 +142,9 @@ async def offer_command(session: Session, key: str) -> None:
     exits=PUBLISHES,
 )
 @detail_options
-async def have_command(session: Session, line: Sequence[str], **details: JsonValue) -> None:
+async def have_command(session: Session, line: Sequence[str], **options: Any) -> None:
     """Offer something publicly, and print the id of the offer."""
-    await _write(session, "market.add", {**details, "side": "have", "title": " ".join(line)})
+    await _add(session, "have", line, **options)
 
 
 @command(
@@ -149,72 +156,82 @@ async def have_command(session: Session, line: Sequence[str], **details: JsonVal
     exits=PUBLISHES,
 )
 @detail_options
-async def need_command(session: Session, line: Sequence[str], **details: JsonValue) -> None:
+async def need_command(session: Session, line: Sequence[str], **options: Any) -> None:
     """Ask for something publicly, and print the id of the need."""
-    await _write(session, "market.add", {**details, "side": "need", "title": " ".join(line)})
+    await _add(session, "need", line, **options)
 
 
 @command("renew", examples=("lichen market renew %Kwa6Ey --days 14",), exits=PUBLISHES)
-@click.argument("id")
+@click.argument("key", metavar="ID")
 @_DAYS
 @dry_run_option
-async def renew_command(session: Session, **options: JsonValue) -> None:
+async def renew_command(session: Session, key: str, days: str | None, is_dry_run: bool) -> None:
     """List your offer or need for longer, or again."""
-    await _write(session, "market.renew", options)
+    async with session.client() as client:
+        request = api.RenewOffer(await resolve(client, key, MESSAGE), days or "", is_dry_run)
+        _report(session, await request.call(client), is_dry_run)
 
 
 @command("withdraw", examples=("lichen market withdraw %Kwa6Ey",), exits=PUBLISHES)
-@click.argument("id")
+@click.argument("key", metavar="ID")
 @dry_run_option
-async def withdraw_command(session: Session, **options: JsonValue) -> None:
+async def withdraw_command(session: Session, key: str, is_dry_run: bool) -> None:
     """Take your offer or need off the lists. What you promised still stands."""
-    await _write(session, "market.withdraw", options)
-
-
-async def _write(session: Session, method: str, options: dict[str, JsonValue]) -> None:
-    """Call a method that publishes, and say what came of it."""
-    is_dry_run, out = options.pop("is_dry_run"), session.out
-    asked = {**options, "dryRun": is_dry_run, "language": WORDS.language}
-    if picture := text_member(options, "image"):
-        check_files([Path(picture)], ())
     async with session.client() as client:
-        for name in ("id", "replaces"):
-            if options.get(name) is not None:
-                asked[name] = await resolve(client, text_member(options, name), MESSAGE)
-        if picture:
-            attached = await client.call("blobs.attach", {"path": str(Path.cwd() / picture)})
-            asked["image"] = member(attached, "link")
-        written = await client.call(method, asked)
-    contents = [encode_compact(each) for each in list_member(written, "contents")]
+        request = api.WithdrawOffer(await resolve(client, key, MESSAGE), is_dry_run)
+        _report(session, await request.call(client), is_dry_run)
+
+
+async def _add(
+    session: Session, side: str, line: Sequence[str], is_dry_run: bool, **options: Any
+) -> None:
+    request = api.AddOffer(
+        side, " ".join(line), language=WORDS.language, dry_run=is_dry_run, **_given(options)
+    )
+    if request.image:
+        check_files([Path(request.image)], ())
+    async with session.client() as client:
+        if options["replaces"] is not None:
+            request = replace(request, replaces=await resolve(client, request.replaces, MESSAGE))
+        if request.image:
+            attached = await client.call("blobs.attach", {"path": str(Path.cwd() / request.image)})
+            request = replace(request, image=text_member(attached, "link"))
+        _report(session, await request.call(client), is_dry_run)
+
+
+def _given(options: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in options.items() if value is not None}
+
+
+def _report(session: Session, change: api.OfferChange, is_dry_run: bool) -> None:
+    out, contents = session.out, [encode_compact(each) for each in change.contents]
     if not contents:
-        out.value(written, _("Nothing to change; nothing was published."))
+        out.value(change, _("Nothing to change; nothing was published."))
     elif is_dry_run:
-        out.value(written, "\n".join(contents))
+        out.value(change, "\n".join(contents))
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
         out.words(words.format(count=WORDS.number(len("".join(contents).encode()))))
     else:
-        key = text_member(written, "id")
-        out.value(written, key)
-        out.words(_("Published. Show it: lichen market offer {id}").format(id=key))
+        out.value(change, str(change.id))
+        out.words(_("Published. Show it: lichen market offer {id}").format(id=change.id))
 
 
-def _read(plain: JsonValue) -> tuple[Offer, dict[str, str]]:
-    offer = msgspec.convert(plain, Offer)
-    return offer, describe_offer(offer, WORDS, time.time() * 1000)
+def _describe(offer: Offer) -> dict[str, str]:
+    return describe_offer(offer, WORDS, time.time() * 1000)
 
 
-def _summary(plain: JsonValue, names: Names) -> str:
-    offer, told = _read(plain)
-    end = told["status"] or _("until {day}").format(day=told["end"])
+def _summary(offer: Offer, names: Names) -> str:
+    texts = _describe(offer)
+    end = texts["status"] or _("until {day}").format(day=texts["end"])
     facts = (
-        told["way"],
-        told["quantity"],
-        told["price"],
+        texts["way"],
+        texts["quantity"],
+        texts["price"],
         offer.area,
         names.name(offer.author),
         end,
     )
-    head = f"{short_id(offer.id)}  {told['side']}: {offer.title}"
+    head = f"{short_id(offer.id)}  {texts['side']}: {offer.title}"
     return f"{head}\n    {' · '.join(filter(None, facts))}"
 
 

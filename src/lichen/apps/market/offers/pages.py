@@ -2,13 +2,15 @@
 
 import asyncio
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from urllib.parse import urlencode
 
 import msgspec
 
+from lichen.apps.market import amounts
 from lichen.apps.market.offers import actions
-from lichen.apps.market.offers.content import KINDS, LINE_CHARACTERS_MAX, Offer
+from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
 from lichen.apps.market.offers.queries import (
     cause_of,
     due_offers,
@@ -17,7 +19,7 @@ from lichen.apps.market.offers.queries import (
     read_offers,
 )
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
-from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, describe_offer
+from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
 from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -30,6 +32,12 @@ from lichen.people.circle import BLOCKS, circle_of
 
 PAGE_ROWS = 24
 """Offers on a page: full rows of two or three."""
+
+
+FORM_FIELDS = (
+    "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
+    "replaces",
+)  # fmt: skip
 
 
 async def show_nearby(visit: Visit) -> Answer:
@@ -90,7 +98,7 @@ async def show_form(visit: Visit) -> Answer:
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
         old = await actions.open_own(peer, parse_key(visit.path["offer"]))
-        return _form(actions.details_of(old, visit.words.language, now_ms))
+        return _form(_prefill(old, visit.words.language, now_ms))
     await folded(peer)
     last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
@@ -106,7 +114,9 @@ async def save(visit: Visit) -> Answer:
         if (upload := visit.uploads.get("picture")) is not None:
             picture = await prepare_picture(upload.data)
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
-        return _redirect(await actions.add(peer, typed, visit.words.language, visit.now * 1000))
+        fields = {name: typed.get(name, "") for name in FORM_FIELDS}
+        request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
+        return _redirect(await actions.add(peer, request, visit.now * 1000))
     except ApiError as fault:
         return _form(typed, fault)
 
@@ -180,9 +190,9 @@ def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, st
     return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
 
-def _form(typed: actions.Details, fault: ApiError | None = None) -> Answer:
+def _form(typed: Mapping[str, str], fault: ApiError | None = None) -> Answer:
     data = {
-        "typed": {name: typed.get(name, "") for name in actions.DETAILS},
+        "typed": {name: typed.get(name, "") for name in FORM_FIELDS},
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
         "days_max": actions.DAYS_MAX,
@@ -191,7 +201,25 @@ def _form(typed: actions.Details, fault: ApiError | None = None) -> Answer:
     return Shown("market/offers/form.html", data, 400 if fault else 200)
 
 
-def _redirect(written: actions.Written) -> Answer:
+def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
+    """Return the details with which an offer is replaced by one of what is left."""
+    left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
+    # What is lent comes back.
+    quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
+    return {
+        **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
+        "image": offer.image or "",
+        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
+        if quantity
+        else "",
+        "price": amounts.typed(price, language, is_price=True) if price else "",
+        "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
+        "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else actions.DAYS),
+        "replaces": offer.id,
+    }
+
+
+def _redirect(written: OfferChange) -> Answer:
     assert written.id, "a page makes no dry run"
     return Moved(offer_path(written.id))
 

@@ -1,100 +1,69 @@
-"""The methods of offers in the local API. Each takes one object; see docs/market.md."""
+"""The methods for offers and needs; ``api.py`` describes them."""
 
 import asyncio
 import time
 from collections.abc import AsyncIterator
 
-from lichen.apps.market.offers import actions
+from msgspec.structs import asdict, replace
+
+from lichen.apps.market.checks import language_or_english
+from lichen.apps.market.offers import actions, api
 from lichen.apps.market.offers.content import KINDS, Offer
 from lichen.apps.market.offers.queries import due_offers, folded, open_offer
 from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
-from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, finish, source, to_json
+from lichen.node.app import finish
 from lichen.node.errors import ApiError
-from lichen.words import LANGUAGES, N_
+from lichen.node.peer import Peer
+from lichen.sdk.methods import method_table
+from lichen.words import N_
 
-PAGE_MAX = 200
-"""Offers of one call."""
 
-
-async def nearby(call: Call) -> AsyncIterator[JsonValue]:
-    """Yield a page of a list: ``{list, kind, area, words, limit, after}``."""
-    peer, limit = call.peer, call.options().get("limit")
-    wanted = Filter(
-        actions.one_of(_text(call, "list"), LISTS, "all"),
-        actions.one_of(_text(call, "kind"), KINDS, ""),
-        _text(call, "area"),
-        _text(call, "words"),
-    )
-    count = max(0, min(limit, PAGE_MAX)) if isinstance(limit, int) else PAGE_MAX
+async def _nearby(peer: Peer, request: api.ListOffers) -> AsyncIterator[api.ListedOffer]:
+    side, kind = actions.one_of(request.list, LISTS, "all"), actions.one_of(request.kind, KINDS, "")
+    wanted = Filter(side, kind, request.area, request.words)
+    count = max(0, min(request.limit, api.PAGE_MAX))
     await folded(peer)
-    after = (await open_offer(peer, key)).id if (key := _text(call, "after")) else None
+    after = (await open_offer(peer, request.after)).id if request.after else None
     for each in await asyncio.to_thread(list_offers, peer, wanted, _now_ms(), count, after):
-        yield _told(each)
+        yield _listed(each)
 
 
-async def get(call: Call) -> JsonValue:
-    """Return an offer with its ``matches``: ``{id}``."""
-    offer = await open_offer(call.peer, call.options().get("id"))
-    matches = await asyncio.to_thread(find_matches, call.peer, _now_ms(), offer)
-    return {**_told(offer), "matches": [_told(each.found) for each in matches]}
+async def _get(peer: Peer, request: api.GetOffer) -> api.OfferWithMatches:
+    offer = await open_offer(peer, request.id)
+    found = await asyncio.to_thread(find_matches, peer, _now_ms(), offer)
+    matches = [_listed(each.found) for each in found]
+    return api.OfferWithMatches(**asdict(_listed(offer)), matches=matches)
 
 
-async def expiring(call: Call) -> AsyncIterator[JsonValue]:
-    """Yield the owner's offers that expire soon or have expired."""
-    await folded(call.peer)
-    for each in await asyncio.to_thread(due_offers, call.peer, _now_ms()):
-        yield _told(each)
+async def _expiring(peer: Peer, _request: api.ListExpiring) -> AsyncIterator[api.ListedOffer]:
+    await folded(peer)
+    for each in await asyncio.to_thread(due_offers, peer, _now_ms()):
+        yield _listed(each)
 
 
-async def add(call: Call) -> JsonValue:
-    """Publish an offer or need: ``{side, title, …, language, dryRun}``."""
-    if call.options().get("recps") is not None:
+async def _add(peer: Peer, request: api.AddOffer) -> api.OfferChange:
+    if request.recps is not None:
         raise ApiError("usage", N_("Offers and needs are public; they cannot have recipients."))
-    details = {name: _text(call, name) for name in actions.DETAILS}
-    language = code if (code := _text(call, "language")) in LANGUAGES else "en"
-    work = actions.add(call.peer, details, language, _now_ms(), is_dry_run=_is_dry_run(call))
-    return to_json(await finish(work))
+    request = replace(request, language=language_or_english(request.language))
+    return await finish(actions.add(peer, request, _now_ms()))
 
 
-async def renew(call: Call) -> JsonValue:
-    """List an own offer again or for longer: ``{id, days, dryRun}``."""
-    key, days, is_dry_run = _text(call, "id"), _text(call, "days"), _is_dry_run(call)
-    return to_json(await actions.renew(call.peer, key, days, _now_ms(), is_dry_run=is_dry_run))
+async def _renew(peer: Peer, request: api.RenewOffer) -> api.OfferChange:
+    return await actions.renew(
+        peer, request.id, request.days, _now_ms(), is_dry_run=request.dry_run
+    )
 
 
-async def withdraw(call: Call) -> JsonValue:
-    """Close an own offer: ``{id, dryRun}``."""
-    key = _text(call, "id")
-    return to_json(await actions.withdraw(call.peer, key, is_dry_run=_is_dry_run(call)))
+async def _withdraw(peer: Peer, request: api.WithdrawOffer) -> api.OfferChange:
+    return await actions.withdraw(peer, request.id, is_dry_run=request.dry_run)
 
 
-def _told(offer: Offer) -> dict[str, JsonValue]:
-    told = to_json(offer)
-    assert isinstance(told, dict), "a struct is an object"
-    return {**told, "status": offer.status(_now_ms())}
-
-
-def _text(call: Call, name: str) -> str:
-    given = call.options().get(name)
-    if isinstance(given, bool) or not isinstance(given, str | int | None):
-        raise ApiError("usage", N_("{name} must be a text.", name=name))
-    return "" if given is None else str(given)
-
-
-def _is_dry_run(call: Call) -> bool:
-    return bool(call.options().get("dryRun"))
+def _listed(offer: Offer) -> api.ListedOffer:
+    return api.ListedOffer(**asdict(offer), status_now=offer.status(_now_ms()))
 
 
 def _now_ms() -> float:
     return time.time() * 1000
 
 
-METHODS = {
-    "market.nearby": source(nearby, reads="always"),
-    "market.offer": answer(get, reads="always"),
-    "market.expiring": source(expiring, reads="always"),
-    "market.add": answer(add),
-    "market.renew": answer(renew),
-    "market.withdraw": answer(withdraw),
-}
+METHODS = method_table(_nearby, _get, _expiring, _add, _renew, _withdraw)

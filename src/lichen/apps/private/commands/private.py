@@ -1,26 +1,24 @@
 """``private``: conversations that only the people in them can read."""
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import click
 
+from lichen.apps.private import api
 from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.rendering import first_words, indented, local_time
-from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.people.rules import believable_ms
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
-
-LIMIT_DEFAULT = 30
 
 
 @command(
@@ -35,7 +33,7 @@ LIMIT_DEFAULT = 30
     exits=(*OPENS_DATA, Exit.NOT_FOUND),
 )
 @click.argument("people", metavar="[NAME]...", nargs=-1)
-@limit_option(LIMIT_DEFAULT)
+@limit_option(api.LIMIT_DEFAULT)
 @click.option(
     "--mark-read",
     "is_marking",
@@ -56,23 +54,23 @@ async def private_command(
     each message, as private.messages does. Code 4: this conversation has no messages.
     """
     async with session.client() as client:
-        if people:
-            found = await _show_one(session, client, people, limit, since)
+        feeds = [FeedId(await resolve(client, who, FEED)) for who in people]
+        if feeds:
+            found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
         else:
             found = await _show_all(session, client, limit, since)
         if found and is_marking:
-            feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
-            await client.call("private.markRead", {"people": feeds} if feeds else {})
+            await api.MarkRead(feeds or None).call(client)
         await tell_missing(session.out, client)
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
 async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
     most = limit if since.ms is None else max(limit, PAGE_MAX)  # old unread ones come first
-    listed = list_member(await client.call("private.conversations", {"limit": most}))
-    listed = [each for each in listed if since.holds(_written_ms(member(each, "last")))][:limit]
+    listed = await api.ListConversations(most).call(client)
+    listed = [each for each in listed if since.holds(_written_ms(each.last))][:limit]
     names = Names(client)
-    await names.learn(ref for each in listed for ref in _refs(each))
+    await names.learn(ref for each in listed for ref in each.people)
     for each in listed:
         session.out.value(each, _summary(each, names))
     if not listed:
@@ -82,50 +80,34 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
 
 
 async def _show_one(
-    session: Session, client: "Client", people: Sequence[str], limit: int, since: Since
+    session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
-    feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
-    request: JsonValue = {"people": feeds, "limit": limit}
-    names, is_empty = Names(client), True
-    async for message in client.source("private.messages", request):
+    out, names, is_empty = session.out, Names(client), True
+    async for message in request.stream(client):
         is_empty = False
         if not since.holds(_written_ms(message)):
             continue
-        author = text_member(message, "author")
-        await names.learn([author])
-        head = "  ".join(
-            [
-                session.out.style(_written(message), "dim"),
-                session.out.style(names.name(author), "bold"),
-                session.out.style(short_id(text_member(message, "key")), "dim"),
-            ]
+        await names.learn([message.author])
+        head = (
+            out.style(local_time(_written_ms(message)), "dim"),
+            out.style(names.name(message.author), "bold"),
+            out.style(short_id(message.key), "dim"),
         )
-        text = indented(clean_block(text_member(message, "text")).strip("\n"))
-        session.out.value(message, f"{head}\n{text}\n")
+        text = indented(clean_block(message.text).strip("\n"))
+        out.value(message, f"{'  '.join(head)}\n{text}\n")
     if is_empty:
-        session.out.words(_("This conversation has no messages."))
+        out.words(_("This conversation has no messages."))
     return not is_empty
 
 
-def _refs(conversation: JsonValue) -> list[str]:
-    return [str(each) for each in list_member(conversation, "people")]
+def _summary(conversation: api.ConversationSummary, names: Names) -> str:
+    """Format a conversation: time, people and unread count, then the start of its last message."""
+    people, last = ", ".join(map(names.name, conversation.people)), conversation.last
+    head = f"{local_time(_written_ms(last))}  {people}" if last else people
+    if conversation.unread:
+        head += "  " + _("{count} new").format(count=WORDS.number(conversation.unread))
+    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
 
 
-def _summary(conversation: JsonValue, names: Names) -> str:
-    """Return a conversation in two lines: when, with whom and how much is new; the last words."""
-    people = ", ".join(map(names.name, _refs(conversation)))
-    last = member(conversation, "last")
-    head = people if last is None else f"{_written(last)}  {people}"
-    unread = int(number_member(conversation, "unread"))
-    if unread:
-        head += "  " + _("{count} new").format(count=WORDS.number(unread))
-    return f"{head}\n{indented(first_words(text_member(last, 'text')))}\n"
-
-
-def _written(message: JsonValue) -> str:
-    return local_time(_written_ms(message))
-
-
-def _written_ms(message: JsonValue) -> float:
-    claimed_ms, received_ms = (number_member(message, each) for each in ("timestamp", "received"))
-    return believable_ms(claimed_ms, received_ms)
+def _written_ms(message: api.PrivateMessage | None) -> float:
+    return believable_ms(message.timestamp, message.received) if message else 0

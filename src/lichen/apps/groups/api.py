@@ -1,0 +1,248 @@
+"""Requests and results of the methods for private groups."""
+
+from collections.abc import Sequence
+
+from msgspec import Struct
+
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.requests import Json, Request, StreamRequest
+
+LIMIT_DEFAULT = 30
+LIMIT_MAX = 200
+"""The most threads or messages that one call returns."""
+
+
+class GroupMessage(Hidden, frozen=True):
+    """A decrypted message of a group."""
+
+    key: MsgId
+    author: FeedId
+    timestamp: float
+    """The time that its author claims, in milliseconds, as far as that is plausible."""
+    received: float
+    text: str
+    root: MsgId | None
+    """The first message of its thread; null if it is that message."""
+
+
+class GroupThread(Struct, frozen=True):
+    """A thread of a group."""
+
+    root: MsgId
+    count: int
+    """How many of its messages are stored here."""
+    messages: list[GroupMessage]
+    """The first message and the newest replies."""
+
+
+class GroupSummary(Hidden, frozen=True, rename="camel"):
+    """A group that the owner has joined, and perhaps left."""
+
+    id: str
+    root: MsgId
+    """The message that created it."""
+    name: str
+    """Empty if nobody has named it."""
+    creator: FeedId
+    members: list[FeedId]
+    invited_by: FeedId | None
+    left: bool
+    unread: int
+    last: GroupMessage | None
+    """The newest message; only ``groups.list`` fills in this and ``unread``."""
+
+
+class GroupInvitation(Hidden, frozen=True, rename="camel"):
+    """An invitation that is open or was declined. ``id`` and ``root`` are those of the group."""
+
+    id: str
+    root: MsgId
+    creator: FeedId
+    invited_by: FeedId
+    text: str
+    message: MsgId
+    """The message that contains the invitation."""
+    declined: bool
+
+
+class GroupMember(Struct, frozen=True, rename="camel"):
+    """A member of a group."""
+
+    id: FeedId
+    invited_by: FeedId | None
+    """Null for the creator, or if it is unknown."""
+
+
+class Unsettled(Hidden, frozen=True):
+    """Something that the owner has not settled in a group."""
+
+    text: str
+    """An English sentence."""
+    phrase: Json
+    """Its template and values, for translating it."""
+
+
+class GroupMessageSent(Hidden, frozen=True, kw_only=True, omit_defaults=True):
+    """A message that was published in a group, or would be."""
+
+    message: Json = None
+    """The published message; absent in a dry run."""
+    content: Json = None
+    """What a dry run would have encrypted."""
+    group: str
+    people: list[FeedId]
+    """Who can read it besides the owner."""
+    named: Json = None
+    """In a dry run of a text with names: ``{name, id, isOpen, candidates}`` for each of them."""
+    unknown: Json = None
+    """With ``named``: the names that match nobody."""
+
+
+class Confidential:
+    """A mixin for requests that carry private text: it keeps their members out of logs."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(...)"
+
+
+class ListGroups(Request[list[GroupSummary]]):
+    """List the owner's groups: those with unread messages first, and those that were left last."""
+
+    METHOD = "groups.list"
+    IS_PRIVATE = True
+
+
+class ListInvitations(Request[list[GroupInvitation]]):
+    """List the open invitations, newest first. Those from blocked people are left out."""
+
+    METHOD = "groups.invitations"
+    IS_PRIVATE = True
+    declined: bool = False
+    """Also list the declined ones, after the open ones."""
+
+
+class ListMembers(Confidential, Request[list[GroupMember]]):
+    """List the members of a group, including those who were invited and have not answered."""
+
+    METHOD = "groups.members"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+
+
+class ListThreads(Confidential, StreamRequest[GroupThread]):
+    """Stream the threads of a group, the most recently active first."""
+
+    METHOD = "groups.threads"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+    limit: int = LIMIT_DEFAULT
+    """From 1 to 200."""
+
+
+class ReadGroupThread(Confidential, StreamRequest[GroupMessage]):
+    """Stream the first message of a thread and its newest replies, in order."""
+
+    METHOD = "groups.messages"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+    root: MsgId | None = None
+    """The first message of the thread; required."""
+    limit: int = LIMIT_DEFAULT
+    """From 1 to 200."""
+
+
+class CreateGroup(Confidential, Request[GroupSummary]):
+    """Create a group, and invite up to 15 people.
+
+    If one of them cannot be invited, nobody is. The error then says that the group was created.
+    """
+
+    METHOD = "groups.create"
+    IS_PRIVATE = True
+    name: str = ""
+    """Required; one line."""
+    people: Sequence[FeedId] = ()
+    text: str = ""
+    """A note for the invited people."""
+
+
+class InviteToGroup(Confidential, Request[list[GroupMember]]):
+    """Give up to 15 people the key of a group, and return its members.
+
+    They can then read all of it, from the beginning. Refuses active and former members, blocked
+    people and, unless the owner is the creator, people who do not follow the creator.
+    """
+
+    METHOD = "groups.invite"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+    people: Sequence[FeedId] = ()
+    text: str = ""
+    """A note for the invited people."""
+
+
+class AcceptInvitation(Request[GroupSummary]):
+    """Join a group, also after declining. The peer then replicates the feeds of its members."""
+
+    METHOD = "groups.accept"
+    IS_PRIVATE = True
+    group: str
+    """The ``id`` or ``root`` of the invitation."""
+
+
+class DeclineInvitation(Request[GroupInvitation]):
+    """Decline an invitation. Nothing is sent to the group."""
+
+    METHOD = "groups.decline"
+    IS_PRIVATE = True
+    group: str
+    """The ``id`` or ``root`` of the invitation."""
+
+
+class ListUnsettled(Confidential, Request[list[Unsettled]]):
+    """List what the owner should settle before leaving a group, such as a debt."""
+
+    METHOD = "groups.unsettled"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+
+
+class LeaveGroup(Confidential, Request[GroupSummary]):
+    """Leave a group. This is final: nobody can invite the owner again."""
+
+    METHOD = "groups.leave"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+    anyway: bool = False
+    """Leave even if ``groups.unsettled`` lists something."""
+
+
+class WriteToGroup(Confidential, Request[GroupMessageSent]):
+    """Encrypt a post for a group, and publish it.
+
+    Refuses an empty text, a name in it that matches several people, and a group that was left.
+    """
+
+    METHOD = "groups.write"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+    text: str = ""
+    root: MsgId | None = None
+    """The thread to reply in; by default the post starts a new one."""
+    content_warning: str = ""
+    mentions: dict[str, Json] | None = None
+    """Who is meant by each ``@Name`` in the text: a feed id, or null for nobody."""
+    as_written: bool = False
+    """Leave the text as it is, so that no name mentions anybody."""
+    dry_run: bool = False
+    """Publish nothing, and return the content."""

@@ -1,0 +1,140 @@
+"""Requests and results of the methods for deals."""
+
+from collections.abc import Sequence
+from decimal import Decimal
+
+from msgspec import Struct
+
+from lichen.apps.market.accounts.api import Confidential, Published
+from lichen.apps.market.accounts.rules import Advice, Entry
+from lichen.apps.market.deals.rules import Deal
+from lichen.apps.market.deals.things import Thing
+from lichen.apps.market.offers.content import Offer
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.requests import Request, StreamRequest
+
+
+class Case(Struct, frozen=True, rename="camel"):
+    """A deal from the owner's point of view, today."""
+
+    deal: Deal
+    offer: Offer | None
+    """Null if it is not stored here."""
+    section: str
+    """``asked``, ``promises``, ``borrowed``, ``lent``, ``witnessed`` or ``past``."""
+    acts: list[str]
+    """The owner's possible steps, with ``release`` or ``restock`` if the offer is outdated."""
+    warning: str
+    """``unfit``, ``taken``, ``twice``, ``unmarked`` or empty."""
+    is_turn: bool
+    urgency: str
+    """``soon``, ``overdue`` or empty."""
+    is_new: bool
+    """The other party has agreed, cancelled or extended since the owner last opened it."""
+
+    @property
+    def is_waiting(self) -> bool:
+        """Return whether it needs the owner's attention."""
+        is_endangered = self.warning == "twice" and not self.deal.is_over
+        reasons = (self.is_turn, self.is_new, self.urgency, is_endangered)
+        return self.section != "witnessed" and any(reasons)
+
+
+class Payment(Entry, frozen=True):
+    """An account entry that pays for a deal."""
+
+    corrected: Decimal
+    """Its amount after confirmed corrections."""
+    advice: Advice | None
+
+
+class CaseWithPayments(Case, frozen=True):
+    """A deal with the entries that pay for it, except withdrawn ones."""
+
+    payments: list[Payment]
+
+
+class StepTaken(Struct, frozen=True):
+    """A deal's id and its state after a step."""
+
+    id: MsgId
+    state: str
+    already: bool
+    """The step was taken before, so nothing was published."""
+
+
+class AcceptOffer(Confidential, Request[Published]):
+    """Ask the author of an offer or need for a deal, and return the id of the deal.
+
+    Refuses the owner's own offer, one that is not open, a second request, and blocked people.
+    """
+
+    METHOD = "market.accept"
+    offer: str
+    quantity: str | int = ""
+    """As people type it; by default all that is left."""
+    price: str | int | None = None
+    """For this quantity; empty for none. The offer's price applies only to the whole quantity."""
+    due: str = ""
+    """The day on which a loan is returned, or anything else is handed over."""
+    text: str = ""
+    """A note of up to 500 characters."""
+    witnesses: Sequence[FeedId] = ()
+    """Up to five people who can read the deal and confirm the handover."""
+    public: bool = False
+    """Do not encrypt the deal."""
+    language: str = "en"
+    """The language in which amounts are typed."""
+
+
+class TakeStep(Confidential, Request[StepTaken]):
+    """Take a step in a deal, and update the public marks of its offer.
+
+    Refuses a step that is not among the ``acts`` of ``market.deal``, unless it was taken before.
+    """
+
+    METHOD = "market.step"
+    id: str
+    act: str
+    """The type of the step without ``market/``, or ``release`` or ``restock``."""
+    text: str = ""
+    """A note of up to 500 characters."""
+    due: str = ""
+    """The new day, for ``extend``. A lender who leaves it out grants the day that was asked for."""
+
+
+class PayForDeal(Request[Entry]):
+    """Enter the price of a deal in a shared account, or confirm the other party's entry."""
+
+    METHOD = "market.pay"
+    IS_PRIVATE = True
+    id: str
+    account: str | None = None
+    """Required if several accounts can hold the price."""
+    round: bool = False
+    """Round a price that the account cannot hold exactly; otherwise it is refused."""
+
+
+class GetDeal(Request[CaseWithPayments]):
+    """Return a deal with its payments, and mark it as read."""
+
+    METHOD = "market.deal"
+    IS_PRIVATE = True
+    id: str
+
+
+class ListDeals(StreamRequest[Case]):
+    """Stream the owner's deals, those that need attention first."""
+
+    METHOD = "market.mine"
+    IS_PRIVATE = True
+    all: bool = False
+    """Include the deals that are over."""
+
+
+class GetThing(Request[Thing]):
+    """Return the history of an offered thing and who has it, by the deals that are readable."""
+
+    METHOD = "market.thing"
+    IS_PRIVATE = True
+    offer: str

@@ -1,0 +1,16 @@
+"""The request of the method that exports the market."""
+
+from lichen.sdk.requests import StreamRequest
+
+
+class ExportMarket(StreamRequest[str]):
+    """Stream a file in pieces of text. It contains private deals and accounts, unencrypted."""
+
+    METHOD = "market.export"
+    IS_PRIVATE = True
+    what: str = ""
+    """Required: ``entries`` or ``deals`` as CSV, ``due`` as iCalendar, or ``all`` as JSON-LD."""
+    account: str = ""
+    """With ``entries``: only those of this account."""
+    language: str = "en"
+    """Decides the decimal mark and separator of CSV, and the language of calendar entries."""

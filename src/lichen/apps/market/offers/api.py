@@ -1,0 +1,123 @@
+"""Requests and results of the methods for offers and needs."""
+
+from msgspec import Struct, field
+
+from lichen.apps.market.offers.content import Offer
+from lichen.feed.message import MsgId
+from lichen.sdk.requests import Json, Request, StreamRequest
+
+PAGE_MAX = 200
+"""The most offers that one call returns."""
+
+
+class ListedOffer(Offer, frozen=True, kw_only=True):
+    """An offer or need with its status at the time of the call."""
+
+    status_now: str = field(name="status")
+    """``open``, ``promised``, ``expired`` or ``closed``."""
+
+
+class OfferWithMatches(ListedOffer, frozen=True, kw_only=True):
+    """An offer with the needs that it may meet, or the reverse."""
+
+    matches: list[ListedOffer]
+    """Up to five, found among the newest 1,000."""
+
+
+class OfferChange(Struct, frozen=True):
+    """What was published for an offer, or would be in a dry run."""
+
+    id: MsgId | None
+    """The id of the offer; null for a new one in a dry run."""
+    contents: list[dict[str, Json]]
+    """Empty if there was nothing to change."""
+
+
+class ListOffers(StreamRequest[ListedOffer]):
+    """Stream the current offers and needs of replicated feeds, newest first.
+
+    Hidden ones are left out, and so are all but the newest 200 of one author.
+    """
+
+    METHOD = "market.nearby"
+    READS = "always"
+    list: str = ""
+    """``all`` (the default), ``have``, ``need``, or ``own``, which includes past ones."""
+    kind: str = ""
+    area: str = ""
+    words: str = ""
+    """Words that the title or description must contain; case and accents are ignored."""
+    limit: int = PAGE_MAX
+    """A higher one counts as 200."""
+    after: str = ""
+    """The id of the offer after which the list continues."""
+
+
+class GetOffer(Request[OfferWithMatches]):
+    """Return an offer or need with its matches."""
+
+    METHOD = "market.offer"
+    READS = "always"
+    id: str
+
+
+class ListExpiring(StreamRequest[ListedOffer]):
+    """Stream up to 100 open offers of the owner that expire within three days or have expired."""
+
+    METHOD = "market.expiring"
+    READS = "always"
+
+
+class AddOffer(Request[OfferChange]):
+    """Publish an offer or need. It is public, and its terms never change.
+
+    Members are texts as people type them. An amount with several readings is refused with all.
+    """
+
+    METHOD = "market.add"
+    side: str = ""
+    """``have`` (the default) or ``need``."""
+    title: str = ""
+    """Required; up to 120 characters."""
+    way: str = ""
+    """``give`` (the default), ``lend``, ``sell`` or ``help``. A gift with a price is a sale."""
+    kind: str = ""
+    """One of food, tools, household, clothes, transport, garden, care and learning."""
+    text: str = ""
+    """A plain description of up to 2,000 characters."""
+    area: str = ""
+    image: str = ""
+    """The blob id of a picture."""
+    quantity: str | int = ""
+    """Such as ``3``, ``6 eggs`` or ``½ kg``."""
+    price: str | int = ""
+    """For the whole quantity, with a unit, such as ``20 EUR`` or ``2 h``."""
+    first_day: str = field(default="", name="from")
+    """A day within the next year; by default today."""
+    days: str = ""
+    """Days from the first day until it expires: 1 to 365, by default 30."""
+    replaces: str = ""
+    """An offer of the owner to withdraw at the same time. A promised one is refused."""
+    language: str = "en"
+    """The language in which amounts are typed."""
+    dry_run: bool = False
+    recps: Json = None
+    """Always refused, since offers are public."""
+
+
+class RenewOffer(Request[OfferChange]):
+    """List an offer of the owner for longer, or again if it is closed or has expired."""
+
+    METHOD = "market.renew"
+    id: str
+    days: str = ""
+    """Days from now, 1 to 365; by default at least 30."""
+    dry_run: bool = False
+
+
+class WithdrawOffer(Request[OfferChange]):
+    """Close an offer of the owner. Its promises remain."""
+
+    METHOD = "market.withdraw"
+    id: str
+    dry_run: bool = False

@@ -1,0 +1,71 @@
+"""The typed requests of private conversations."""
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from lichen.apps.private import api
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+
+Visit = Callable[[Any], None]
+SECRET = "the heron stands by the weir"
+
+
+@pytest.mark.parametrize(
+    ("request_type", "members", "wrong"),
+    [
+        (api.WritePrivately, {"people": SECRET}, "people"),
+        (api.WritePrivately, {"people": [], "text": [SECRET]}, "text"),
+        (api.WritePrivately, {"people": [], "text": SECRET, "dryRun": "no"}, "dryRun"),
+        (api.WritePrivately, {"people": [], "mentions": [SECRET]}, "mentions"),
+        (api.ReadConversation, {"limit": 1}, "people"),
+        (api.ListConversations, {"limit": "1"}, "limit"),
+        (api.MarkRead, {"people": {SECRET: 1}}, "people"),
+    ],
+)
+def test_a_wrong_type_names_the_member_and_quotes_nothing(
+    request_type: Any, members: dict[str, Any], wrong: str
+) -> None:
+    with pytest.raises(ApiError, match=rf"`{wrong}\b") as raised:
+        request_type.parse([members])
+    assert raised.value.slug == "usage"
+    assert SECRET not in f"{raised.value!r} {raised.value.__cause__!r}"
+
+
+def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        people = [writer(1).id]
+        members = {"people": people, "text": 7, "root": None, "recps": [writer(2).id]}
+        preview = await house.call("private.write", {**members, "dryRun": 1})
+        content = {"type": "post", "text": "7", "recps": sorted([house.own, *people])}
+        assert preview == {"content": content, "people": people}
+        sent = await house.call("private.write", {**members, "dryRun": 0})
+        assert list(sent) == ["message", "people"]
+        assert sent["people"] == people
+        assert sent["message"]["value"]["content"].endswith(".box")
+
+    visit(scene)
+
+
+def test_no_repr_shows_private_text(visit: Visit) -> None:
+    async def scene(house: Any) -> None:
+        client, request = OfflineClient(house.service), api.WritePrivately([house.own], SECRET)
+        sent, listed = await request.call(client), await api.ListConversations().call(client)
+        assert listed[0].last is not None
+        assert listed[0].last.text == SECRET
+        assert SECRET not in repr((request, sent, listed, listed[0].last))
+
+    visit(scene)
+
+
+def test_half_a_surrogate_pair_breaks_no_list(visit: Visit, writer: Any, seal: Any) -> None:
+    async def scene(house: Any) -> None:
+        anna = writer(1)
+        seal(anna, [house.own], text="half \ud83d")
+        await house.receive(anna)
+        (listed,) = await house.call("private.conversations")
+        assert listed["last"]["text"].startswith("half ")
+
+    visit(scene)
