@@ -1,4 +1,4 @@
-"""Somebody with a group, who invites and writes as other programs do."""
+"""A fixture for a group member who invites and writes as other programs do."""
 
 import json
 import os
@@ -23,7 +23,7 @@ from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 
 
 class Member:
-    """Writes to a group with its key. ``writer`` signs."""
+    """Writes to a group with its key; ``writer`` signs the messages."""
 
     def __init__(self, writer: Any, group: Group | None = None) -> None:
         self.writer = writer
@@ -38,12 +38,12 @@ class Member:
         return group
 
     def invite(self, *feeds: str, text: str = "") -> Any:
-        """Give feeds the key."""
+        """Add feeds to the group."""
         content = encode_add_member(self.group, [*feeds], Tips(()), text)
         return self._seal(content, [self.group.recipient, *map(self._slot, feeds)])
 
     def leave(self) -> Any:
-        """Take oneself out of the list."""
+        """Leave the group."""
         content = encode_exclude_member(self.group, [self.id], Tips(()))
         return self._seal(content, [self.group.recipient])
 
@@ -53,7 +53,7 @@ class Member:
         return self._seal(encode_for_group(said, self.group, Tips(())), [self.group.recipient])
 
     def whisper(self, feed: str, text: str) -> Any:
-        """Write to one member alone what looks as if it were for the group."""
+        """Send one member a direct message that pretends to be for the group."""
         content = encode_for_group({"type": "post", "text": text}, self.group, Tips(()))
         return self._seal(content, [self._slot(feed)])
 
@@ -69,7 +69,7 @@ class Member:
 
 @pytest.fixture
 def member(writer: Any) -> Callable[..., Member]:
-    """Make somebody from a number: with a group of their own, or in another one's."""
+    """Return a factory of numbered members, who create a group unless they are given one."""
 
     def make(number: int, group: Group | None = None) -> Member:
         someone = Member(writer(number), group)

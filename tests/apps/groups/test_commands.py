@@ -1,4 +1,4 @@
-"""Private groups in a terminal, by two people on one machine."""
+"""The group commands, run by two people on one machine."""
 
 import json
 import subprocess
@@ -15,7 +15,7 @@ Lichen = Callable[..., Ended]
 
 @pytest.fixture
 def lichen(tmp_path: Path) -> Lichen:
-    """Return what runs a command of somebody, on a data folder of their own."""
+    """Return a function that runs a command on a named person's data folder."""
 
     def lichen(who: str, *arguments: str, stdin: str = "") -> Ended:
         return run_command(tmp_path / who, *arguments, stdin=stdin)
@@ -28,8 +28,8 @@ def lines(ended: Ended) -> list[Any]:
     return [json.loads(line) for line in ended.stdout.splitlines()]
 
 
-def give(lichen: Lichen, giver: str, taker: str, tmp_path: Path) -> None:
-    """Bring all that somebody has to somebody else, as a file."""
+def transfer(lichen: Lichen, giver: str, taker: str, tmp_path: Path) -> None:
+    """Transfer all messages from one person to another, as a file."""
     file = tmp_path / f"{giver}.jsonl"
     assert lichen(giver, "export", str(file)).returncode == 0
     assert lichen(taker, "import", str(file)).returncode == 0
@@ -48,7 +48,7 @@ def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> N
     key = lichen("ada", "group", "write", "kin", "Supper at eight").stdout.strip()
     assert "Supper" not in lichen("ada", "log").stdout
 
-    give(lichen, "ada", "bo", tmp_path)
+    transfer(lichen, "ada", "bo", tmp_path)
     invited = lichen("bo", "group", "list").stdout
     assert "invites you to the group" in invited
     assert "Kin Welcome" in invited
@@ -82,7 +82,7 @@ def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> N
     assert group["left"] is True
 
 
-def test_what_is_refused_and_by_which_code(lichen: Lichen) -> None:
+def test_refusals_and_their_exit_codes(lichen: Lichen) -> None:
     assert lichen("ada", "group", "write", "kin", "hello").returncode == 4
     assert lichen("ada", "group", "accept", "kin").returncode == 4
     assert lichen("ada", "group", "new", " ").returncode == 2

@@ -1,4 +1,4 @@
-"""Groups in a browser: from an invitation to leaving, and what is said of each step before."""
+"""The pages of groups, from an invitation to leaving."""
 
 import html
 import re
@@ -23,13 +23,13 @@ def path_of(member: Any) -> str:
 
 
 async def join(house: Any, *members: Any) -> None:
-    """Take in what members wrote, with their invitation, and accept that."""
+    """Receive the members' messages, and accept their invitation."""
     await house.receive(*(each.writer for each in members))
     answer = await house.post(f"{path_of(members[0])}/invitation", {"act": "accept"})
     assert answer.headers["location"] == path_of(members[0])
 
 
-async def begin(house: Any, name: str, **fields: str) -> str:
+async def create(house: Any, name: str, **fields: str) -> str:
     """Start a group; return its path."""
     answer = await house.post("/groups/new", {"act": "begin", "name": name, **fields})
     return str(answer.headers["location"])
@@ -49,7 +49,7 @@ def count_in(page: Any) -> int:
     return int(found[2])
 
 
-def test_what_a_group_means_is_said_before_one_is_begun(visit: Visit) -> None:
+def test_the_form_for_a_new_group_explains_groups(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for path in ("/groups", "/groups/new"):
             page = (await house.get(path)).text
@@ -60,7 +60,7 @@ def test_what_a_group_means_is_said_before_one_is_begun(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_group_is_begun_with_a_name_and_people_who_are_chosen(visit: Visit, writer: Any) -> None:
+def test_a_group_is_created_with_a_name_and_selected_people(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna, bert = writer(1), writer(2)
         anna.write(type="about", about=anna.id, name="Anna")
@@ -73,7 +73,7 @@ def test_a_group_is_begun_with_a_name_and_people_who_are_chosen(visit: Visit, wr
         assert 'value="anna"' in found.text
         kept = await house.post("/groups/new", {"act": "find", "find": "Bert", field: "yes"})
         assert f'name="{field}" value="yes" checked>' in kept.text
-        path = await begin(house, "Kin", **{field: "yes"})
+        path = await create(house, "Kin", **{field: "yes"})
         page = (await house.get(path)).text
         assert "<h1><bdi>Kin</bdi></h1>" in page
         assert "To everyone in <bdi>Kin</bdi>, 2 people" in page
@@ -84,7 +84,7 @@ def test_a_group_is_begun_with_a_name_and_people_who_are_chosen(visit: Visit, wr
     visit(scene)
 
 
-def test_a_group_without_a_name_is_refused_and_nothing_is_begun(visit: Visit) -> None:
+def test_a_group_without_a_name_is_refused(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         answer = await house.post("/groups/new", {"act": "begin", "name": " \u202e ", "text": "Hi"})
         assert answer.status_code == 400
@@ -95,7 +95,7 @@ def test_a_group_without_a_name_is_refused_and_nothing_is_begun(visit: Visit) ->
     visit(scene)
 
 
-def test_who_cannot_be_invited_is_told_of_and_no_second_group_is_begun(
+def test_a_failed_invitation_is_reported_and_creates_no_second_group(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -123,9 +123,9 @@ def test_who_cannot_be_invited_is_told_of_and_no_second_group_is_begun(
     visit(scene)
 
 
-def test_threads_are_begun_and_answered_and_only_members_read_them(visit: Visit) -> None:
+def test_only_members_read_threads_and_replies(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         answer = await say(house, path, f"# News\n\n{SECRET}")
         assert urlsplit(answer.headers["location"]).path == path
         page = (await house.get(path)).text
@@ -144,7 +144,7 @@ def test_threads_are_begun_and_answered_and_only_members_read_them(visit: Visit)
     visit(scene)
 
 
-def test_a_name_in_a_text_mentions_and_is_asked_for_if_several_have_it(
+def test_a_name_becomes_a_mention_and_an_ambiguous_one_is_queried(
     visit: Visit, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -155,7 +155,7 @@ def test_a_name_in_a_text_mentions_and_is_asked_for_if_several_have_it(
         await house.service.publish(
             [{"type": "contact", "contact": each.id, "following": True} for each in (anna, other)]
         )
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         count = len(house.own_messages())
         asked = await say(house, path, "Thank you, @Anna and @Zoe")
         assert "This is not sent yet." in asked.text
@@ -177,9 +177,9 @@ def test_a_name_in_a_text_mentions_and_is_asked_for_if_several_have_it(
     visit(scene)
 
 
-def test_a_file_is_looked_at_before_it_is_sent_and_is_encrypted(visit: Visit) -> None:
+def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         count = len(house.own_messages())
         fields = {"text": "The list", "act": "send"}
         looked = await house.post(path, fields, files={"files": ("list.txt", SECRET.encode())})
@@ -278,7 +278,7 @@ def test_a_decline_that_names_no_invitation_answers_those_before_it(
     visit(scene)
 
 
-def test_only_who_has_not_written_is_invited_again(visit: Visit, member: Any) -> None:
+def test_only_people_who_have_not_written_can_be_invited_again(visit: Visit, member: Any) -> None:
     async def scene(house: Any) -> None:
         anna = member(1)
         bert, cleo = member(2, anna.group), member(3, anna.group)
@@ -295,14 +295,14 @@ def test_only_who_has_not_written_is_invited_again(visit: Visit, member: Any) ->
     visit(scene)
 
 
-def test_leaving_names_what_an_app_has_open(visit: Visit) -> None:
+def test_leaving_lists_what_is_unsettled(visit: Visit) -> None:
     async def open_in_group(_peer: Any, _group: str) -> list[Any]:
         return [N_("You owe {what}.", what="<8 h>")]
 
     async def scene(house: Any) -> None:
         first, *others = house.service.apps
         house.service.apps = [msgspec.structs.replace(first, open_in_group=open_in_group), *others]
-        path = f"{await begin(house, 'Kin')}/leave"
+        path = f"{await create(house, 'Kin')}/leave"
         assert "You owe &lt;8 h&gt;." in (await house.get(path)).text
         assert (await house.post(path, {})).status_code == 400
         with pytest.raises(ApiError, match="You owe"):
@@ -375,9 +375,7 @@ def test_whoever_writes_with_a_key_that_was_passed_on_is_no_member(
     visit(scene)
 
 
-def test_leaving_is_said_to_be_final_and_ends_writing_but_not_reading(
-    visit: Visit, member: Any
-) -> None:
+def test_leaving_is_final_and_ends_writing_but_not_reading(visit: Visit, member: Any) -> None:
     async def scene(house: Any) -> None:
         anna = member(1)
         anna.invite(house.own)
@@ -397,9 +395,9 @@ def test_leaving_is_said_to_be_final_and_ends_writing_but_not_reading(
     visit(scene)
 
 
-def test_addresses_and_forms_that_mean_nothing_are_refused_with_a_sentence(visit: Visit) -> None:
+def test_malformed_paths_and_forms_are_refused_with_a_reason(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         count, nobody = len(house.own_messages()), "A" * 43
         for wrong in (
             "/groups/x",
@@ -429,7 +427,7 @@ def test_addresses_and_forms_that_mean_nothing_are_refused_with_a_sentence(visit
 
 def test_what_is_measured_as_short_enough_can_be_published(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        await begin(house, "Kin")
+        await create(house, "Kin")
         (group,) = await house.call("groups.list")
         request = {"group": group["id"], "dryRun": True}
         fits, too_long = 1, 8192
@@ -448,12 +446,12 @@ def test_what_is_measured_as_short_enough_can_be_published(visit: Visit) -> None
     visit(scene)
 
 
-def test_programs_may_name_a_group_unless_two_are_called_so(visit: Visit) -> None:
+def test_programs_may_refer_to_a_group_by_a_unique_name(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        await begin(house, "Kin")
+        await create(house, "Kin")
         written = await house.call("groups.write", {"group": "kin", "text": "Hello"})
         assert written["people"] == []
-        await begin(house, "KIN")
+        await create(house, "KIN")
         with pytest.raises(ApiError, match="Several groups are called kin"):
             await house.call("groups.write", {"group": "kin", "text": "Hello"})
         for nothing in ("", 7, "folk"):
@@ -463,7 +461,7 @@ def test_programs_may_name_a_group_unless_two_are_called_so(visit: Visit) -> Non
     visit(scene)
 
 
-def test_texts_of_others_stay_texts(visit: Visit, member: Any) -> None:
+def test_text_by_others_is_escaped(visit: Visit, member: Any) -> None:
     async def scene(house: Any) -> None:
         anna, evil = member(1), '"><script>alert(1)</script>{{ 7 * 7 }}'
         anna.writer.write(type="about", about=anna.id, name=evil)
@@ -488,11 +486,11 @@ def test_texts_of_others_stay_texts(visit: Visit, member: Any) -> None:
     visit(scene)
 
 
-def test_a_form_that_is_sent_again_after_its_answer_got_lost_says_nothing_twice(
+def test_a_resubmitted_form_publishes_only_once(
     visit: Visit,
 ) -> None:
     async def scene(house: Any) -> None:
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         count = len(house.own_messages())
         first = await say(house, path, "Once", since=str(count), once="a")
         again = await say(house, path, "Once", since=str(count), once="b")
@@ -502,16 +500,16 @@ def test_a_form_that_is_sent_again_after_its_answer_got_lost_says_nothing_twice(
     visit(scene)
 
 
-def test_a_draft_is_kept_for_its_place_until_it_is_sent(visit: Visit) -> None:
+def test_a_draft_is_saved_per_thread_until_it_is_sent(visit: Visit) -> None:
     async def scene(house: Any) -> None:
-        path = await begin(house, "Kin")
+        path = await create(house, "Kin")
         since = str(len(house.own_messages()))
         typed = {"text": "half a thought", "draft": "word", "since": since}
         assert (await house.post(f"{path}/draft", typed)).status_code == 200
         page = (await house.get(path)).text
         assert ">\nhalf a thought</textarea>" in page
         assert 'name="continues" value="word"' in page
-        other = await begin(house, "Folk")
+        other = await create(house, "Folk")
         assert "half a thought" not in (await house.get(other)).text
         await say(house, path, "half a thought", draft="word", since=since)
         assert "half a thought</textarea>" not in (await house.get(f"{path}?write")).text
@@ -521,7 +519,7 @@ def test_a_draft_is_kept_for_its_place_until_it_is_sent(visit: Visit) -> None:
     visit(scene)
 
 
-def test_private_text_lies_in_no_other_file(visit: Visit, member: Any, tmp_path: Any) -> None:
+def test_private_text_is_stored_in_no_other_file(visit: Visit, member: Any, tmp_path: Any) -> None:
     async def scene(house: Any) -> None:
         anna = member(1)
         anna.invite(house.own, text=SECRET)

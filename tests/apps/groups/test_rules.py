@@ -1,4 +1,4 @@
-"""What the contents of a group say, and what follows from them."""
+"""Parsing the messages of groups, and the rules for order and names."""
 
 from typing import Any
 
@@ -29,14 +29,14 @@ def test_a_message_is_read_back_as_it_was_written() -> None:
         assert parse_said(encode_said(said)) == said
 
 
-def test_members_of_the_wrong_kind_count_as_absent() -> None:
+def test_members_of_the_wrong_type_count_as_absent() -> None:
     odd: Any = {"type": "post", "text": 7, "root": [], "branch": [None, KEYS[0]]}
     assert parse_said({**odd, "contentWarning": {}}) == Said("", None, (KEYS[0],))
     assert parse_said({"type": "vote", "text": "a"}) is None
 
 
 @pytest.mark.parametrize("subject", [KEYS[1], {"link": KEYS[1]}, GROUP])
-def test_a_group_is_named_by_its_id_or_by_the_message_that_began_it(subject: Any) -> None:
+def test_a_name_may_refer_to_the_id_or_the_root_of_a_group(subject: Any) -> None:
     content: Any = {**encode_name(KEYS[1], " Kin\u202e  folk\x07"), "about": subject}
     assert parse_name({**content, "tangles": TANGLES}, GROUP) == "Kin folk"
 
@@ -52,7 +52,7 @@ def test_a_group_is_named_by_its_id_or_by_the_message_that_began_it(subject: Any
         {"about": GROUP, "type": "post", "name": "a"},
     ],
 )
-def test_what_names_something_else_or_nothing_is_no_name(content: Any) -> None:
+def test_an_about_of_something_else_names_no_group(content: Any) -> None:
     assert parse_name({"type": "about", "tangles": TANGLES, **content}, GROUP) is None
 
 
@@ -63,7 +63,7 @@ def test_the_last_name_counts_until_it_is_taken_back() -> None:
     assert choose_name([]) == ""
 
 
-def test_who_is_added_to_another_group_is_not_added_here() -> None:
+def test_an_addition_to_another_group_is_ignored() -> None:
     content: Any = {
         "type": "group/add-member",
         "version": "v1",
@@ -77,7 +77,7 @@ def test_who_is_added_to_another_group_is_not_added_here() -> None:
     assert parse_added({**content, "recps": [GROUP, "x"]}, GROUP) == ()
 
 
-def test_an_answer_stands_after_what_it_answers_whatever_the_clocks_say() -> None:
+def test_a_reply_follows_its_parent_whatever_the_clocks_say() -> None:
     root, answer = Placed(KEYS[0], (), 50), Placed(KEYS[1], (KEYS[0],), 10)
     later, other = Placed(KEYS[2], (KEYS[1], KEYS[0]), 20), Placed(KEYS[3], (), 60)
     assert in_order([later, other, answer, root]) == KEYS[:4]
@@ -96,7 +96,7 @@ def test_no_message_is_lost_or_doubled_whatever_it_claims(messages: list[Placed]
     assert sorted(in_order(messages)) == sorted(each.key for each in messages)
 
 
-def test_an_answer_continues_what_nobody_has_answered() -> None:
+def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
     root, one = Placed(KEYS[0], (), 1), Placed(KEYS[1], (KEYS[0],), 2)
     two, three = Placed(KEYS[2], (KEYS[0],), 3), Placed(KEYS[3], (KEYS[1], KEYS[0]), 4)
     assert branch_of_answer(KEYS[0], [root, one, two, three]) == (KEYS[3], KEYS[2])

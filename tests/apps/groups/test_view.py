@@ -1,4 +1,4 @@
-"""The fold gives the same rows in any order, and when messages come twice."""
+"""The fold is independent of order and of duplicates."""
 
 import random
 from typing import Any
@@ -71,7 +71,7 @@ def test_order_and_repetition_do_not_matter(
     assert folded([again[:middle], again[middle:]]) == folded([rows])
 
 
-def test_a_thread_holds_who_wrote_and_no_text() -> None:
+def test_a_thread_stores_authors_and_no_text() -> None:
     first = row(1, 0, content("post", GROUPS[0], None, FEEDS[0], ""), GROUPS[0])
     answer = row(2, 1, content("post", GROUPS[0], first.key, FEEDS[0], ""), GROUPS[0], 1.4e12)
     found = folded([[first, answer]])
@@ -84,7 +84,7 @@ def test_a_thread_holds_who_wrote_and_no_text() -> None:
 
 
 def test_only_the_key_of_a_group_puts_a_message_into_it() -> None:
-    """Whoever knows a group's id can write to one member as if it were for all."""
+    """Anybody who knows a group's id can send a member a message that pretends to be for it."""
     kinds = ("post", "about", "group/add-member")
     said = [content(kind, GROUPS[0], None, FEEDS[0], "Kin") for kind in kinds]
     rows = [row(number, 0, each, None) for number, each in enumerate(said, 1)]

@@ -1,4 +1,4 @@
-"""People who write privately, as other programs do."""
+"""A fixture that writes private messages as other programs do."""
 
 import json
 import os
@@ -13,7 +13,7 @@ from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 
 @pytest.fixture
 def seal() -> Callable[..., Any]:
-    """Return what has somebody write a message for some people; it returns the id."""
+    """Return a function that writes a private message as a writer, and returns its id."""
 
     def write(writer: Any, feeds: list[str], **content: Any) -> Any:
         named = {"recps": feeds, "type": "post", **content}

@@ -1,4 +1,4 @@
-"""Private conversations in a terminal: who could read a text is said before it is sealed."""
+"""The commands for private conversations, including the preview of who can read a text."""
 
 import json
 import subprocess
@@ -15,7 +15,7 @@ Lichen = Callable[..., Ended]
 
 @pytest.fixture
 def lichen(tmp_path: Path) -> Lichen:
-    """Return what runs a command on a data folder of its own."""
+    """Return a function that runs a command on its own data folder."""
 
     def lichen(*arguments: str) -> Ended:
         return run_command(tmp_path / "home", *arguments)
@@ -59,7 +59,7 @@ def test_notes_to_oneself_and_mentions(lichen: Lichen, writer: Any) -> None:
     assert lichen("private", "--mark-read").returncode == 0
 
 
-def test_what_is_refused_and_by_which_code(lichen: Lichen, writer: Any) -> None:
+def test_refusals_and_their_exit_codes(lichen: Lichen, writer: Any) -> None:
     feeds = [writer(number).id for number in range(1, 8)]
     everybody = [word for feed in feeds for word in ("--to", feed)]
     many = lichen("post", *everybody, "hello")

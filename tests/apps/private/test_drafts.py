@@ -1,4 +1,4 @@
-"""Drafts of private messages: kept from the first word, sealed, and never written over."""
+"""Drafts of private messages are saved early, encrypted, and never overwritten."""
 
 import re
 from collections.abc import Callable
@@ -40,7 +40,7 @@ def test_what_is_typed_is_there_again_until_it_is_sent(visit: Visit, writer: Any
         await house.post(path, {**again, "act": "send"})
         assert drafts(house) == []
         assert form_in(await house.get(path))["text"] == ""
-        # The page may tell of its words once more, after they were sent.
+        # The page may save its text once more after it was sent.
         await house.post(f"{path}/draft", again)
         assert drafts(house) == []
 
@@ -51,7 +51,7 @@ def drafts(house: Any) -> list[str]:
     return [kept.value["text"] for kept in house.service.peer_for("private").private.drafts.all()]
 
 
-def test_two_windows_never_write_over_each_other(visit: Visit, writer: Any) -> None:
+def test_two_windows_never_overwrite_each_other(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         path = path_to(writer(1))
         first = form_in(await house.get(path))
@@ -72,9 +72,7 @@ def test_two_windows_never_write_over_each_other(visit: Visit, writer: Any) -> N
     visit(scene)
 
 
-def test_a_message_that_was_sent_before_the_peer_ended_is_no_draft(
-    visit: Visit, writer: Any
-) -> None:
+def test_a_draft_that_was_sent_before_a_restart_is_dropped(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         path = path_to(writer(1))
         form = {**form_in(await house.get(path)), "text": "Once"}
@@ -110,7 +108,7 @@ def test_neither_the_text_nor_the_people_can_be_read_on_the_disk(
                 assert anna.id.encode() not in file.read_bytes()
 
 
-def test_drafts_of_another_identity_stay_closed(visit: Visit) -> None:
+def test_drafts_of_another_identity_are_unreadable(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         private = house.service.peer_for("private").private
         private.drafts.save("private a", {"text": HALF}, 1.0)
@@ -124,7 +122,7 @@ def test_drafts_of_another_identity_stay_closed(visit: Visit) -> None:
     visit(scene)
 
 
-def test_the_key_of_browsers_is_for_those_that_are_let_in(visit: Visit) -> None:
+def test_only_a_signed_in_browser_gets_the_draft_key(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         given = await house.get("/private/key")
         assert len(given.content) == 32

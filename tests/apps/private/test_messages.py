@@ -1,4 +1,4 @@
-"""Private messages as people expect them: unread ones, names in them, notes, files."""
+"""Private messages: unread counts, mentions, notes to oneself and files."""
 
 import re
 from collections.abc import Callable
@@ -23,7 +23,7 @@ def path_of(*people: str) -> str:
 
 
 def opened(house: Any) -> Any:
-    """Return the content of the last own message."""
+    """Return the decrypted content of the owner's last message."""
     log = house.service.store.log
     stored = log.at(house.own, log.received(house.own))
     return house.service.peer_for("private").private.get(stored.key).content
@@ -65,7 +65,7 @@ def test_what_came_before_the_import_counts_as_read(
     async def scene(house: Any) -> None:
         anna, bert = writer(1), writer(2)
         peer = house.service.peer_for("private")
-        # Somebody who has just begun has no old messages: an early claim is a wrong clock.
+        # A new identity has no old messages, so an early timestamp means a wrong clock.
         seal(anna, [house.own], text="by a wrong clock")
         await house.receive(anna)
         assert await unread(house) == {anna.id: 1}
@@ -75,7 +75,7 @@ def test_what_came_before_the_import_counts_as_read(
         seal(bert, [house.own], text="old, too")
         await house.receive(bert)
         assert await unread(house) == {}
-        # What comes much later with an early claim is by a wrong clock again.
+        # An early timestamp that arrives much later means a wrong clock again.
         monkeypatch.setattr(cutoff, "OLD_FOR_S", -2e9)
         assert await unread(house) == {anna.id: 1, bert.id: 1}
 
@@ -103,7 +103,7 @@ def test_names_become_mentions_within_the_sealed_text(visit: Visit, writer: Any,
     visit(scene)
 
 
-def test_where_several_people_fit_a_name_the_form_asks(visit: Visit, writer: Any) -> None:
+def test_the_form_asks_if_a_name_matches_several_people(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         people = [writer(1), writer(2)]
         for person in people:

@@ -1,4 +1,4 @@
-"""Conversations in a browser: who reads what, who is written to, and what is said of it."""
+"""The pages of conversations: who can read a message, and how the page shows it."""
 
 import re
 from collections.abc import Callable
@@ -26,7 +26,7 @@ async def messages(house: Any, *people: str) -> list[Any]:
     return [item async for item in items]
 
 
-def test_what_private_means_is_said_before_one_writes(visit: Visit) -> None:
+def test_the_compose_page_explains_what_private_means(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         page = (await house.get("/private")).text
         assert "only you and the people you choose" in page
@@ -61,7 +61,7 @@ def test_a_message_goes_to_the_people_of_the_page_and_to_nobody_named_in_it(
     visit(scene)
 
 
-def test_an_answer_says_to_whom_and_goes_to_the_same_people(
+def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -109,7 +109,7 @@ def count_in(page: Any) -> str | None:
     return None if found is None else found[1]
 
 
-def test_a_reader_who_is_left_out_of_the_recipients_is_no_other_conversation(
+def test_omitting_the_reader_from_recps_starts_no_other_conversation(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -126,7 +126,7 @@ def test_a_reader_who_is_left_out_of_the_recipients_is_no_other_conversation(
     visit(scene)
 
 
-def test_what_cannot_be_opened_or_is_no_message_is_in_no_list(
+def test_undecryptable_messages_and_other_types_are_not_listed(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -167,7 +167,7 @@ def test_people_are_chosen_by_name_and_no_more_than_six(visit: Visit, writer: An
     visit(scene)
 
 
-def test_private_text_is_as_harmless_as_any_other(visit: Visit, writer: Any, seal: Any) -> None:
+def test_private_text_is_escaped(visit: Visit, writer: Any, seal: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         seal(
@@ -186,9 +186,7 @@ def test_private_text_is_as_harmless_as_any_other(visit: Visit, writer: Any, sea
     visit(scene)
 
 
-def test_a_form_that_is_sent_again_after_its_answer_got_lost_says_nothing_twice(
-    visit: Visit, writer: Any
-) -> None:
+def test_a_resubmitted_form_publishes_only_once(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         path = path_of(writer(1).id)
         first = await say(house, path, "Once", since="0", once="a")
@@ -201,7 +199,7 @@ def test_a_form_that_is_sent_again_after_its_answer_got_lost_says_nothing_twice(
     visit(scene)
 
 
-def test_private_text_lies_in_no_other_file(
+def test_private_text_is_stored_in_no_other_file(
     visit: Visit, writer: Any, seal: Any, tmp_path: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -242,7 +240,7 @@ def test_messages_of_blocked_people_are_left_out(visit: Visit, writer: Any, seal
     visit(scene)
 
 
-def test_threads_stand_in_their_place_and_older_messages_on_pages_before(
+def test_threads_are_in_order_and_older_messages_are_paginated(
     visit: Visit, writer: Any, seal: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -272,7 +270,7 @@ def test_threads_stand_in_their_place_and_older_messages_on_pages_before(
     visit(scene)
 
 
-def test_a_browser_keeps_no_private_page(visit: Visit) -> None:
+def test_a_browser_caches_no_private_page(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for path in ("/private", path_of(house.own)):
             assert (await house.get(path)).headers["cache-control"] == "no-store"

@@ -1,4 +1,4 @@
-"""Who shares a conversation, in which order its messages stand, what an answer continues."""
+"""The people of a conversation, the order of its messages, and the links of a reply."""
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -45,13 +45,13 @@ def test_a_message_is_read_back_as_it_was_written() -> None:
         assert parse_said(encode_said(said)) == said
 
 
-def test_members_of_the_wrong_kind_count_as_absent() -> None:
+def test_members_of_the_wrong_type_count_as_absent() -> None:
     odd = {"type": "post", "text": 7, "root": "x", "branch": [None, KEYS[0]], "contentWarning": []}
     assert parse_said(odd) == Said("", None, (KEYS[0],))
     assert parse_said({"type": "about", "text": "a"}) is None
 
 
-def test_an_answer_that_came_first_stands_after_what_it_answers() -> None:
+def test_a_reply_that_arrived_first_follows_its_parent() -> None:
     first, answer = Placed(KEYS[0]), Placed(KEYS[1], KEYS[0], (KEYS[0],))
     later = Placed(KEYS[2], KEYS[0], (KEYS[1],))
     assert in_order([later, answer, first]) == [first.key, answer.key, later.key]
@@ -71,7 +71,7 @@ def test_no_message_is_lost_or_doubled_whatever_it_claims(messages: list[Placed]
     assert sorted(in_order(messages)) == sorted(each.key for each in messages)
 
 
-def test_an_answer_continues_its_thread_and_what_is_open_there() -> None:
+def test_a_reply_branches_from_the_heads_of_its_thread() -> None:
     root, one = Placed(KEYS[0]), Placed(KEYS[1], KEYS[0], (KEYS[0],))
     two, beside = Placed(KEYS[2], KEYS[0], (KEYS[0],)), Placed(KEYS[3])
     found = [root, one, beside, two]

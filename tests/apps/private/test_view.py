@@ -1,4 +1,4 @@
-"""The fold gives the same rows in any order, and when messages come twice."""
+"""The fold is independent of order and of duplicates."""
 
 import random
 from typing import Any
@@ -49,7 +49,7 @@ def test_order_and_repetition_do_not_matter(
     assert folded([again[:middle], again[middle:]]) == folded([rows])
 
 
-def test_a_conversation_holds_who_wrote_when_and_no_text() -> None:
+def test_a_conversation_stores_authors_and_times_and_no_text() -> None:
     content = {"type": "post", "recps": FEEDS[:2], "text": "the secret words"}
     found = folded([[row(1, 0, content), row(2, 1, content), row(3, 2, "closed.box")]])
     together = conversation_id(FEEDS[:2])

@@ -1,1 +1,1 @@
-"""Groups whose members read and write together, encrypted for all of them."""
+"""Private groups, whose members share one encryption key."""

@@ -1,4 +1,4 @@
-"""What the viewer does in groups: begin one, name it, invite, write. Never twice the same."""
+"""The owner's actions in groups: create, rename, invite, leave and write."""
 
 import asyncio
 from collections.abc import Collection
@@ -33,14 +33,14 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 NO_KEY = bytes(KEY_BYTES)
-"""What a message is sealed for to be measured only. Such a box never leaves this module."""
+"""A dummy key for measuring the size of a box. Such a box never leaves this module."""
 NO_ENTROPY = bytes([1]) * KEY_BYTES
 DUPLICATE_SEARCH_MAX = 100
-"""Own messages among which one is looked for that was sent before."""
+"""How many of the owner's newest messages are searched for one that was already sent."""
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until groups and names hold what the log got last."""
+    """Wait until the views of groups and names have caught up with the log."""
     await peer.folded("contacts", "abouts")
     await peer.groups.folded()
     await peer.private.folded(GroupsView.name)
@@ -49,9 +49,9 @@ async def folded(peer: Peer) -> None:
 async def create(
     peer: Peer, name: str, people: Collection[FeedId] = (), text: str = ""
 ) -> tuple[Group, ApiError | None]:
-    """Begin a group with its name and invitation, or do nothing. Raises ApiError.
+    """Create a group with its name and first invitation, atomically. Raises ApiError.
 
-    If somebody cannot be invited, nobody is; the group is returned with that fault.
+    If somebody cannot be invited, nobody is, and the group is returned with that error.
     """
     check_people(people)
     called = check_name(name)
@@ -65,13 +65,13 @@ async def create(
 
 
 async def rename(peer: Peer, group: Group, name: str) -> Stored:
-    """Tell all members a new name for their group. Raises ApiError."""
+    """Publish a new name for a group. Raises ApiError."""
     called = check_name(name)
     return await peer.groups.publish(encode_name(group.info.root, called), group.info.id)
 
 
 async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str = "") -> None:
-    """Give people the key of a group. Raises ApiError; then nobody was invited."""
+    """Give people the key of a group. Raises ApiError, and then nobody is invited."""
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
     check_people(people)
@@ -81,7 +81,7 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
 
 
 async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
-    """Leave a group for good. Raises ApiError: unless forced, also if something is not settled."""
+    """Leave a group permanently. Unless forced, raises ApiError if something is unsettled."""
     if group.info.is_left:
         return
     if not is_forced and (unsettled := await peer.groups.unsettled(group.info.id)):
@@ -91,7 +91,7 @@ async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
 
 
 def check_name(name: str) -> str:
-    """Return a name fit for a line. Raises ApiError for none."""
+    """Return the name as one line. Raises ApiError if it is empty."""
     called = clean_line(name, NAME_CHARACTERS_MAX)
     if not called:
         raise ApiError("usage", N_("A group needs a name."), N_("You can change it later."))
@@ -99,7 +99,7 @@ def check_name(name: str) -> str:
 
 
 def check_people(people: Collection[FeedId]) -> None:
-    """Refuse more people than one invitation has room for. Raises ApiError."""
+    """Raise ApiError for more people than fit into one invitation."""
     if len(people) > INVITED_MAX:
         raise ApiError(
             "usage",
@@ -109,14 +109,14 @@ def check_people(people: Collection[FeedId]) -> None:
 
 
 def invitation_text(name: str, text: str) -> str:
-    """Return what those who are invited read: they cannot see the group's name before they join."""
-    # A program can bring half a surrogate pair, which no message can hold.
+    """Return the text of an invitation, with the name that its readers cannot see yet."""
+    # A local program can send a lone surrogate, which a message cannot contain.
     words = text.strip().encode("utf-16", "surrogatepass").decode("utf-16", "replace")
     return "\n\n".join(filter(None, (name, words)))
 
 
 class Prepared(Hidden, frozen=True):
-    """A message that can be sealed for a group. ``said``: the text with whom it names."""
+    """A checked message that is ready to encrypt. ``said`` has its resolved mentions."""
 
     content: dict[str, JsonValue]
     said: Resolved
@@ -132,9 +132,9 @@ async def prepare(
     is_as_written: bool = False,
     warning: str = "",
 ) -> Prepared:
-    """Return a message for a group, in a thread of it or as a new one. Raises ApiError.
+    """Build a reply in ``thread``, or the root of a new thread. Raises ApiError.
 
-    ``choices``: who is meant by the names in the text.
+    ``choices`` says who is meant by the names in the text.
     """
     if not text.strip():
         raise ApiError("usage", N_("A message needs a text."))
@@ -161,9 +161,9 @@ async def prepare(
 
 
 async def send(peer: Peer, group: Group, prepared: Prepared) -> Stored:
-    """Seal a message and publish it; return it once it is durable.
+    """Encrypt and publish a message, and return it once it is durable.
 
-    Only then do other peers hear of its files. Raises ApiError: also if a name fits several people.
+    Only then are its files shared. Raises ApiError, also if a name matches several people.
     """
     if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
@@ -176,9 +176,9 @@ async def send(peer: Peer, group: Group, prepared: Prepared) -> Stored:
 def find_sent(
     peer: Peer, group: Group, thread: MsgId | None, text: str, since: int
 ) -> MsgId | None:
-    """Return the own message with this text at this place that came after a number.
+    """Return the owner's message with this text in this thread after sequence ``since``.
 
-    A form whose answer got lost is sent again, also after the peer was started anew.
+    This detects a form that is submitted again after a lost response, even across a restart.
     """
     last = peer.log.received(peer.id)
     for sequence in range(last, max(since, last - DUPLICATE_SEARCH_MAX), -1):
@@ -192,7 +192,7 @@ def find_sent(
 
 
 def check_content(peer: Peer, group: Group, content: dict[str, JsonValue]) -> None:
-    """Refuse what cannot be published in a group. Raises ApiError."""
+    """Raise ApiError if the content could not be published in the group, e.g. for its size."""
 
     def seal() -> bytes:
         check_publishable({**content, "recps": [group.info.id]}, peer.id)

@@ -1,4 +1,4 @@
-"""The app of private groups as the peer takes it: its view, its methods, its pages."""
+"""The groups app: its view, methods and pages."""
 
 from lichen.apps.groups.view import GroupsView
 from lichen.node.app import App, Place

@@ -1,8 +1,7 @@
-"""What the members of a group call it, and whom they invite.
+"""The messages that name a group and add members to it.
 
-Reading is tolerant: other people's programs wrote these contents, so a member of the wrong kind
-counts as absent. A group is called what a member says in an ``about`` about the message that began
-it, or about its id.
+Other programs write these too, so a member of the wrong type counts as absent. A group is named by
+an ``about`` message whose subject is the group's id or its root.
 """
 
 from lichen.feed.boxes.groups import AddMember, parse_group_content
@@ -17,9 +16,9 @@ ADD = "group/add-member"
 
 
 def parse_name(content: dict[str, JsonValue], group: str) -> str | None:
-    """Return what a content of a group calls it, fit for a line; None if it says nothing of that.
+    """Return the name that a message gives its group, as one line, or None if it gives none.
 
-    An empty text takes an earlier name back.
+    An empty string retracts an earlier name.
     """
     if content.get("type") != ABOUT:
         return None
@@ -35,11 +34,11 @@ def parse_name(content: dict[str, JsonValue], group: str) -> str | None:
 
 
 def parse_added(content: dict[str, JsonValue], group: str) -> tuple[FeedId, ...]:
-    """Return whom a content of a group invites to it."""
+    """Return the feeds that a message adds to the group."""
     parsed = parse_group_content(content)
     return parsed.members if isinstance(parsed, AddMember) and parsed.group.id == group else ()
 
 
 def encode_name(root: MsgId, name: str) -> dict[str, JsonValue]:
-    """Return the content that names the group which a message began."""
+    """Return the content that names the group with this root."""
     return {"type": ABOUT, "about": root, "name": name}

@@ -1,6 +1,6 @@
-"""Groups as the viewer sees them: a list, the threads of one, and one thread.
+"""Queries for the list of groups, the threads of a group, and one thread.
 
-Messages of people whom the viewer blocks are left out; pages say how many that is.
+Messages by blocked people are left out and counted.
 """
 
 import hashlib
@@ -22,37 +22,37 @@ from lichen.people.circle import as_marks, circle_of
 from lichen.store.log import Stored, feed_mark
 
 UNREAD_SEARCH_MAX = 1_000
-"""Threads among which the unread ones are looked for: where something came in last."""
+"""How many of the most recently active threads are searched for unread messages."""
 THREADS_MAX = 20
-"""Threads of one page."""
+"""Threads per page."""
 REPLIES_SHOWN = 2
-"""Newest answers of a thread that the page of its group shows."""
+"""How many of a thread's newest replies the group page shows."""
 FIRST_MEMBERS = 4
-"""The viewer may be one of them, and three faces are shown."""
+"""Three avatars are shown, and the owner's is skipped."""
 MESSAGES_MAX = 100
-"""Messages of a thread on one page."""
+"""Messages per page of a thread."""
 NUMBER_MAX = 2**62
-"""Greater than the number of any message."""
+"""Greater than any ``received_no``."""
 
 Cursor = tuple[int, int]
-"""Where a thread stands among those of its group: the time and the number of its last message."""
+"""A position in a group's threads: the time and ``received_no`` of a thread's last message."""
 FIRST: Cursor = (NUMBER_MAX, NUMBER_MAX)
 
 
 class Group(msgspec.Struct, frozen=True):
-    """A group, and what its members call it; empty if nobody has named it."""
+    """A group and its name, which is empty if nobody has named it."""
 
     info: GroupInfo
     name: str
 
     @property
     def mark(self) -> bytes:
-        """Return what stands for it in the tables."""
+        """Return its key in the tables."""
         return group_mark(self.info.id)
 
     @property
     def first_members(self) -> tuple[FeedId, ...]:
-        """Return the members whose faces and names stand for it."""
+        """Return the members whose avatars and names represent it."""
         return self.info.members[:FIRST_MEMBERS]
 
 
@@ -61,13 +61,13 @@ class Message(PrivatePost, frozen=True):
 
     @property
     def placed(self) -> Placed:
-        """Return where it stands in its thread."""
+        """Return its position in its thread."""
         causes = [*self.said.branch, *([self.said.root] if self.said.root else [])]
         return Placed(self.key, tuple(causes), self.shown_ms)
 
 
 class Summary(msgspec.Struct, frozen=True):
-    """A group in a list: how many messages are new, when somebody wrote last, and what."""
+    """A group in a list, with its unread count and its last message."""
 
     group: Group
     unread: int = 0
@@ -76,10 +76,10 @@ class Summary(msgspec.Struct, frozen=True):
 
 
 class Thread(msgspec.Struct, frozen=True):
-    """A thread, or some of it. ``root`` is None if it is not here, or its author is blocked.
+    """A page of a thread. ``root`` is None if it is missing or its author is blocked.
 
-    ``count`` is of all its messages that are here. ``earlier_before`` is where the page before this
-    one ends, None if there is none.
+    ``count`` covers all stored messages of the thread. ``earlier_before`` is the ``before`` of the
+    previous page, or None.
     """
 
     key: MsgId
@@ -93,12 +93,12 @@ class Thread(msgspec.Struct, frozen=True):
 
     @property
     def messages(self) -> tuple[Message, ...]:
-        """Return what is shown of it, in order."""
+        """Return the visible messages in order."""
         return self.replies if self.root is None else (self.root, *self.replies)
 
 
 class Threads(msgspec.Struct, frozen=True):
-    """The threads on a page of a group. ``older_before``: where the next page goes on, or None."""
+    """A page of a group's threads. ``older_before`` is the cursor of the next page, or None."""
 
     threads: tuple[Thread, ...]
     newest_no: int
@@ -121,13 +121,13 @@ def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
 
 
 def find_group(peer: Peer, root: MsgId) -> Group | None:
-    """Return the group that a message began; None if the viewer is not in it and never was."""
+    """Return the group with this root, or None if the owner never joined it."""
     found = groups_of(peer, [info for info in peer.groups.all() if info.root == root])
     return found[0] if found else None
 
 
 def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
-    """Return by whom the members of a group were invited; not those who invited themselves."""
+    """Map members to who invited them, except those who added themselves."""
     rows = peer.private.views.read(
         "SELECT feed, invited_by FROM groups_inviters WHERE group_id = ?", (group.mark,)
     )
@@ -146,7 +146,7 @@ def active_members(peer: Peer, group: Group) -> set[FeedId]:
 
 
 def summaries(peer: Peer) -> list[Summary]:
-    """Return all groups, by their last messages: unread ones first, and left ones last."""
+    """Return all groups by latest activity, but unread ones first and left ones last."""
     groups = groups_of(peer, peer.groups.all())
     unread = count_unread(peer, groups)
     places = {
@@ -175,10 +175,7 @@ def summaries(peer: Peer) -> list[Summary]:
 
 
 def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
-    """Return how many messages of others were not read yet, by the marks of groups.
-
-    What is new in a group that the viewer left does not count.
-    """
+    """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
     known = {group.mark: group for group in groups if not group.info.is_left}
     unread = []
     for mark, thread, newest_no in peer.private.views.read(
@@ -201,9 +198,9 @@ def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
 
 
 def open_message(peer: Peer, stored: Stored) -> Message | None:
-    """Open a message that the tables say is in a group; None if it cannot be opened any more.
+    """Decrypt a message from a group's tables; return None if that is not possible any more.
 
-    The tables tell whose key opens it. What it says itself is a claim.
+    The tables record which key decrypted it. The group named in its content is only a claim.
     """
     opened = peer.private.get(stored.key)
     said = None if opened is None else parse_said(opened.content)
@@ -211,7 +208,7 @@ def open_message(peer: Peer, stored: Stored) -> Message | None:
 
 
 def read_threads(peer: Peer, group: Group, before: Cursor | None = None) -> Threads:
-    """Return the threads of a group in which somebody wrote last, or those before a place."""
+    """Return a page of a group's threads, the most recently active first."""
     rows = peer.private.views.read(
         "SELECT thread, last_ms, last_no, newest_no FROM groups_threads"
         " WHERE group_id = ? AND (last_ms, last_no) < (?, ?)"
@@ -238,7 +235,7 @@ def read_thread(
     before: int | None = None,
     limit: int = MESSAGES_MAX,
 ) -> Thread:
-    """Return what began a thread and its newest answers, or those received before a number."""
+    """Return a thread's root and its newest replies, or those before a ``received_no``."""
     place, first = (group.mark, msg_key_bytes(thread)), peer.log.get(thread)
     root_no = 0 if first is None else first.received_no
     ((count, is_root_here),) = peer.private.views.read(
@@ -275,7 +272,7 @@ def read_thread(
 
 
 def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = None) -> int:
-    """Return how many messages others wrote in a group, or a thread of it, after a number."""
+    """Count the messages of others in a group or thread after a ``received_no``."""
     threads = (
         [thread]
         if thread
@@ -298,33 +295,33 @@ def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = Non
 
 
 def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
-    """Note that a thread was read as far as it is shown. Raises StoreError."""
+    """Mark a thread as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
         peer.desk.mark_read(_read_mark(group, found.key), found.newest_no)
 
 
 def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
-    """Note that everything in a group was read up to a number. Raises StoreError."""
+    """Mark all threads of a group as read up to a ``received_no``. Raises StoreError."""
     peer.desk.mark_read(_read_mark(group), newest_no)
 
 
 def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
-    """Return how far a thread was read: by itself, or with its whole group."""
+    """Return the later of the read marks of a thread and of its group."""
     marks = (_read_mark(group, thread), _read_mark(group))
     return max(map(peer.desk.read_to, marks))
 
 
 def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
-    """Return by what it is kept how far a group, or a thread of it, was read: an id.
+    """Return the id under which the read mark of a group or thread is stored.
 
-    It is not that of the thread: people can answer in private what everybody can read.
+    It differs from the thread's id, because a group can reply privately to a public thread.
     """
     parts = group.mark + (msg_key_bytes(thread) if thread else b"")
     return msg_id_from_bytes(hashlib.sha256(parts).digest())
 
 
 def _never_unread(peer: Peer) -> str:
-    """Return whose messages are never new, as a list for SQL: the viewer's and blocked people's."""
+    """Return the feeds whose messages never count as unread, as a list for SQL."""
     return as_marks({peer.id, *circle_of(peer, peer.id).blocks})
 
 

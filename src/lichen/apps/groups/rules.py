@@ -1,7 +1,4 @@
-"""What follows from the messages of a group: the order of a thread, its heads, names.
-
-Everything here is a pure function of its arguments.
-"""
+"""Pure rules for groups: the order of a thread, its heads, and the group's name."""
 
 from collections.abc import Iterable, Sequence
 
@@ -10,11 +7,11 @@ import msgspec
 from lichen.feed.message import MsgId
 
 BRANCH_MAX = 20
-"""Messages that one answer names at most."""
+"""The most messages that a reply lists in ``branch``."""
 
 
 class Placed(msgspec.Struct, frozen=True):
-    """Where a message stands in its thread: after ``causes``, else by its time."""
+    """The position of a message in its thread: after its ``causes``, otherwise by time."""
 
     key: MsgId
     causes: tuple[MsgId, ...] = ()
@@ -22,16 +19,16 @@ class Placed(msgspec.Struct, frozen=True):
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """What a member called a group last, and when; an empty name takes an earlier one back."""
+    """A member's latest name for a group, with its time. An empty name retracts an earlier one."""
 
     name: str
     at_ms: float
 
 
 def in_order(messages: Iterable[Placed]) -> list[MsgId]:
-    """Return the messages of a thread by time, each after those that it answers.
+    """Sort a thread by time, but with each message after those that it replies to.
 
-    Members' feeds can come one after another, so the order of receipt says nothing.
+    The order of receipt is useless here, because members' feeds may arrive one after another.
     """
     by_time = sorted(messages, key=lambda message: (message.at_ms, message.key))
     by_key = {message.key: message for message in by_time}
@@ -52,7 +49,7 @@ def in_order(messages: Iterable[Placed]) -> list[MsgId]:
 
 
 def branch_of_answer(thread: MsgId, messages: Sequence[Placed]) -> tuple[MsgId, ...]:
-    """Return what an answer in a thread continues: the newest messages that nobody has answered."""
+    """Return the ``branch`` of a new reply: the newest messages that have no reply yet."""
     answered = {cause for message in messages for cause in message.causes}
     heads = [message for message in messages if message.key not in answered]
     heads.sort(key=lambda message: message.at_ms, reverse=True)
@@ -60,6 +57,6 @@ def branch_of_answer(thread: MsgId, messages: Sequence[Placed]) -> tuple[MsgId, 
 
 
 def choose_name(claims: Iterable[Claim]) -> str:
-    """Return what a group is called: what a member called it last; empty for nothing."""
+    """Return the most recent name, or an empty string if there is none."""
     named = [claim for claim in claims if claim.name]
     return max(named, key=lambda claim: (claim.at_ms, claim.name)).name if named else ""

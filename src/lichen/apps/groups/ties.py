@@ -9,7 +9,7 @@ from lichen.words import N_
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the groups that somebody is in or has begun, also those that the owner has left."""
+    """Return the groups that a feed is in or has created, even if the owner has left them."""
     shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
     return [
         Tie(

@@ -1,9 +1,8 @@
-"""Groups folded from opened messages: their threads, what they are called, who invited whom.
+"""The view of groups: their threads, their names, and who invited whom.
 
-A message is in the group whose key opened it. The text is not copied: it is opened again when it is
-shown. The fold gives the same rows in any order: a thread only gets messages and keeps the last of
-them by time, a member's later name takes the place of an earlier one, and the first invitation
-counts.
+A message belongs to the group whose key decrypted it. Its text is not copied, but decrypted again
+for display. The fold is independent of order: a thread only gains messages and records the latest,
+a member's later name replaces an earlier one, and the first invitation counts.
 """
 
 from collections.abc import Sequence
@@ -47,12 +46,12 @@ WHERE (excluded.said_ms, excluded.received_no) < (said_ms, received_no)
 
 
 def group_mark(group: str) -> bytes:
-    """Return what stands for a group in the tables: the bytes of its id."""
+    """Return the key of a group in the tables: the bytes of its id."""
     return msg_key_bytes(MsgId(group))
 
 
 class GroupsView:
-    """Groups to their threads, threads to their messages, and groups to what members call them."""
+    """Indexes the threads, messages, names and inviters of each group."""
 
     name = "groups_said"
     title = N_("Messages in private groups")
@@ -79,7 +78,7 @@ class GroupsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add messages to their threads, names to their groups, members to who invited them."""
+        """Record posts, names and invitations."""
         for row in rows:
             if row.group is None or not isinstance(row.content, dict):
                 continue

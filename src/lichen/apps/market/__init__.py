@@ -1,1 +1,1 @@
-"""The neighbours' market: offers and needs, deals, and accounts."""
+"""A market for neighbours: offers and needs, deals, and accounts."""

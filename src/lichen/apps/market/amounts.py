@@ -1,8 +1,8 @@
-"""Amounts: an exact decimal number with a unit, in messages and as people type and read it.
+"""Amounts: exact decimals with a unit, as stored in messages, typed and displayed.
 
-In a message an amount is ``{"value": "1.5", "unit": "h"}``. What a person types may have two
-readings, because languages use the point and the comma differently. Then both are returned, and the
-person chooses. The same holds for ``$`` and pounds. Nothing is rounded without asking.
+In a message, an amount is ``{"value": "1.5", "unit": "h"}``. Typed text can have two readings,
+because languages use the point and the comma differently; so can ``$`` and pounds. Then all
+readings are returned for the user to choose from. Nothing is rounded without asking.
 """
 
 import re
@@ -19,14 +19,14 @@ from lichen.feed.canonical import JsonValue
 from lichen.words import N_, Phrase, Words
 
 PLACES = 3
-"""Decimal places: enough for grams of a kilogram and for the coins of every currency."""
+"""Decimal places: enough for the grams of a kilogram and the minor unit of any currency."""
 SCALE = 1000
 VALUE_MAX = 999_999_999
-"""Nine million of the largest amount, in thousandths, fit into an integer of SQLite."""
+"""In thousandths, nine million times this amount still fits into an SQLite integer."""
 TYPED_CHARACTERS_MAX = 60
-"""The longest amount with the longest name of a unit has half as many."""
+"""Twice the length of the longest amount with the longest unit name."""
 CHOICES_MAX = 3
-"""Currencies that a question names as examples."""
+"""How many currencies a question lists as examples."""
 
 _VALUE = re.compile(r"-?[0-9]{1,9}(\.[0-9]{1,3})?")
 _TYPED = re.compile(r"([^\d.,]*)([.,]?\d(?:[\d.,:/' ]*\d)?)(?:[.,]-)?(.*)")
@@ -41,42 +41,42 @@ _SIGNS = str.maketrans("\u2212\u2013\u2044\u2019\u066c", "--/''")
 
 
 class Amount(Struct, frozen=True):
-    """So much of a unit, which is a key of ``UNITS`` or the code of a currency."""
+    """A value with a unit, such as ``h``, ``kg`` or the code of a currency."""
 
     value: Decimal
     unit: str
 
     @property
     def thousandths(self) -> int:
-        """Return the value as tables keep it."""
+        """Return the value as the tables store it."""
         return int(self.value * SCALE)
 
 
 class Ambiguous(Struct, frozen=True):
-    """A text with several readings, the likeliest first, or a rounded one. The person chooses."""
+    """A text with several readings, the likeliest first, or with a rounded one to confirm."""
 
     readings: tuple[Amount, ...]
     question: str = ""
-    """A phrase for the person, if the readings alone do not explain what is asked."""
+    """A phrase for the user, if the readings alone do not explain the question."""
 
 
 class Unreadable(Struct, frozen=True):
-    """A text that is no amount."""
+    """A text that is not an amount."""
 
     reason: str
-    """A phrase for the person."""
+    """A phrase for the user."""
 
 
 Reading = Amount | Ambiguous | Unreadable
 
 
 def amount_of(thousandths: int, unit: str) -> Amount:
-    """Return the amount of a number in a table."""
+    """Return the amount for a value as the tables store it."""
     return Amount(Decimal(thousandths) / SCALE, unit)
 
 
 def read_amount(plain: object, *, is_signed: bool = False) -> Amount | None:
-    """Read an amount of a message; None if it is none. Unless signed it is more than zero."""
+    """Parse an amount in a message, or return None. Unless signed, it must be above zero."""
     if not isinstance(plain, dict):
         return None
     value, unit = plain.get("value"), plain.get("unit", "")
@@ -87,12 +87,12 @@ def read_amount(plain: object, *, is_signed: bool = False) -> Amount | None:
 
 
 def encode_value(value: Decimal) -> str:
-    """Return the one way in which programs get a number: no exponent, no zeros at the end."""
+    """Return the canonical form of a number: no exponent and no trailing zeros."""
     return f"{value.normalize():f}" if value else "0"
 
 
 def encode_amount(amount: Amount) -> dict[str, JsonValue]:
-    """Return an amount as it stands in a message."""
+    """Return an amount in the format of messages."""
     return {"value": encode_value(amount.value), "unit": amount.unit}
 
 
@@ -108,7 +108,7 @@ def rounded(amount: Amount, unit: str) -> Amount | None:
 
 
 def in_hours(amount: Amount) -> Amount:
-    """Return an hour or more of minutes as hours if that is exact, and anything else as it is."""
+    """Convert an hour or more of minutes to hours if that is exact; leave anything else."""
     hours = convert(amount, "h")
     return hours if isinstance(hours, Amount) and hours.value >= 1 else amount
 
@@ -116,9 +116,9 @@ def in_hours(amount: Amount) -> Amount:
 def parse_amount(
     text: str, language: str, unit: str | None = None, *, may_be_zero: bool = False, bare: str = ""
 ) -> Reading:
-    """Read what a person typed. With a ``unit`` the result has that unit.
+    """Parse typed text, and convert it to ``unit`` if one is given.
 
-    A number alone is in the unit ``bare``, or else in ``unit``.
+    A number without a unit is in ``bare``, or else in ``unit``.
     """
     values, name = _split(text, language)
     if not values:
@@ -137,7 +137,7 @@ def parse_amount(
 def parse_price(
     text: str, language: str, quantity: Amount | None = None, *, may_be_zero: bool = False
 ) -> Reading:
-    """Read the price of a quantity, or a limit. Here ``30m`` is more often a time than a length."""
+    """Parse a limit or the price of a quantity. Here ``30m`` more likely means minutes."""
     values, name = _split(text, language)
     if values and values[0] > 0:
         if name.lower().removesuffix(".") == "m":
@@ -162,13 +162,13 @@ def thing_in(text: str, language: str) -> str:
 
 
 def format_amount(amount: Amount, words: Words) -> str:
-    """Return an amount for a reader; from an hour on, minutes as hours and minutes."""
+    """Format an amount for display; 60 minutes or more become hours and minutes."""
     text = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
     return words.isolate("-" * (amount.value < 0) + text)
 
 
 def phrase_of(amount: Amount) -> Phrase:
-    """Return the size of an amount for a phrase, whose reader is not known yet."""
+    """Return the absolute amount as a phrase, to be formatted in the reader's language later."""
     parts = _parts(amount)
     template = " ".join(f"{{n{place}}} {unit}" for place, (_value, unit) in enumerate(parts))
     values = {f"n{place}": _number(value) for place, (value, _unit) in enumerate(parts)}
@@ -176,12 +176,12 @@ def phrase_of(amount: Amount) -> Phrase:
 
 
 def format_unit(unit: str, words: Words) -> str:
-    """Return what stands behind a number; nothing for pieces."""
+    """Return the label that follows a number; it is empty for pieces."""
     return words.gettext("credit") if unit == "credit" else {"one": "", "m2": "m²"}.get(unit, unit)
 
 
 def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
-    """Return a text for a field, which is read as this amount and no other."""
+    """Return a text for an input field that parses to exactly this amount."""
     mark = decimal_mark(language)
     number = encode_value(amount.value).replace(".", mark)
     if len(_readings(number, mark)) > 1:
@@ -191,7 +191,7 @@ def typed(amount: Amount, language: str, *, is_price: bool = False) -> str:
 
 
 def question_of(found: Ambiguous, language: str) -> str:
-    """Return the phrase that shows the readings, each as it can be typed."""
+    """Return a question that lists the readings, each as it can be typed."""
     if found.question:
         return found.question
     *some, last = (typed(in_hours(each), language, is_price=True) for each in found.readings)
@@ -201,7 +201,7 @@ def question_of(found: Ambiguous, language: str) -> str:
 
 
 def decimal_mark(language: str) -> str:
-    """Return what stands before the decimal places in a language."""
+    """Return the decimal separator of a language."""
     return _marks(language)[0]
 
 
@@ -226,7 +226,7 @@ def _format_part(value: Decimal, unit: str, words: Words) -> str:
 
 
 def _split(text: str, language: str) -> tuple[list[Fraction], str]:
-    """Return what the number in a text can mean, and the words around it."""
+    """Return the possible values of the number in a text, and the words around it."""
     mark = decimal_mark(language)
     text = _plain(text).replace("\u066b", mark) if len(text) <= TYPED_CHARACTERS_MAX else ""
     if joined := _join(text):
@@ -252,7 +252,7 @@ def _join(text: str) -> Measure | None:
 
 
 def _measure(name: str, unit: str | None) -> Measure | None:
-    """Return what the words around a number mean where a unit, or any, is expected."""
+    """Return the measure that the words around a number name, given the expected unit."""
     if _RATE.fullmatch(name):
         return None
     if unit in {"h", "min"} and name.lower().removesuffix(".") == "m":
@@ -262,7 +262,7 @@ def _measure(name: str, unit: str | None) -> Measure | None:
         return same
     if unit in {None, "one"} and thing_in(f"1 {name}", "en"):
         return Fraction(1), "one"
-    # Goods may be named, as in 2 kg apples. After a time or a price, words can change its meaning.
+    # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
     first, _, rest = name.partition(" ")
     measure, is_named = measure_of(first), units.is_thing(rest) and not re.match(rf"{_AND} ", rest)
     is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
@@ -270,7 +270,7 @@ def _measure(name: str, unit: str | None) -> Measure | None:
 
 
 def _doubt(value: Fraction, name: str, unit: str | None, language: str) -> Ambiguous | Unreadable:
-    """Return the question that words without one exact meaning raise."""
+    """Return the question or error for a unit name without one exact meaning."""
     if _RATE.fullmatch(name):
         return Unreadable(N_("This is a rate. How much is it in all? Write the total."))
     first = name.partition(" ")[0]
@@ -299,7 +299,7 @@ def _no_unit(name: str) -> Unreadable:
 
 
 def _total(value: Fraction, name: str, quantity: Amount) -> Amount | None:
-    """Return what a quantity costs at a rate such as ``€/h``; None if it is no rate for it."""
+    """Return the cost of a quantity at a rate such as ``€/h``, or None if it does not apply."""
     rate = _RATE.fullmatch(name)
     paid, per = (measure_of(rate[1]), measure_of(rate[2] or "x")) if rate else (None, None)
     if not (paid and per and (factor := factor_of(quantity.unit, per[1]))):
@@ -308,12 +308,12 @@ def _total(value: Fraction, name: str, quantity: Amount) -> Amount | None:
 
 
 def _plain(text: str) -> str:
-    """Return a text with ASCII digits and signs, single spaces, and no marks of direction."""
+    """Normalise a text to ASCII digits and signs, single spaces and no direction marks."""
     # Without the space, 1½ would become 11/2, and 10² would become 102.
     text = re.sub(r"(?<=\d)[^\x00-\x7f]", _set_apart, text)
     text = unicodedata.normalize("NFKC", text).translate(_SIGNS)
     text = "".join(str(unicodedata.decimal(c, c)) for c in text if unicodedata.category(c) != "Cf")
-    # Only quotes around the whole: in 4' the sign is a unit.
+    # Strip only enclosing quotes: in 4' the mark is a unit.
     return re.sub("^[\"'“”„]+(.*?)[\"'“”„]*$", r"\1", " ".join(text.split()))
 
 
@@ -322,7 +322,7 @@ def _set_apart(found: re.Match[str]) -> str:
 
 
 def _readings(number: str, mark: str) -> list[Fraction]:
-    """Return what a number can mean to somebody whose decimal mark this is."""
+    """Return the possible values of a number in a language with this decimal separator."""
     if found := _FRACTION.fullmatch(number):
         return [int(found[1] or 0) + Fraction(int(found[2]), int(found[3]))]
     other = "," if mark == "." else "."
@@ -337,7 +337,7 @@ def _readings(number: str, mark: str) -> list[Fraction]:
 
 
 def _exact(value: Fraction, named: str, unit: str | None, language: str) -> Amount | Unreadable:
-    """Return so much of a named unit in another one, or in any that holds it exactly."""
+    """Convert a value from the unit ``named`` to ``unit``, or to one that holds it exactly."""
     unit = unit or ("min" if named == "h" and not _fits(value) else named)
     factor = factor_of(named, unit)
     if factor is None:
@@ -368,7 +368,7 @@ def _nearest(value: Fraction, unit: str) -> Amount:
 
 @cache
 def _marks(language: str) -> tuple[str, str]:
-    """Return the decimal mark of a language and its mark between thousands."""
+    """Return the decimal and thousands separators of a language."""
     from babel import localedata, numbers  # noqa: PLC0415 (slow to import)
 
     locale = language if localedata.exists(language) else "en"

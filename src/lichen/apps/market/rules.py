@@ -1,8 +1,8 @@
 """Value Flows 1.0: its 19 actions, and what an economic event does to resources.
 
-``apply`` gives the effects of one event. ``reduce`` gives the books of a set of events, ordered by
-their links and ids, never by clocks or by arrival. An event is never changed: a correction is a
-further event with the difference. Stocks may be negative, as mutual credit needs.
+``apply`` computes the effects of one event. ``reduce`` computes the books of a set of events,
+ordered by their links and ids, never by clocks or arrival. An event never changes: a correction is
+another event with the difference. Stocks may be negative, as mutual credit requires.
 
 Lichen adds one rule to the vocabulary: only the person who owns or holds a resource can change it.
 """
@@ -19,23 +19,23 @@ from lichen.apps.market.amounts import Amount
 
 
 class Action(Struct, frozen=True):
-    """The effects of an action. An empty text is no effect."""
+    """The effects of an action. An empty string means no effect."""
 
     side: str
     """``input`` or ``output`` of a process, or ``both``."""
     creates: str
     """Which resource may be new: ``from`` is ``Event.resource``, ``to`` is ``to_resource``."""
     accounting: str
-    """The signs with which the quantity counts for these two resources."""
+    """The signs with which the quantity is added to these two resources."""
     onhand: str
     location: str
-    """Which resource gets it: ``from``, ``to``, or a ``new`` one. The same for the next three."""
+    """The affected resource: ``from``, ``to`` or a ``new`` one. Likewise for the next three."""
     accountable: str
     stage: str
     state: str
     contained: str
     implies: str
-    """What also passes if provider and receiver differ: ``custody`` or ``all``."""
+    """What is also transferred if provider and receiver differ: ``custody`` or ``all``."""
     pairs_with: str
 
 
@@ -86,7 +86,7 @@ class Event(Struct, frozen=True):
     quantity: Amount | None = None
     resource: str = ""
     to_resource: str = ""
-    """The same as ``resource`` if a thing passes as a whole and keeps its history."""
+    """Equal to ``resource`` if a thing is transferred whole and retains its history."""
     author: str = ""
     """Who signed it, if not the provider."""
     after: tuple[str, ...] = ()
@@ -110,7 +110,7 @@ class Resource(Struct, frozen=True):
     accounting: Decimal = Decimal(0)
     """How much is owned."""
     onhand: Decimal = Decimal(0)
-    """How much is there."""
+    """How much is in custody."""
     conforms_to: str = ""
     location: str = ""
     contained_in: str = ""
@@ -119,18 +119,18 @@ class Resource(Struct, frozen=True):
 
 
 class Refused(Struct, frozen=True):
-    """Why an event has no effect. ``docs/market-rules.md`` lists the reasons."""
+    """The reason why an event has no effect."""
 
     reason: str
     about: tuple[str, ...] = ()
 
 
 class Books(Struct, frozen=True):
-    """What a set of events amounts to."""
+    """The result of a set of events."""
 
     resources: dict[str, Resource]
     events: tuple[Event, ...]
-    """Those that count, each after the ones that it names."""
+    """The events that count, each after those that it names."""
     refused: dict[str, Refused]
 
 
@@ -159,7 +159,7 @@ def apply(event: Event, resources: Mapping[str, Resource]) -> dict[str, Resource
 
 
 def reduce(events: Iterable[Event]) -> Books:
-    """Return the books of events that come in any order, and any number of times."""
+    """Return the books of these events, regardless of their order and of duplicates."""
     known = {event.id: event for event in events}
     resources: dict[str, Resource] = {}
     counted: dict[str, Event] = {}
@@ -245,14 +245,14 @@ def _check_resources(
 
 
 def _may_change(agent: str, resource: Resource, action: Action) -> bool:
-    """Tell whether this is the owner or, if nothing owned changes, the holder."""
+    """Return whether the agent is the owner or, if ownership is unaffected, the holder."""
     if action.accounting != "00":
         return agent == resource.accountable
     return agent == resource.custodian or (action.onhand == "00" and agent == resource.accountable)
 
 
 def _fits(correction: Event, original: Event | None) -> bool:
-    """Tell whether a correction differs from the event in nothing that counts but numbers."""
+    """Return whether a correction matches its original in action, agents, resources and units."""
     if original is None:
         return False
     names = ("action", "provider", "receiver", "resource", "to_resource")
@@ -271,7 +271,7 @@ def _created(key: str, event: Event, action: Action, source: Resource | None) ->
 
 
 def _described(resource: Resource, event: Event, action: Action, roles: set[str]) -> Resource:
-    """Return a resource with the effects that are not numbers."""
+    """Return a resource with the non-numeric effects of an event applied."""
     changes = {}
     if action.location in roles and event.to_location:
         changes["location"] = event.to_location
@@ -289,7 +289,7 @@ def _described(resource: Resource, event: Event, action: Action, roles: set[str]
 
 
 def _in_causal_order(events: Mapping[str, Event]) -> Iterator[Event]:
-    """Yield the events whose forerunners are all there; of concurrent ones the lower id first."""
+    """Yield the events whose predecessors are all present; concurrent ones in the order of ids."""
     lacking = {key: {*event.after, event.corrects} - {""} for key, event in events.items()}
     followers = defaultdict(list)
     for key, earlier in lacking.items():

@@ -10,7 +10,7 @@ from lichen.words import N_
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return accounts and deals. Those that the owner has only been offered exempt nobody."""
+    """Return accounts and deals. Those only proposed to the owner are not ``is_exempt``."""
     accounts = [
         Tie(
             "account",

@@ -1,4 +1,4 @@
-"""The units of messages, and the names that people type for them and for other units."""
+"""The units used in messages, and the names that people type for these and other units."""
 
 import re
 from collections.abc import Mapping
@@ -17,7 +17,7 @@ class Unit(Struct, frozen=True):
     label: str
     dimension: str
     size: int
-    """In the smallest unit of its dimension."""
+    """Its size in the smallest unit of its dimension."""
     om2: str
     """Its name in the Ontology of Units of Measure 2."""
     names: str
@@ -47,7 +47,7 @@ UNITS = {
 }
 
 Measure = tuple[Fraction, str]
-"""So many of a unit of messages."""
+"""A multiple of a unit that messages use."""
 
 _NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
@@ -73,7 +73,7 @@ _UNCLEAR = {
     "pound": [_POUND, ("1", "GBP")],
     "pfund pfd livre libra رطل": [("500", "g"), _POUND, ("1", "GBP")],
 }
-"""Names with several meanings, or with one that no message can hold exactly."""
+"""Names that are ambiguous, or whose size a message cannot hold exactly."""
 _SHARED = {
     "$": f"{_DOLLARS} {_PESOS}",
     "dollar dólar dólares buck دولار": _DOLLARS,
@@ -82,24 +82,24 @@ _SHARED = {
     "kr": "SEK NOK DKK ISK",
     "fr franc franken": "CHF XOF XAF",
 }
-"""Names that several currencies have."""
+"""Names shared by several currencies."""
 _OTHER_MEASURES = re.compile(
     r"(cup|pint|quart|gallon|ton|inch|inche|foot|feet|yard|mile|acre|hectare|cent|sec|second"
     r"|gal|sq|sqft|tsp|tbsp|(kilo|quilo|mill?i|[cz]ent[ií]|d[eé][cz]i)(gram|lit|m[eè]t)\w*"
     r"|week|woche|wochen|semaine|semana|month|monat|monate|mois|mes|meses|mês|year|jahr|jahre)s?"
 )
-"""Words that measure something, so their number is no count of pieces."""
+"""Unsupported units, whose number must not be taken for a count of pieces."""
 _THING = re.compile(r"[^\W\d_][^\d/]{2,}|[^\x00-\x7f]+")
 _CURRENCY = re.compile("[A-Z]{3}")
 
 
 def is_unit(unit: object) -> bool:
-    """Tell whether a message may name this unit. No list of currencies decides: lists change."""
+    """Return whether a message may use this unit. Any currency code passes, since lists change."""
     return isinstance(unit, str) and (unit in UNITS or _CURRENCY.fullmatch(unit) is not None)
 
 
 def factor_of(old: str, new: str) -> Fraction | None:
-    """Return how many of a new unit are one of the old; None if they measure different things."""
+    """Return the factor that converts ``old`` to ``new``, or None if their dimensions differ."""
     if old == new:
         return Fraction(1)
     one, other = UNITS.get(old), UNITS.get(new)
@@ -131,7 +131,7 @@ def guesses_for(name: str) -> list[Measure]:
 
 
 def is_thing(name: str) -> bool:
-    """Tell whether words such as ``eggs`` or ``jars of jam`` name what is counted."""
+    """Return whether words such as ``eggs`` or ``jars of jam`` name something countable."""
     words = name.split()
     is_measured = any(
         _OTHER_MEASURES.fullmatch(_forms(word)[0]) or (len(word) > 3 and measure_of(word))
@@ -141,7 +141,7 @@ def is_thing(name: str) -> bool:
 
 
 def _forms(name: str) -> list[str]:
-    """Return a name as the tables may have it: in lower case, and without a plural ``s``."""
+    """Return the forms of a name to look up: in lower case, with and without a plural ``s``."""
     name = name.lower().removesuffix(".")
     return [name, name.removesuffix("s")] if len(name) > 2 else [name]
 

@@ -1,1 +1,1 @@
-"""Messages for one person or a few, encrypted for them."""
+"""Private messages, encrypted for one person or a few."""

@@ -1,4 +1,4 @@
-"""Writing privately: to whom, in which thread, and never twice."""
+"""Building, checking and publishing private messages."""
 
 import asyncio
 from collections.abc import Collection
@@ -21,15 +21,15 @@ from lichen.store.log import Stored
 from lichen.words import N_
 
 DUPLICATE_SEARCH_MAX = 100
-"""Own messages among which one is looked for that was sent before."""
+"""How many of the owner's newest messages are searched for one that was already sent."""
 NO_ENTROPY = bytes(SEAL_BYTES)
-"""What a message is sealed with to be measured only. Such a box never leaves this module."""
+"""Dummy entropy for measuring the size of a box. Such a box never leaves this module."""
 
 
 class Prepared(Hidden, frozen=True):
-    """A message that can be sealed. ``recps``: who will be able to read it, the writer too.
+    """A checked message that is ready to encrypt.
 
-    ``said``: the text with whom it names.
+    ``recps`` includes the author, and ``said`` has the resolved mentions.
     """
 
     content: dict[str, JsonValue]
@@ -47,9 +47,9 @@ async def prepare(
     is_as_written: bool = False,
     warning: str = "",
 ) -> Prepared:
-    """Return a message for people; it continues what was said there last. Raises ApiError.
+    """Build the next message of a conversation. Raises ApiError.
 
-    ``answers``: the message of this conversation that is answered. ``choices``: who is meant by the
+    It replies to ``answers``, or else to the last message. ``choices`` says who is meant by the
     names in the text.
     """
     if not text.strip():
@@ -84,16 +84,16 @@ async def prepare(
 
 
 def _check(peer: Peer, prepared: Prepared) -> None:
-    """Refuse what cannot be published, before anybody is told that it can. Raises ApiError."""
+    """Raise ApiError if the message could not be published, so that a dry run reports it too."""
     content: JsonValue = {**prepared.content, "recps": list(prepared.recps)}
     text = encode_compact(content).encode("utf-8", "surrogatepass")
     check_sealed(peer, lambda: seal_content(text, peer.id, NO_ENTROPY))
 
 
 async def send(peer: Peer, prepared: Prepared) -> Stored:
-    """Seal a message and publish it; return it once it is durable.
+    """Encrypt and publish a message, and return it once it is durable.
 
-    Only then do other peers hear of its files. Raises ApiError: also if a name fits several people.
+    Only then are its files shared. Raises ApiError, also if a name matches several people.
     """
     if prepared.said.open_names:
         hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
@@ -104,15 +104,15 @@ async def send(peer: Peer, prepared: Prepared) -> Stored:
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until conversations and names hold what the log got last."""
+    """Wait until the views of conversations and names have caught up with the log."""
     await peer.folded("contacts", "abouts")
     await peer.private.folded(ConversationsView.name)
 
 
 def find_sent(peer: Peer, others: Collection[FeedId], text: str, since: int) -> MsgId | None:
-    """Return the own message with this text for these people that came after a number.
+    """Return the owner's message with this text for these people after sequence ``since``.
 
-    A form whose answer got lost is sent again, also after the peer was started anew.
+    This detects a form that is submitted again after a lost response, even across a restart.
     """
     last, people = peer.log.received(peer.id), frozenset({peer.id, *others})
     for sequence in range(last, max(since, last - DUPLICATE_SEARCH_MAX), -1):

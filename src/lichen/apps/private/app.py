@@ -1,4 +1,4 @@
-"""The app of private messages as the peer takes it: its view, its methods, its pages."""
+"""The app for private messages: its views, methods and pages."""
 
 from lichen.apps.private.cutoff import record_first_use
 from lichen.apps.private.view import ConversationsView

@@ -1,6 +1,6 @@
-"""For whom a private message is, as other people's programs say it.
+"""The recipients of a private message, in the forms that other programs write.
 
-A member of the wrong kind counts as absent.
+A member of the wrong type counts as absent.
 """
 
 from collections.abc import Collection, Mapping
@@ -13,9 +13,9 @@ _GROUP_URI = "ssb:identity/group/"
 
 
 def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[FeedId] | None:
-    """Return the author and all for whom a content is; None if it is for a group.
+    """Return the author and the recipients of a message, or None if it is for a group.
 
-    Whoever is named in ``recps`` can read it: feeds, as ids or as ``{link: id}``.
+    ``recps`` names feeds either by id or as ``{link: id}``.
     """
     recps = content.get("recps")
     named = [
@@ -28,7 +28,7 @@ def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[
 
 
 def _has_group(named: Collection[JsonValue]) -> bool:
-    """Tell whether a group is among the recipients: it has an id of another kind."""
+    """Return whether the recipients include a group."""
     return any(
         is_cloaked_id(each) or (isinstance(each, str) and each.startswith(_GROUP_URI))
         for each in named

@@ -1,6 +1,6 @@
-"""Since when this peer shows private messages: what came before counts as read.
+"""The cutoff before which private messages count as read.
 
-Whoever brings an identity here gets old messages anew. They were read elsewhere, or never will be.
+An imported identity receives its old messages again. They were read elsewhere, or never will be.
 """
 
 import asyncio
@@ -13,18 +13,18 @@ from lichen.store.views.rows import decode_value
 
 NOTE = "begun"
 OLD_FOR_S = 30 * 86_400
-"""How long old messages may take to come here. Later a claim of an old time is a wrong clock."""
+"""How long old messages may take to arrive. After that, an old timestamp means a wrong clock."""
 
 
 @asynccontextmanager
 async def record_first_use(peer: Peer) -> AsyncIterator[None]:
-    """Note when this peer began to show private messages of its owner."""
+    """Record when this peer first ran with its owner's private messages."""
     await asyncio.to_thread(first_use_ms, peer)
     yield
 
 
 def first_use_ms(peer: Peer) -> float:
-    """Return when private messages of this identity were first shown here: now, if never."""
+    """Return the time of that first use, and record the present if there is none."""
     noted = peer.note(NOTE)
     since_ms = noted.get(peer.id) if isinstance(noted, dict) else None
     if isinstance(since_ms, int | float):
@@ -35,9 +35,9 @@ def first_use_ms(peer: Peer) -> float:
 
 
 def old_until(peer: Peer) -> tuple[float, int]:
-    """Return before which claimed time messages are old, up to which ``received_no``.
+    """Return the claimed time and the ``received_no`` up to which messages count as old.
 
-    For an identity that began here nothing is: an early claim is the wrong clock of its author.
+    For an identity that was created here, none is old: an early timestamp means a wrong clock.
     """
     since_ms = first_use_ms(peer)
     first = peer.log.at(peer.id, 1)

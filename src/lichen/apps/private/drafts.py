@@ -1,4 +1,4 @@
-"""Drafts: what was typed in the form of a conversation and is not sent yet."""
+"""Drafts of private messages."""
 
 from collections.abc import Collection, Mapping
 
@@ -14,7 +14,7 @@ from lichen.text.beginning import first_words
 
 
 class Draft(msgspec.Struct, frozen=True):
-    """A text for some people. ``since``: the last own message when its form was shown."""
+    """An unsent text. ``since`` is the owner's last sequence when its form was first shown."""
 
     word: str
     others: tuple[FeedId, ...]
@@ -25,17 +25,17 @@ class Draft(msgspec.Struct, frozen=True):
 
     @property
     def was(self) -> str:
-        """Return by what the peer knows which text a page shows."""
+        """Return the digest that identifies the text a page was shown with."""
         return digest_of(self.text)
 
     @property
     def words(self) -> str:
-        """Return what stands for it in a list."""
+        """Return its first words, for a list."""
         return first_words(self.text)
 
 
 def drafts_of(peer: Peer, others: Collection[FeedId] | None = None) -> list[Draft]:
-    """Return all drafts, or those for some people, the one kept last first."""
+    """Return all drafts, or those for some people, the most recently saved first."""
     found = []
     for typed in _forms(peer).all():
         people, answers = typed.place.get("people"), typed.place.get("answers")
@@ -55,13 +55,13 @@ def drafts_of(peer: Peer, others: Collection[FeedId] | None = None) -> list[Draf
 
 
 def save(peer: Peer, draft: Draft, form: Mapping[str, str], now_ms: float) -> None:
-    """Keep what is typed in a form; nothing at all drops the draft. Raises StoreError."""
+    """Save a draft, or delete it if its text is empty. Raises StoreError."""
     place: dict[str, JsonValue] = {"people": [*draft.others], "answers": draft.answers}
     _forms(peer).keep(Typed(draft.word, draft.text, place, draft.since), form, now_ms)
 
 
 def drop(peer: Peer, word: str, form: Mapping[str, str]) -> None:
-    """Forget what was typed in a form: it was sent, or given up. Raises StoreError."""
+    """Delete a draft that was sent or discarded. Raises StoreError."""
     _forms(peer).drop(word, form)
 
 

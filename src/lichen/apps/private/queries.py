@@ -1,6 +1,6 @@
-"""Conversations as the viewer sees them: a list, and the messages of one, page by page.
+"""Queries for the list of conversations and the messages of one.
 
-Messages of people whom the viewer blocks are left out; pages say how many that is.
+Messages by blocked people are left out and counted.
 """
 
 from collections import Counter
@@ -28,14 +28,14 @@ from lichen.node.private_post import PrivatePost
 from lichen.people.circle import Circle, as_marks, circle_of
 
 CONVERSATIONS_MAX = 2_000
-"""Conversations among which the unread ones are looked for: the newest."""
+"""How many of the newest conversations are searched for unread ones."""
 LISTED_MAX = 30
-"""Conversations of one page."""
+"""Conversations per page."""
 MESSAGES_MAX = 50
-"""Messages of one page."""
+"""Messages per page."""
 
 NUMBER_MAX = 2**62
-"""Greater than the number of any message."""
+"""Greater than any ``received_no``."""
 
 
 class Message(PrivatePost, frozen=True):
@@ -43,12 +43,12 @@ class Message(PrivatePost, frozen=True):
 
     @property
     def placed(self) -> Placed:
-        """Return where it stands."""
+        """Return its position in its thread."""
         return Placed(self.key, self.said.root, self.said.branch)
 
 
 class Summary(msgspec.Struct, frozen=True):
-    """A conversation in a list. ``others``: with whom; the viewer alone for notes to oneself."""
+    """A conversation in a list. For notes to oneself, ``others`` is the owner alone."""
 
     others: tuple[FeedId, ...]
     last_no: int
@@ -57,9 +57,9 @@ class Summary(msgspec.Struct, frozen=True):
 
 
 class Conversation(msgspec.Struct, frozen=True):
-    """Some messages of a conversation, in order. ``roots``: of threads that began elsewhere.
+    """A page of a conversation, in order. ``roots`` has the roots of its messages' threads.
 
-    ``earlier_before`` is where the page before this one ends, None if there is none.
+    ``earlier_before`` is the ``before`` of the previous page, or None.
     """
 
     others: tuple[FeedId, ...]
@@ -71,19 +71,19 @@ class Conversation(msgspec.Struct, frozen=True):
     earlier_before: int | None = None
 
     def answered_by(self, number: int) -> MsgId | None:
-        """Return the thread that a message continues, None if the one before it is in it, too."""
+        """Return the root of a message, or None if the previous message is in the same thread."""
         message = self.messages[number]
         before = self.messages[number - 1].placed.thread if number else None
         return None if message.said.root in {None, before} else message.said.root
 
 
 def partners(peer: Peer) -> list[FeedId]:
-    """Return with whom the viewer has conversations, the last one first."""
+    """Return the people with whom the owner has conversations, unread and recent ones first."""
     return list(dict.fromkeys(feed for each in summaries(peer) for feed in each.others))
 
 
 def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None) -> Message | None:
-    """Open a message; None if it cannot be, says nothing to people, or to others than these."""
+    """Decrypt a direct post; None if it is unreadable, not a post, or not for these people."""
     opened = peer.private.get(key)
     said = None if opened is None else parse_said(opened.content)
     if opened is None or said is None or opened.group is not None:
@@ -112,11 +112,11 @@ def summaries(peer: Peer) -> list[Summary]:
 
 
 _counted: WeakKeyDictionary[Peer, tuple[object, dict[MsgId, int]]] = WeakKeyDictionary()
-"""From what unread conversations were counted last, and the read mark that each had."""
+"""The cache of ``count_unread``: its inputs, and the read mark of each unread conversation."""
 
 
 def count_unread(peer: Peer) -> int:
-    """Return how many conversations are unread. Every page asks, so the answer is kept."""
+    """Return the number of unread conversations. Every page needs it, so it is cached."""
     changes = peer.private.views.changes(ConversationsView.name)
     basis = (changes, circle_of(peer, peer.id).blocks, old_until(peer)[0])
     kept_basis, marks = _counted.get(peer, (None, {}))
@@ -125,7 +125,7 @@ def count_unread(peer: Peer) -> int:
         for each in summaries(peer):
             if each.unread:
                 mark = peer.private.mark_of(conversation_ids(each.others, peer.id)[0])
-                # It may have been read while it was counted.
+                # It may have been read during the count.
                 if (read_no := peer.read_to(mark)) < each.last_no:
                     marks[mark] = read_no
         _counted[peer] = (basis, marks)
@@ -133,7 +133,7 @@ def count_unread(peer: Peer) -> int:
 
 
 def mark_all_read(peer: Peer, newest_no: int) -> None:
-    """Note that all conversations were read up to a message. Raises StoreError."""
+    """Mark all conversations as read up to a ``received_no``. Raises StoreError."""
     for each in summaries(peer):
         if each.unread:
             conversation, *_ = conversation_ids(each.others, peer.id)
@@ -143,7 +143,7 @@ def mark_all_read(peer: Peer, newest_no: int) -> None:
 def _unread(
     peer: Peer, circle: Circle, conversations: Iterable[tuple[FeedId, ...]]
 ) -> Counter[tuple[FeedId, ...]]:
-    """Return how many messages of others were not read yet, by conversation."""
+    """Count the unread messages of others in each conversation."""
     marks: dict[str, tuple[tuple[FeedId, ...], int]] = {}
     for others in conversations:
         ids = conversation_ids(others, peer.id)
@@ -181,7 +181,7 @@ def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
 def read_conversation(
     peer: Peer, others: Collection[FeedId], *, before: int | None = None, limit: int = MESSAGES_MAX
 ) -> Conversation:
-    """Return the newest messages of a conversation, or those received before a number."""
+    """Return the newest messages of a conversation, or those before a ``received_no``."""
     people = frozenset({peer.id, *others})
     ids = conversation_ids(others, peer.id)
     numbers = [
@@ -212,7 +212,7 @@ def read_conversation(
 def _roots(
     peer: Peer, people: frozenset[FeedId], seen: Mapping[MsgId, Message]
 ) -> dict[MsgId, Message]:
-    """Return what began the threads of messages, as far as the same people can read it."""
+    """Return the roots of these messages' threads, if the same people can read them."""
     keys = {each.said.root for each in seen.values() if each.said.root is not None}
     found = {key: seen.get(key) or read_message(peer, key, people) for key in keys}
     return {key: each for key, each in found.items() if each is not None}
@@ -221,9 +221,9 @@ def _roots(
 def place_in(
     peer: Peer, others: Collection[FeedId], answers: MsgId | None
 ) -> tuple[MsgId, tuple[MsgId, ...]] | None:
-    """Return root and branch of what is said next; None where it begins a conversation.
+    """Return the root and branch of the next message, or None if it starts the conversation.
 
-    Raises LookupError if what is answered is not in this conversation.
+    Raises LookupError if ``answers`` is not in this conversation.
     """
     found = [each.placed for each in read_conversation(peer, others).messages]
     if answers is None:
@@ -235,7 +235,7 @@ def place_in(
 
 
 def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
-    """Return how many messages others wrote in a conversation after a ``received_no``."""
+    """Count the messages of others in a conversation after a ``received_no``."""
     ids, blocks = conversation_ids(others, peer.id), circle_of(peer, peer.id).blocks
     ((count,),) = peer.private.views.read(
         "SELECT count(*) FROM private_said WHERE conversation IN (?, ?) AND received_no > ?"
@@ -246,7 +246,7 @@ def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
 
 
 def mark_read(peer: Peer, found: Conversation) -> None:
-    """Note that a conversation was read as far as it is shown. Raises StoreError."""
+    """Mark a conversation as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
         conversation, *_ = conversation_ids(found.others, peer.id)
         peer.desk.mark_read(peer.private.mark_of(conversation), found.newest_no)

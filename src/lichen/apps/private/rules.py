@@ -1,8 +1,7 @@
-"""Who shares a conversation, in which order its messages stand, and what an answer continues.
+"""Pure rules for conversations: their ids, the order of messages, and the links of a reply.
 
 A conversation is a set of people: whoever can read one of its messages can read all of them. Other
-clients show a private message in the thread of its ``root``, so an answer continues one.
-Everything here is a pure function of its arguments.
+clients show a private message in the thread of its ``root``, so a reply continues a thread.
 """
 
 import hashlib
@@ -14,15 +13,15 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.words import SSB_BEGAN_S
 
 OTHERS_MAX = 6
-"""People one can write to at once: the oldest clients read no more than seven recipients."""
+"""The most other recipients of a message: the oldest clients read no more than seven in all."""
 BRANCH_MAX = 20
-"""Messages that one answer names at most."""
+"""The most messages that a reply lists in ``branch``."""
 NETWORK_BEGAN_MS = 1000 * SSB_BEGAN_S
-"""A claim of an earlier time is a clock that was not set."""
+"""An earlier timestamp means that the author's clock was not set."""
 
 
 class Placed(msgspec.Struct, frozen=True):
-    """Where a message stands among others: the thread it names, and what it answers."""
+    """The position of a message: its thread, and the messages that it replies to."""
 
     key: MsgId
     root: MsgId | None = None
@@ -30,19 +29,19 @@ class Placed(msgspec.Struct, frozen=True):
 
     @property
     def thread(self) -> MsgId:
-        """Return the message that began its thread: it may be itself."""
+        """Return the root of its thread, which may be the message itself."""
         return self.root or self.key
 
 
 def conversation_id(people: Iterable[FeedId]) -> bytes:
-    """Return what stands for a set of people, in whatever order they are given."""
+    """Return the id of a set of people, regardless of their order."""
     return hashlib.sha256("\n".join(sorted(set(people))).encode()).digest()
 
 
 def conversation_ids(others: Iterable[FeedId], own: FeedId) -> tuple[bytes, ...]:
-    """Return what a conversation is found by, first by what its read mark is kept.
+    """Return the ids of a conversation; the first is the key of its read mark.
 
-    Some programs leave out the reader where they name the recipients: that is no other one.
+    Some programs omit the reader from ``recps``, which must not start another conversation.
     """
     people = frozenset(others) | {own}
     named = people - {own}
@@ -50,12 +49,12 @@ def conversation_ids(others: Iterable[FeedId], own: FeedId) -> tuple[bytes, ...]
 
 
 def others_of(people: Collection[FeedId], own: FeedId) -> tuple[FeedId, ...]:
-    """Return with whom a conversation is; notes to oneself are with oneself."""
+    """Return the other people of a conversation, or the owner for notes to oneself."""
     return tuple(sorted({*people} - {own})) or (own,)
 
 
 def in_order(messages: Sequence[Placed]) -> list[MsgId]:
-    """Return messages that are given as they were received, each after those that it answers."""
+    """Sort messages by order of receipt, but each after those that it replies to."""
     by_key = {message.key: message for message in messages}
     placed: dict[MsgId, None] = {}
     for message in messages:
@@ -77,9 +76,9 @@ def in_order(messages: Sequence[Placed]) -> list[MsgId]:
 def place_of_answer(
     messages: Sequence[Placed], answered: Placed
 ) -> tuple[MsgId, tuple[MsgId, ...]]:
-    """Return the root and the branch of an answer to one message.
+    """Return the root and branch of a reply.
 
-    It continues all that nobody has answered yet in that thread, the answered message first.
+    The branch lists the answered message, then all messages of the thread that have no reply yet.
     """
     thread = [message for message in messages if message.thread == answered.thread]
     continued = {link for message in thread for link in (message.root, *message.branch)}

@@ -1,4 +1,4 @@
-"""The conversations that somebody is in."""
+"""The conversations that the owner shares with somebody."""
 
 import orjson
 
@@ -16,7 +16,7 @@ ORDER BY last_no DESC
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the conversations with somebody, also if they are blocked; the newest first."""
+    """Return the conversations with a feed, newest first, even if it is blocked."""
     rows = peer.private.views.read(_WITH, (feed,))
     found = dict.fromkeys(others_of(orjson.loads(str(people)), peer.id) for (people,) in rows)
     return [Tie("conversation", N_("Conversation"), "", path_of(each), each) for each in found]

@@ -1,8 +1,8 @@
-"""Conversations folded from opened messages: who shares one, and which messages are in it.
+"""The view of conversations: their people and their messages.
 
-The text of a message is not copied: it is opened again when it is shown. The fold gives the same
-rows in any order: a conversation only gets messages, and the number of its last one only grows.
-What the key of a group has opened is in no conversation, whatever it says of its recipients.
+A message's text is not copied, but decrypted again for display. The fold is independent of order: a
+conversation only gains messages, and its ``last_no`` only grows. A message that a group key
+decrypted belongs to no conversation, whatever its ``recps`` say.
 """
 
 from collections.abc import Sequence
@@ -28,7 +28,7 @@ ON CONFLICT DO NOTHING
 
 
 class ConversationsView:
-    """A set of people to the messages that they alone can read."""
+    """Maps each set of people to the messages that only they can read."""
 
     name = "private_conversations"
     title = N_("Private messages")

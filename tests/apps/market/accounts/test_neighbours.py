@@ -1,4 +1,4 @@
-"""Accounts between peers that meet only now and then: by methods, pages and commands."""
+"""Accounts between peers that sync only occasionally, through methods, pages and commands."""
 
 import asyncio
 import json
@@ -69,7 +69,7 @@ async def agreed(ada: Neighbour, bo: Neighbour) -> Any:
 
 @pytest.fixture
 def play(visit: Any, tmp_path: Path) -> Play:
-    """Return what plays a scene with a house, its owner and some neighbours."""
+    """Return a function that runs a scene with the owner's peer and some neighbours."""
 
     async def among(house: Any, scene: Any, count: int) -> None:
         async with AsyncExitStack() as stack:
@@ -170,7 +170,7 @@ async def common_account(ada: Neighbour, *others: Neighbour) -> tuple[Any, Any]:
     return group.id, account
 
 
-def test_books_that_a_block_keeps_apart_have_a_warning(play: Play) -> None:
+def test_balances_that_differ_because_of_a_block_have_a_warning(play: Play) -> None:
     async def gaps(who: Neighbour, account: str) -> Any:
         return [tuple(each.values()) for each in (await who.ask("statement", account))["gaps"]]
 
@@ -244,7 +244,7 @@ def test_a_claim_binds_its_author_after_leaving(play: Play) -> None:
     play(scene)
 
 
-def test_who_joins_a_group_late_gets_the_same_books(play: Play) -> None:
+def test_a_late_member_gets_the_same_balances(play: Play) -> None:
     async def scene(house: Any, ada: Neighbour, bo: Neighbour, cy: Neighbour) -> None:
         await house.post("/groups/new", {"act": "begin", "name": "Allotments"})
         (group,) = ada.service.groups.all()
@@ -300,22 +300,22 @@ def test_pages_lead_from_a_proposal_through_a_dispute_to_a_correction(play: Play
     play(scene)
 
 
-def test_commands_keep_an_account_by_carried_files(tmp_path: Path) -> None:
+def test_commands_run_an_account_over_exported_files(tmp_path: Path) -> None:
     def lichen(who: str, *arguments: str) -> str:
         ended = run_command(tmp_path / who, *arguments)
         assert ended.returncode == 0, ended.stderr
         return ended.stdout.strip()
 
-    def give(giver: str, taker: str) -> None:
+    def transfer(giver: str, taker: str) -> None:
         lichen(giver, "export", file := str(tmp_path / f"{giver}.jsonl"))
         lichen(taker, "import", file)
 
     account = lichen("ada", "market", "account", "new", "10h", lichen("bo", "whoami"))
-    give("ada", "bo")
+    transfer("ada", "bo")
     assert "not agreed yet" in lichen("bo", "market", "account", "list")
     lichen("bo", "market", "account", "agree", account[:8], "10")
     entry = lichen("bo", "market", "account", "charge", account, "1h 20m", "Hedge")
-    give("bo", "ada")
+    transfer("bo", "ada")
     lichen("ada", "market", "account", "confirm", entry)
     shown = lichen("ada", "market", "account", "show", account)
     assert " ".join(shown.split()).endswith(" 1 h 20 min confirmed -1 h 20 min Hedge")

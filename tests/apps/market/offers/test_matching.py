@@ -1,4 +1,4 @@
-"""Which offers match, and that the fold takes any content, in any order, any number of times."""
+"""Which offers match, and that the fold is independent of order and of duplicates."""
 
 import random
 from typing import Any

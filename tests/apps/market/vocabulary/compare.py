@@ -31,7 +31,7 @@ EFFECTS = {
 
 
 def fits(graph: Graph, name: str, allowed: Any) -> bool:
-    """Tell whether a class, an individual or a datatype is in a domain or a range."""
+    """Return whether a class, an individual or a datatype is in a domain or a range."""
     union = graph.value(allowed, OWL.unionOf)
     kinds = {*graph.transitive_objects(VF[name], RDFS.subClassOf), *graph[VF[name] : RDF.type]}
     names = {each.split("#")[-1] for each in kinds}

@@ -77,7 +77,7 @@ def test_what_people_type_is_read(language: str, text: str, meant: str) -> None:
         ("de", "1 Pfund", "500 g / 454 g or 1 GBP"),
     ],
 )
-def test_two_readings_are_shown_back(language: str, text: str, question: str) -> None:
+def test_ambiguous_text_gives_a_question(language: str, text: str, question: str) -> None:
     found = parse_amount(text, language)
     assert isinstance(found, Ambiguous)
     assert question in amounts.question_of(found, language)
@@ -150,7 +150,9 @@ def test_amounts_are_shown_with_the_marks_of_the_language() -> None:
     st.sampled_from([*UNITS, "EUR", "CUP"]),
     st.sampled_from(list(LANGUAGES)),
 )
-def test_fields_messages_and_tables_keep_an_amount(count: int, unit: str, language: str) -> None:
+def test_an_amount_survives_fields_messages_and_tables(
+    count: int, unit: str, language: str
+) -> None:
     one = amounts.amount_of(count, unit)
     assert one.thousandths == count
     assert amounts.read_amount(amounts.encode_amount(one)) == one

@@ -1,4 +1,4 @@
-"""The bicycle in the lab, with a small circle."""
+"""The simulated bicycle purchase, in a small network."""
 
 import runpy
 from pathlib import Path

@@ -49,7 +49,7 @@ async def trade(house: Any, other: Any) -> None:
     def theirs(content: Any) -> Any:
         keys = {name: os.urandom(32) for name in ("one_time_secret", "body_key")}
         box = box1(json.dumps({**content, "recps": pair}).encode(), pair, nonce=bytes(24), **keys)
-        return other.add(f"{b64encode(box).decode()}.box", 1e30).key  # a time of no calendar
+        return other.add(f"{b64encode(box).decode()}.box", 1e30).key  # an impossible timestamp
 
     other.write(type="about", about=other.id, name="Neighbour")
     image = blob_id_from_bytes(bytes(32))

@@ -153,21 +153,21 @@ def test_corrections_of_corrections_give_the_last_amount(values: list[Decimal]) 
     assert reduce(RAISED + events).resources == reduce([*RAISED, right]).resources
 
 
-def drawn(chance: Random, actions: list[str]) -> list[Event]:
+def drawn(rng: Random, actions: list[str]) -> list[Event]:
     events = list(RAISED)
     for _ in range(60):
-        action, (source, target) = chance.choice(actions), chance.choices("abcd", k=2)
+        action, (source, target) = rng.choice(actions), rng.choices("abcd", k=2)
         names = (source, target if ACTIONS[action].creates == "to" else "")
-        quantity, after = kg(f"{chance.uniform(-1, 9):.3f}"), (*"abc", chance.choice(events).id)
+        quantity, after = kg(f"{rng.uniform(-1, 9):.3f}"), (*"abc", rng.choice(events).id)
         people = (source.upper(), target.upper())
-        events.append(Event(str(chance.random()), action, *people, quantity, *names, after=after))
+        events.append(Event(str(rng.random()), action, *people, quantity, *names, after=after))
     return events
 
 
 @settings(max_examples=30)
 @given(st.randoms(use_true_random=True))
-def test_transfers_conserve_what_is_owned_and_what_is_there(chance: Random) -> None:
-    books = reduce(drawn(chance, ["transfer", "transferCustody", "transferAllRights", "move"]))
+def test_transfers_conserve_what_is_owned_and_what_is_there(rng: Random) -> None:
+    books = reduce(drawn(rng, ["transfer", "transferCustody", "transferAllRights", "move"]))
     assert len(books.events) > len(RAISED)
     assert sum(each.accounting for each in books.resources.values()) == 30
     assert sum(each.onhand for each in books.resources.values()) == 30
@@ -175,7 +175,7 @@ def test_transfers_conserve_what_is_owned_and_what_is_there(chance: Random) -> N
 
 @settings(max_examples=30)
 @given(st.randoms(use_true_random=True))
-def test_order_and_repetition_do_not_change_a_byte(chance: Random) -> None:
-    events = drawn(chance, list(ACTIONS))
-    again = chance.sample(events * 2, 2 * len(events))
+def test_order_and_repetition_do_not_change_a_byte(rng: Random) -> None:
+    events = drawn(rng, list(ACTIONS))
+    again = rng.sample(events * 2, 2 * len(events))
     assert msgspec.json.encode(reduce(again)) == msgspec.json.encode(reduce(events))

@@ -1,4 +1,4 @@
-"""Private groups in a terminal."""
+"""The command table of private groups."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

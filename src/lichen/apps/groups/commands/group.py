@@ -1,4 +1,4 @@
-"""``group``: the commands of private groups under one word."""
+"""The ``group`` command and its subcommands."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -139,7 +139,7 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     async with session.client() as client:
         ref = (await _find(client, group)).id
         unsettled = await api.ListUnsettled(ref).call(client)
-        # A refusal of the peer names the first.
+        # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
             session.out.words(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
@@ -283,7 +283,7 @@ async def _show_members(
 async def _show_threads(
     session: Session, client: "Client", request: api.ListThreads, names: Names, since: Since
 ) -> bool:
-    """Show threads, each with its first and its newest messages; tell whether there are none."""
+    """Print threads with their first and newest messages; return whether there were none."""
     is_empty = True
     async for thread in request.stream(client):
         is_empty = False

@@ -1,4 +1,4 @@
-"""The pages of groups: functions from a visit to an answer."""
+"""The routes and watches of private groups."""
 
 from lichen.apps.groups.pages import members, threads
 from lichen.node.page import Page, Watch

@@ -1,4 +1,4 @@
-"""The members of a group: who they are, who invited them, inviting more, and leaving."""
+"""The pages that create a group and change its membership: invitations, members and leaving."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -17,48 +17,48 @@ from lichen.words import Phrase
 
 
 async def show(visit: Visit) -> Answer:
-    """Show who is in a group, and who invited whom."""
+    """Show the members of a group, and who invited whom."""
     return await _show(visit, await group_at(visit))
 
 
-async def _show(visit: Visit, group: Group, fault: ApiError | None = None) -> Answer:
+async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
     invited_by = await asyncio.to_thread(queries.inviters, visit.peer, group)
     people = {*group.info.members, *invited_by.values()}
     data = {
         "group": group,
         "group_path": path_of(group.info.root),
         "invited_by": invited_by,
-        "fault": fault,
+        "fault": error,
         "faces": await visit.peer.faces(people),
     }
-    return Shown("groups/people.html", data, 400 if fault else 200)
+    return Shown("groups/people.html", data, 400 if error else 200)
 
 
 async def rename(visit: Visit) -> Answer:
-    """Give a group another name."""
+    """Rename a group."""
     group = await group_at(visit)
     try:
         await actions.rename(visit.peer, group, visit.form.get("name", ""))
-    except ApiError as fault:
-        return await _show(visit, group, fault)
+    except ApiError as error:
+        return await _show(visit, group, error)
     return Moved(f"{path_of(group.info.root)}/people")
 
 
 async def invite(visit: Visit) -> Answer:
-    """Offer people by name, keep who is chosen, and invite them."""
-    group, fault = await group_at(visit), None
+    """Show the form for inviting people, or invite those who are selected."""
+    group = await group_at(visit)
     if visit.form.get("act") == "invite":
         people, text = chosen_in(visit.form), visit.form.get("text", "")
         try:
             await actions.invite(visit.peer, group, people, text)
             return Moved(f"{path_of(group.info.root)}/people")
         except ApiError as error:
-            fault = error
-    return await _show_invite(visit, group, fault)
+            return await _show_invite(visit, group, error)
+    return await _show_invite(visit, group)
 
 
 async def show_leave(visit: Visit, status: int = 200) -> Answer:
-    """Say what leaving a group means and what is not settled in it, and ask whether to do so."""
+    """Ask for confirmation before leaving a group, and list what is unsettled in it."""
     group = await group_at(visit)
     data = {
         "group": group,
@@ -70,7 +70,7 @@ async def show_leave(visit: Visit, status: int = 200) -> Answer:
 
 
 async def leave(visit: Visit) -> Answer:
-    """Leave a group for good."""
+    """Leave a group permanently."""
     group = await group_at(visit)
     if not visit.form.get("anyway") and await visit.peer.groups.unsettled(group.info.id):
         return await show_leave(visit, 400)
@@ -79,23 +79,23 @@ async def leave(visit: Visit) -> Answer:
 
 
 async def create(visit: Visit) -> Answer:
-    """Ask for a name and the first members, and begin the group."""
+    """Show the form for a new group, or create the group."""
     name = visit.form.get("name", "")
     if visit.form.get("act") != "begin":
         return await _show_picker(visit, "groups/new.html", {"name_typed": name})
     people, text = chosen_in(visit.form), visit.form.get("text", "")
     try:
         group, refusal = await actions.create(visit.peer, name, people, text)
-    except ApiError as fault:
-        return await _show_picker(visit, "groups/new.html", {"name_typed": name}, fault=fault)
+    except ApiError as error:
+        return await _show_picker(visit, "groups/new.html", {"name_typed": name}, error=error)
     if refusal is not None:
-        # The group is there: only the choice of people is to be mended.
+        # The group exists, so only the choice of people needs fixing.
         return await _show_invite(visit, group, refusal)
     return Moved(path_of(group.info.root))
 
 
 async def show_invitation(visit: Visit) -> Answer:
-    """Show who invites the viewer to which group, and what accepting means."""
+    """Show an invitation, and what accepting it means."""
     invitation = await invitation_at(visit)
     if invitation is None:
         return Moved(path_of(message_at(visit, "group")))
@@ -128,11 +128,11 @@ async def _show_picker(
     data: Mapping[str, object],
     group: Group | None = None,
     *,
-    fault: ApiError | None = None,
+    error: ApiError | None = None,
 ) -> Answer:
-    """Show a page on which people are chosen by name, for a group or for a new one.
+    """Show a form for selecting people to invite to an existing or new group.
 
-    ``refused`` says why somebody who is offered cannot be invited.
+    The template variable ``refused`` has the reason for each person who cannot be invited.
     """
     peer = visit.peer
     await actions.folded(peer)
@@ -152,19 +152,18 @@ async def _show_picker(
         "field": CHOSEN,
         "invited_max": INVITED_MAX,
         "note": visit.form.get("text", ""),
-        "fault": fault,
+        "fault": error,
         "faces": await peer.faces(people),
     }
-    return Shown(template, {**shown, **data}, 400 if fault else 200)
+    return Shown(template, {**shown, **data}, 400 if error else 200)
 
 
-async def _show_invite(visit: Visit, group: Group, fault: ApiError | None = None) -> Answer:
-    """Show the page on which people are chosen for a group."""
+async def _show_invite(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
     data = {"group": group, "group_path": path_of(group.info.root)}
-    return await _show_picker(visit, "groups/invite.html", data, group, fault=fault)
+    return await _show_picker(visit, "groups/invite.html", data, group, error=error)
 
 
 def _reasons(peer: Peer, group: Group, people: Iterable[FeedId]) -> dict[FeedId, Phrase]:
-    """Return why people cannot be invited to a group; nothing of those who can be."""
+    """Return the reason for each of these people who cannot be invited."""
     reasons = {feed: peer.groups.why_not_invite(group.info.id, feed) for feed in people}
     return {feed: reason for feed, reason in reasons.items() if reason is not None}

@@ -1,7 +1,7 @@
-"""What the pages of groups have in common: their paths, and the choice of people.
+"""The paths of group pages, and the lookup of what a path names.
 
-A group's part of a path is that of the message which began it. Everything that tells something of a
-group is sent by forms, so that no address holds it.
+A group appears in a path as its root message. Names, members and texts are sent in form bodies
+only, so that no URL contains them.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ def path_of(root: MsgId, thread: MsgId | None = None) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the path of a message on its page of its thread; None if it is in no group."""
+    """Return the link to a message in its thread, or None if it belongs to no group."""
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
@@ -39,7 +39,7 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
 
 
 def message_at(visit: Visit, name: str) -> MsgId:
-    """Return the message that a part of the path stands for. Raises ApiError."""
+    """Return the message id in a path parameter. Raises ApiError."""
     try:
         return message_of(visit.path[name])
     except ValueError as error:
@@ -49,7 +49,7 @@ def message_at(visit: Visit, name: str) -> MsgId:
 
 
 async def group_at(visit: Visit) -> Group:
-    """Return the group that the path names. Raises ApiError: the viewer is not in it."""
+    """Return the group in the path. Raises ApiError if the owner never joined it."""
     root = message_at(visit, "group")
     await folded(visit.peer)
     group = await asyncio.to_thread(find_group, visit.peer, root)
@@ -63,7 +63,7 @@ async def group_at(visit: Visit) -> Group:
 
 
 async def invitation_at(visit: Visit) -> Invitation | None:
-    """Return the invitation to the group of a path; None if it was accepted, or never came."""
+    """Return the unaccepted invitation to the group in the path, if there is one."""
     root = message_at(visit, "group")
     await folded(visit.peer)
     found = await asyncio.to_thread(visit.peer.groups.invitations, with_declined=True)

@@ -1,6 +1,6 @@
-"""All groups, the threads of one, and one thread, each with a form to write there.
+"""The pages for reading and writing: all groups, the threads of a group, and one thread.
 
-What is typed is a draft until it is sent. A form that was sent before says nothing again.
+Typed text is saved as a draft until it is sent. Submitting a form twice publishes it once.
 """
 
 import asyncio
@@ -28,19 +28,19 @@ from lichen.text.beginning import first_words
 
 
 class Form(msgspec.Struct, frozen=True):
-    """What a form to write in holds when it is shown, and why it is shown again."""
+    """The state of the compose form, and the reason for showing it again."""
 
     draft: Typed
     said: Resolved = Resolved("")
-    """The text with whom it names."""
+    """The text with its mentions resolved."""
     is_preview: bool = False
     is_asked: bool = False
-    """Several people fit a name in it."""
+    """A name in the text matches several people."""
     fault: ApiError | None = None
 
 
 async def show_all(visit: Visit) -> Answer:
-    """Show the invitations, and all groups: those with something new first."""
+    """Show the invitations and all groups, unread ones first."""
     peer = visit.peer
     await actions.folded(peer)
     found = await asyncio.to_thread(queries.summaries, peer)
@@ -62,7 +62,7 @@ async def show_all(visit: Visit) -> Answer:
 
 
 async def show_group(visit: Visit) -> Answer:
-    """Show the threads of a group, and a form to begin one."""
+    """Show the threads of a group, and a form to start one."""
     if await invitation_at(visit) is not None:
         return Moved(f"{path_of(message_at(visit, 'group'))}/invitation")
     return await _show_group(visit, await group_at(visit))
@@ -89,7 +89,7 @@ async def _show_group(visit: Visit, group: Group, typed: Form | None = None) -> 
 
 
 async def show_thread(visit: Visit) -> Answer:
-    """Show one thread, and a form to answer in it."""
+    """Show a thread and its reply form."""
     return await _show_thread(visit, await group_at(visit), message_at(visit, "thread"))
 
 
@@ -118,7 +118,7 @@ async def _show_thread(visit: Visit, group: Group, key: MsgId, typed: Form | Non
 async def _common_data(
     visit: Visit, group: Group, threads: Iterable[Thread], typed: Form
 ) -> dict[str, object]:
-    """Return what every page with messages of a group shows around them."""
+    """Return the template data that the group page and the thread page share."""
     people: set[FeedId] = {*group.first_members}
     people |= {message.feed for thread in threads for message in thread.messages}
     people |= {each.feed for each in typed.said.named if each.feed is not None}
@@ -132,7 +132,7 @@ async def _common_data(
 
 
 async def write_in_group(visit: Visit) -> Answer:
-    """Begin a thread, show how it will look, or note that all threads were read."""
+    """Start a thread, preview it, or mark all threads as read."""
     group = await group_at(visit)
     if visit.form.get("act") == "read":
         newest_no = number_in(visit.form, "newest")
@@ -144,7 +144,7 @@ async def write_in_group(visit: Visit) -> Answer:
 
 
 async def write_in_thread(visit: Visit) -> Answer:
-    """Answer in a thread, or show how that will look."""
+    """Publish a reply, or preview it."""
     group, thread = await group_at(visit), message_at(visit, "thread")
     written = await _write(visit, group, thread)
     if isinstance(written, Form):
@@ -153,11 +153,11 @@ async def write_in_thread(visit: Visit) -> Answer:
 
 
 async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None) -> Form:
-    """Return what was typed there before and is not sent yet; else an empty form."""
+    """Return the form with the saved draft, or an empty form."""
     peer = visit.peer
     draft = await asyncio.to_thread(_drafts(peer).at, {"group": group.info.id, "thread": thread})
     if draft is not None:
-        # The peer may have ended between sending a message and forgetting its draft.
+        # The peer may have stopped between sending a message and deleting its draft.
         if not await _find_sent(visit, group, thread, draft):
             return Form(draft)
         with suppress(StoreError):
@@ -166,12 +166,12 @@ async def _initial_form(visit: Visit, group: Group, thread: MsgId | None = None)
 
 
 async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Moved | Form:
-    """Publish what a form holds, once; or return it for the person to look at again."""
+    """Publish the form unless it was published before, or return it to be shown again."""
     draft = _draft_in(visit, group, thread)
     try:
         written = await attach_files(visit, is_private=True)
         draft = msgspec.structs.replace(draft, text=written.text)
-        with suppress(StoreError):  # too long, or the disk is full: the page that answers holds it
+        with suppress(StoreError):  # too long, or disk full: the response still has the text
             _drafts(visit.peer).keep(draft, visit.form, visit.now * 1000)
         is_preview = visit.form.get("act") == "preview" or written.has_new
         if is_preview and not draft.text.strip():
@@ -185,9 +185,9 @@ async def _write(visit: Visit, group: Group, thread: MsgId | None = None) -> Mov
             if is_preview or prepared.said.open_names:
                 return Form(draft, prepared.said, is_preview, is_asked=not is_preview)
             key = (await actions.send(visit.peer, group, prepared)).key
-    except ApiError as fault:
-        return Form(draft, fault=fault)
-    # It is sent: a draft that cannot be dropped must not make anybody send it again.
+    except ApiError as error:
+        return Form(draft, fault=error)
+    # The message is sent. An error here must not make the user send it again.
     with suppress(StoreError):
         _drafts(visit.peer).drop(draft.word, visit.form)
     return Moved(f"{path_of(group.info.root, thread)}#m-{segment_of(key)}")
@@ -198,7 +198,7 @@ def _drafts(peer: Peer) -> FormDrafts:
 
 
 def _draft_in(visit: Visit, group: Group, thread: MsgId | None) -> Typed:
-    """Return what a form holds."""
+    """Return the draft in the submitted form."""
     form = visit.form
     word, since = form.get("draft", "")[:WORD_CHARACTERS_MAX], number_in(form, "since")
     return Typed(word, form.get("text", ""), {"group": group.info.id, "thread": thread}, since or 0)
@@ -212,7 +212,7 @@ async def _find_sent(
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Keep what is typed so far; what was sent in the meantime is no draft. Raises StoreError."""
+    """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
     group = await group_at(visit)
     thread = message_at(visit, "thread") if "thread" in visit.path else None
     draft = _draft_in(visit, group, thread)
@@ -224,7 +224,7 @@ async def save_draft(visit: Visit) -> Answer:
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
-    """Tell in how many groups there is something new, and how many invitations there are."""
+    """Return the number of groups with unread messages plus the number of invitations."""
     await visit.peer.groups.folded()
     await visit.peer.private.folded(GroupsView.name)
     return await asyncio.to_thread(_count_unread, visit.peer)
@@ -236,7 +236,7 @@ def _count_unread(peer: Peer) -> int:
 
 
 async def watch_new(visit: Visit) -> JsonValue:
-    """Tell how many messages of others came into a group, or a thread of it; null for none."""
+    """Return a notice of new messages by others in a group or thread, or None."""
     after = number_in(visit.query, "after") or 0
     try:
         root = message_of(visit.query.get("group", ""))
@@ -253,7 +253,7 @@ async def watch_new(visit: Visit) -> JsonValue:
 
 
 def _parse_cursor(text: str) -> Cursor | None:
-    """Return the place in a list of threads that an address says; None for its beginning."""
+    """Return the cursor in a query parameter, or None for the first page."""
     at_ms, _, number = text.partition("-")
     parts = {"ms": at_ms, "no": number}
     found = (number_in(parts, "ms"), number_in(parts, "no"))

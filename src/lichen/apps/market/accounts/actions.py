@@ -1,4 +1,4 @@
-"""What the owner signs in accounts. Each function raises ApiError, and then publishes nothing."""
+"""The owner's actions in accounts. One that raises ApiError has published nothing."""
 
 import asyncio
 from collections.abc import Collection, Mapping, Sequence
@@ -22,7 +22,7 @@ from lichen.words import N_
 
 
 def read_typed(text: str, language: str, unit: str | None, bare: str = "") -> amounts.Amount:
-    """Return the one amount that a text means; without a unit, as a price or a limit."""
+    """Parse an unambiguous amount; without ``unit``, as a price or limit."""
     if unit is None:
         return require_amount(amounts.parse_price(text, language, may_be_zero=True), language)
     found = amounts.parse_amount(text, language, unit, may_be_zero=True, bare=bare)
@@ -30,7 +30,7 @@ def read_typed(text: str, language: str, unit: str | None, bare: str = "") -> am
 
 
 def read_value(text: str, language: str, account: Account) -> Decimal:
-    """Return what a text means in the unit of an account."""
+    """Parse an amount, and return its value in the unit of an account."""
     return read_typed(text, language, account.unit, account.typed_unit).value
 
 
@@ -78,7 +78,7 @@ async def record(
     note: str = "",
     deal: MsgId | None = None,
 ) -> MsgId:
-    """Claim that the owner pays somebody, or that somebody pays the owner."""
+    """Enter a payment by or to the owner."""
     async with _locked(peer):
         account = await queries.open_account(peer, key)
         earlier = []
@@ -93,9 +93,9 @@ async def record(
 
 
 async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> MsgId:
-    """Claim the difference that brings a confirmed payment to the right amount; return the entry.
+    """Enter the difference that brings a confirmed payment to ``amount``; return the entry.
 
-    If the other person has claimed just that, their entry is confirmed instead.
+    If the other person has entered the same correction, confirm theirs instead.
     """
     async with _locked(peer):
         entry, account = await _own_entry(peer, key)
@@ -120,7 +120,7 @@ async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> Ms
 
 
 async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgId:
-    """Confirm or dispute the entry of the other person, or withdraw an own one."""
+    """Confirm or dispute the other person's entry, or withdraw the owner's."""
     async with _locked(peer):
         entry, account = await _own_entry(peer, key)
         if not entry.is_open:
@@ -165,7 +165,7 @@ async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> Msg
         raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
     series = await asyncio.to_thread(queries.series_of, peer, entry)
     own = [each for each in series if each.is_open and each.author == peer.id]
-    # Leaving a group does not take back what one has signed there.
+    # Leaving a group does not revoke what one has signed there.
     bound = [peer.id, entry.author] if entry.author in account.people else [peer.id]
     _check_people(account, {feed: entry.change_for(feed) for feed in bound})
     await _check_limit(peer, account, entry.payer, entry.amount, own)
@@ -189,7 +189,7 @@ async def _claim(
     earlier: Sequence[Entry],
     more: Mapping[str, str | None],
 ) -> MsgId:
-    """Claim an entry in place of the unconfirmed ones among some earlier entries."""
+    """Publish an entry that replaces the unconfirmed ones among ``earlier``."""
     payer, payee = people
     _refuse_others(peer, payer, payee)
     message = content.encode_entry(account.id, account.unit, payer, payee, amount, **more)
@@ -198,7 +198,7 @@ async def _claim(
     own = [each for each in earlier if each.is_open and each.author == peer.id]
     _check_people(account, {payer: -amount, payee: amount})
     await _check_limit(peer, account, payer, amount, own)
-    # Also what the other has withdrawn is answered: only that shows the new entry to be no rival.
+    # Answer withdrawn entries too: only that shows that the new entry is not their rival.
     theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
     answers = await asyncio.to_thread(queries.signed, peer, theirs)
     for each in (*own, *(each.entry for each in answers if each.disputed == inf)):
@@ -207,7 +207,7 @@ async def _claim(
 
 
 def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
-    """Refuse a change of the balance of somebody who takes no part, unless it settles it."""
+    """Refuse to change the balance of a non-participant, except towards zero."""
     for feed, change in changes.items():
         if feed not in account.traders:
             raise ApiError("refused", N_("Both people must agree to the account first."))
@@ -219,7 +219,7 @@ def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
 async def _check_limit(
     peer: Peer, account: Account, payer: FeedId, amount: Decimal, withdrawn: Collection[Entry]
 ) -> None:
-    """Refuse a payment beyond the limit, given that some own claims are being withdrawn."""
+    """Refuse a payment over the limit, not counting own entries that are being withdrawn."""
     limit = min((each for each in account.limits.values() if each is not None), default=ZERO)
     reserved = await asyncio.to_thread(queries.reserved_for, peer, account, payer)
     reserved -= sum(e.amount for e in withdrawn if (e.account, e.payer) == (account.id, payer))

@@ -1,4 +1,4 @@
-"""``market account``: accounts in a terminal."""
+"""The ``market account`` commands."""
 
 from collections.abc import Iterator
 from decimal import Decimal

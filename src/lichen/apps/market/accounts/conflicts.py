@@ -1,10 +1,10 @@
-"""Entries that do the same job twice. Everything here is pure, and changes no balance.
+"""Pure rules that detect duplicate entries. They never change a balance.
 
-Two people who are apart may both correct a payment, or both enter the price of a deal. Such entries
-are *rivals* if neither author had answered the other's when writing, which the sequences in their
-feeds show. Only the one with the lower id may be confirmed. A withdrawal changes nothing in this:
-the other person may have confirmed without having received it. An entry that was written after
-disputing or withdrawing another replaces that one. So both peers refuse the same one of any two.
+While out of sync, two people may both correct a payment, or both enter the price of a deal. Such
+entries are *rivals* if neither author had answered the other's entry when writing, which their
+sequences show. Only the one with the lower id may be confirmed, even if it was withdrawn: the other
+person may have confirmed it before the withdrawal arrived. An entry written after disputing or
+withdrawing another replaces it. So both peers refuse the same one of any two.
 """
 
 from collections.abc import Mapping, Sequence
@@ -23,52 +23,52 @@ DONE = "done"
 VOID = "void"
 """Neither entry can be confirmed; a new one can."""
 DOUBLE = "double"
-"""It is only suspected to repeat the other entry, or both are confirmed already."""
+"""It may duplicate the other entry, or both are already confirmed."""
 TWIN_MS_MAX = 7 * 86_400_000
-"""Equal payments that two people enter further apart than this are taken for two."""
+"""Equal payments that are entered further apart than this count as two payments."""
 
 
 class Signed(Struct, frozen=True):
-    """An entry, and where it and its first answers stand in their feeds; ``inf``: nowhere."""
+    """An entry with its sequence and those of its first answers; ``inf`` means no answer."""
 
     entry: Entry
     sequence: int
     total: Decimal | None = None
-    """What a correction is meant to make of the payment; earlier versions do not say."""
+    """The payment's intended amount after this correction. Older versions omit it."""
     withdrawn: float = inf
     confirmed: float = inf
     disputed: float = inf
 
     @property
     def is_confirmed(self) -> bool:
-        """Tell whether it counts."""
+        """Return whether it is confirmed."""
         return self.entry.state == "confirmed"
 
     def knows(self, other: "Signed") -> bool:
-        """Tell whether its author had answered or withdrawn another entry, or built on it."""
+        """Return whether its author had answered, withdrawn or built on the other entry."""
         if self.entry.author == other.entry.author:
             return other.withdrawn < self.sequence or self.follows(other)
         return min(other.confirmed, other.disputed) < self.sequence
 
     def follows(self, other: "Signed") -> bool:
-        """Tell whether its author had signed another entry before, and that one is confirmed."""
+        """Return whether the other entry is confirmed, and this one's author signed it earlier."""
         is_own = self.entry.author == other.entry.author
         return (
             other.is_confirmed and (other.sequence if is_own else other.confirmed) < self.sequence
         )
 
     def is_beside(self, other: "Signed") -> bool:
-        """Tell whether another is confirmed, and neither was written on top of the other."""
+        """Return whether the other entry is confirmed, and neither builds on the other."""
         is_other = other.is_confirmed and other.entry.id != self.entry.id
         return is_other and not (self.follows(other) or other.follows(self))
 
     def beats(self, other: "Signed") -> bool:
-        """Tell whether it replaces another entry, or is its rival with the lower id."""
+        """Return whether it replaces the other entry, or is its rival with the lower id."""
         return self.knows(other) or (not other.knows(self) and self.entry.id < other.entry.id)
 
 
 def on_correction(one: Signed, first: Entry, corrections: Sequence[Signed]) -> Advice | None:
-    """Return what speaks against one of the corrections of a payment."""
+    """Return the conflict, if any, of one of a payment's corrections."""
     overlooked = _overlooked(one, first, corrections)
     if one.entry.is_open:
         counted = (each for each in corrections if each.is_confirmed and not one.follows(each))
@@ -89,7 +89,7 @@ def on_correction(one: Signed, first: Entry, corrections: Sequence[Signed]) -> A
 def on_price(
     one: Signed, payments: Sequence[Signed], now: Mapping[MsgId, Decimal]
 ) -> Advice | None:
-    """Return what speaks against a payment for a deal. ``now``: the corrected amounts."""
+    """Return the conflict, if any, of a payment for a deal. ``now`` has corrected amounts."""
     if not one.entry.is_open:
         return _repeated(one, [each for each in payments if each.is_confirmed], now)
     done = next((each for each in payments if each.is_confirmed), None)
@@ -97,7 +97,7 @@ def on_price(
 
 
 def on_payment(one: Signed, equal: Sequence[Signed], now: Mapping[MsgId, Decimal]) -> Advice | None:
-    """Return a suspicion against a payment that the other person has entered, too."""
+    """Return a suspected duplicate among the equal payments that the other person entered."""
     twins = [each for each in equal if not (each.knows(one) or one.knows(each))]
     if not one.entry.is_open:
         return _repeated(one, [each for each in twins if each.is_confirmed], now)
@@ -120,7 +120,7 @@ def _beaten(one: Signed, entries: Sequence[Signed]) -> Advice | None:
 
 
 def _overlooked(one: Signed, first: Entry, corrections: Sequence[Signed]) -> Signed | None:
-    """Return a correction that its author had withdrawn, not knowing that it was confirmed."""
+    """Return a correction that was confirmed without the author of ``one`` knowing it."""
     before = [each for each in corrections if one.follows(each)]
     own = [each for each in before if each.entry.author == one.entry.author]
     if one.total is None:
@@ -132,7 +132,7 @@ def _overlooked(one: Signed, first: Entry, corrections: Sequence[Signed]) -> Sig
 
 
 def _repeated(one: Signed, twins: Sequence[Signed], now: Mapping[MsgId, Decimal]) -> Advice | None:
-    """Suspect the payment with the higher id, until it is corrected or the other is undone."""
+    """Flag the payment with the higher id, until it is corrected or the other is undone."""
     if not one.is_confirmed or now[one.entry.id] != one.entry.amount:
         return None
     lower = (each.entry.id for each in twins if each.entry.id < one.entry.id)

@@ -1,6 +1,6 @@
 """The messages of accounts; docs/market-accounts.md describes them.
 
-A content with a wrong number, unit or id is ignored whole, so all peers ignore the same ones.
+A message with an invalid number, unit or id is ignored entirely, so that all peers agree.
 """
 
 from decimal import Decimal
@@ -16,13 +16,13 @@ ENTRY = "market/entry"
 ANSWER = "market/entry-answer"
 TYPES = frozenset({ACCOUNT, LIMIT, ENTRY, ANSWER})
 LINE_CHARACTERS_MAX = 200
-"""Of a name or a note: it is one line of a statement."""
+"""The longest name or note: one line of a statement."""
 
 Content = dict[str, JsonValue]
 
 
 def parse_thousandths(content: Content, name: str) -> int | None:
-    """Return a number of a content, zero or more, as tables keep it; None if it is none."""
+    """Return a non-negative amount in thousandths, or None if it is missing or invalid."""
     value, unit = content.get(name), content.get("unit")
     return _thousandths(value, unit) if isinstance(value, str) and isinstance(unit, str) else None
 
@@ -34,19 +34,19 @@ def _thousandths(value: str, unit: str) -> int | None:
 
 
 def parse_line(content: Content, name: str) -> str:
-    """Return a name or a note of a content; empty if it has none."""
+    """Return a name or note, or an empty string."""
     text = content.get(name)
     return text[:LINE_CHARACTERS_MAX] if isinstance(text, str) else ""
 
 
 def encode_account(unit: str, limit: Decimal, name: str = "", typed: str = "") -> Content:
-    """Return the content that proposes an account. ``typed``: the unit of a number typed alone."""
+    """Return the content that proposes an account. ``typed`` is the unit of bare numbers."""
     value = encode_value(limit)
     return _without_empty(type=ACCOUNT, unit=unit, limit=value, name=name, typedUnit=typed)
 
 
 def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
-    """Return the content by which its author takes part up to a limit, or (None) does not."""
+    """Return the content that sets its author's limit, or with None declines or leaves."""
     value = None if limit is None else encode_value(limit)
     return {"type": LIMIT, "account": account, "unit": unit, "limit": value}
 
@@ -54,7 +54,7 @@ def encode_limit(account: MsgId, unit: str, limit: Decimal | None) -> Content:
 def encode_entry(
     account: MsgId, unit: str, payer: FeedId, payee: FeedId, amount: Decimal, **more: str | None
 ) -> Content:
-    """Return the content that claims a payment. ``more``: note, deal, corrects and total."""
+    """Return the content that claims a payment; ``more`` is note, deal, corrects and total."""
     value = encode_value(amount)
     return _without_empty(
         type=ENTRY, account=account, unit=unit, payer=payer, payee=payee, amount=value, **more

@@ -1,7 +1,7 @@
-"""Why the books of an account may differ between its members, and what leaving its group means.
+"""Why members may see different balances, and what is unsettled when one leaves a group.
 
-A block stops messages in both directions, and the blocked person often never receives the block.
-They notice it only by a confirmation whose entry is missing, or by an answer that does not come.
+A block stops messages in both directions, and the blocked person often never receives it. They
+notice only a confirmation whose entry is missing, or an answer that never comes.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from lichen.people.circle import BLOCKS, as_list, public_blockers
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
-"""Gaps of one kind that are named: more would tell nothing new."""
+"""The most gaps of one kind that are reported; more would add nothing."""
 
 _MISSING = """
 SELECT value FROM json_each(?2) j
@@ -31,7 +31,7 @@ SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the books and the blocks hold what the log got last, but not for long."""
+    """Wait briefly until the views of accounts and contacts have caught up with the log."""
     await peer.folded("contacts")
     await queries.folded(peer)
 
@@ -39,7 +39,7 @@ async def folded(peer: Peer) -> None:
 async def open_statement(
     peer: Peer, account: Account, after: Entry | None, count: int = queries.PAGE_ENTRIES
 ) -> Statement:
-    """Return a page of an account with its gaps, also those of the kind ``unanswered``."""
+    """Return a page of an account with all its gaps, including ``unanswered``."""
     await folded(peer)
     statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
     gaps = await asyncio.to_thread(lambda: gaps_of(peer, account) + _unanswered(peer, account))
@@ -47,10 +47,10 @@ async def open_statement(
 
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:
-    """Return ``block``, ``missing`` and ``left`` with the people concerned. Blocks."""
+    """Return the gaps ``block``, ``missing`` and ``left``. Blocking; call it in a thread."""
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
-    # Whether somebody whom the owner blocks has joined meanwhile cannot be known.
+    # The owner cannot know whether a blocked person has joined since.
     blocks = [Gap("block", peer.id, f) for f in account.balances if peer.relation(f) == BLOCKS]
     blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
     left = (feed for feed in account.traders if feed not in account.people)
@@ -85,7 +85,7 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
 
 
 def _unanswered(peer: Peer, account: Account) -> list[Gap]:
-    """Return whose answer to a third member is not here."""
+    """Return the people whose answer to another member's entry has not arrived."""
     others = [feed for feed in account.balances if feed != peer.id]
     return _asked_for(peer, "unanswered", _UNANSWERED, account, others, peer.id)
 

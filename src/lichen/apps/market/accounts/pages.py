@@ -1,4 +1,4 @@
-"""Accounts in a browser: the list, a new one, a statement, and one payment with its corrections."""
+"""The pages of accounts: the list, a new account, a statement, and a payment."""
 
 import asyncio
 from collections.abc import Iterable
@@ -21,11 +21,11 @@ from lichen.people.choosing import people_called
 from lichen.words import N_
 
 NAMED_MAX = 3
-"""People by whom an account or a group without a name is called."""
+"""How many members' names stand in for the name of an unnamed account or group."""
 
 
 def path_of_message(_peer: Peer, opened: Opened) -> str | None:
-    """Return the page of the account that a private message belongs to."""
+    """Return the path of the account that a private message belongs to."""
     kind = str(opened.content.get("type"))
     key = opened.stored.key if kind == content.ACCOUNT else opened.content.get("account")
     return account_path(key) if kind in content.TYPES and is_msg_id(key) else None
@@ -39,8 +39,8 @@ async def show_list(visit: Visit) -> Answer:
     return await _render(visit, "list", people, None, version=_version(visit, listed), **data)
 
 
-async def show_new(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show the form for a new account, with the people that fit what was searched."""
+async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the form for a new account, with the people who match the search."""
     peer, find = visit.peer, visit.form.get("find", "")[:NAME_TYPED_MAX].strip()
     await peer.folded()
     await queries.folded(peer)
@@ -54,7 +54,7 @@ async def show_new(visit: Visit, fault: ApiError | None = None) -> Answer:
     unit = visit.query.get("unit")
     data = {"chosen": chosen, "found": found, "groups": groups, "group_names": names}
     limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
-    return await _render(visit, "new", [*chosen, *found, *members], fault, limit=limit, **data)
+    return await _render(visit, "new", [*chosen, *found, *members], error, limit=limit, **data)
 
 
 async def propose(visit: Visit) -> Answer:
@@ -67,13 +67,13 @@ async def propose(visit: Visit) -> Answer:
         key = await actions.propose(
             visit.peer, chosen_in(form), form.get("group"), limit, form.get("name", "")
         )
-    except ApiError as fault:
-        return await show_new(visit, fault)
+    except ApiError as error:
+        return await show_new(visit, error)
     return Moved(account_path(key))
 
 
-async def show_statement(visit: Visit, fault: ApiError | None = None) -> Answer:
-    """Show balances, what waits, and a page of entries."""
+async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show the balances, the open entries and a page of the statement."""
     statement = await _statement(visit, visit.path["account"])
     account, version = statement.account, _version(visit, statement)
     limit = account.limits.get(visit.peer.id)
@@ -82,11 +82,11 @@ async def show_statement(visit: Visit, fault: ApiError | None = None) -> Answer:
     typed = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
-    return await _render(visit, "statement", [account.author, *account.balances], fault, **data)
+    return await _render(visit, "statement", [account.author, *account.balances], error, **data)
 
 
 async def change_account(visit: Visit) -> Answer:
-    """Publish an entry, a limit, or that the owner leaves."""
+    """Publish an entry or a limit, or leave the account."""
     peer, form, act = visit.peer, visit.form, visit.form.get("act")
     account = await queries.open_account(peer, parse_key(visit.path["account"]))
     read = partial(actions.read_value, language=visit.words.language, account=account)
@@ -98,12 +98,12 @@ async def change_account(visit: Visit) -> Answer:
         else:
             limit = None if act == "leave" else read(form.get("limit", ""))
             await actions.set_limit(peer, account.id, limit)
-    except ApiError as fault:
-        return await show_statement(visit, fault)
+    except ApiError as error:
+        return await show_statement(visit, error)
     return Moved(account_path(account.id))
 
 
-async def show_entry(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a payment with its corrections, and the form to dispute or correct it."""
     entry = await queries.open_entry(visit.peer, parse_key(visit.path["entry"]))
     account = await queries.open_account(visit.peer, entry.account)
@@ -112,7 +112,7 @@ async def show_entry(visit: Visit, fault: ApiError | None = None) -> Answer:
     advice = await asyncio.to_thread(queries.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
     data = {"account": account, "entry": entry, "history": history, "total": total}
-    return await _render(visit, "entry", account.balances, fault, advice=advice, **data)
+    return await _render(visit, "entry", account.balances, error, advice=advice, **data)
 
 
 async def answer_entry(visit: Visit) -> Answer:
@@ -128,26 +128,26 @@ async def answer_entry(visit: Visit) -> Answer:
             await actions.correct(peer, entry.id, amount, note)
         else:
             await actions.answer(peer, entry.id, act == "confirm", note)
-    except ApiError as fault:
-        return await show_entry(visit, fault)
+    except ApiError as error:
+        return await show_entry(visit, error)
     return Moved(account_path(entry.account))
 
 
 async def watch_waiting(visit: Visit) -> JsonValue:
-    """Tell how many proposals and entries wait for the owner."""
+    """Return the number of proposals and entries that wait for the owner."""
     await queries.folded(visit.peer)
     return await asyncio.to_thread(queries.waiting_count, visit.peer)
 
 
 async def watch_version(visit: Visit) -> JsonValue:
-    """Tell the version of the list, or of the statement ``of`` an account."""
+    """Return the version of the list, or of the statement of the account ``of``."""
     of = visit.query.get("of")
     shown = await _statement(visit, of) if of else await _listed(visit.peer)
     return {"version": _version(visit, shown)}
 
 
 async def _listed(peer: Peer) -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
-    """Return the accounts, how much waits in each, and which have a warning."""
+    """Return the accounts, the number of waiting items in each, and the ids of those with gaps."""
 
     def read() -> tuple[list[rules.Account], dict[MsgId, int], list[MsgId]]:
         accounts = queries.accounts_of(peer)
@@ -178,11 +178,11 @@ def _version(visit: Visit, shown: object) -> str:
 
 
 async def _render(
-    visit: Visit, template: str, people: Iterable[FeedId], fault: ApiError | None, **data: object
+    visit: Visit, template: str, people: Iterable[FeedId], error: ApiError | None, **data: object
 ) -> Shown:
     data |= {
         "faces": await visit.peer.faces(people),
-        "fault": fault,
+        "fault": error,
         "typed": dict(visit.form),
         "line_max": content.LINE_CHARACTERS_MAX,
         "named_max": NAMED_MAX,
@@ -192,7 +192,7 @@ async def _render(
         "format_amount": partial(amounts.format_amount, words=visit.words),
         "format_unit": partial(amounts.format_unit, words=visit.words),
     }
-    return Shown(f"market/accounts/{template}.html", data, 400 if fault else 200)
+    return Shown(f"market/accounts/{template}.html", data, 400 if error else 200)
 
 
 PAGES = (

@@ -1,4 +1,4 @@
-"""Accounts and statements from the tables. What is not ``async`` blocks: call it in a thread."""
+"""Queries for accounts and statements. Call the synchronous ones in a thread."""
 
 import asyncio
 from collections.abc import Collection, Iterable, Iterator
@@ -27,13 +27,13 @@ from lichen.people.circle import as_list, circle_of
 from lichen.words import N_
 
 PAGE_ENTRIES = 30
-"""Entries on a page of a statement, and in a list of those that wait."""
+"""Entries per page of a statement, and per list of open entries."""
 PROPOSALS_MAX = 5
-"""Unanswered accounts that are listed of one person, who could otherwise fill the list."""
+"""The most unanswered proposals that are listed per person, so that nobody can flood the list."""
 NEAR_ENTRIES_MAX = 200
-"""Entries before and after a payment among which a double is sought: a busy week."""
+"""How many entries on each side of a payment are searched for a duplicate: a busy week."""
 EQUAL_ENTRIES_MAX = 7
-"""Equal ones among these that are examined, the nearest: a week of daily payments."""
+"""How many of the nearest equal entries are examined: a week of daily payments."""
 
 _ENTRIES = """
 SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state, corrects, deal,
@@ -81,7 +81,7 @@ AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2)
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the books hold what the log got last, but not for long."""
+    """Wait briefly until the views of accounts and groups have caught up with the log."""
     await peer.private.folded(AccountsView.name, "groups")
 
 
@@ -125,7 +125,7 @@ def accounts_with(peer: Peer, feed: FeedId, unit: str | None = None) -> list[Acc
 
 
 def group_name(peer: Peer, group: str) -> str:
-    """Return what a private group is called; empty if it has no name."""
+    """Return the name of a private group, or an empty string."""
     rows = _read(peer, "SELECT name FROM market_group_names WHERE group_id = ?", group)
     return str(rows[0][0]) if rows else ""
 
@@ -167,7 +167,7 @@ def entries_of_deal(peer: Peer, deal: MsgId, people: Collection[FeedId]) -> list
 def history_of(peer: Peer, entry: Entry) -> list[Entry]:
     """Return the first entry of a payment and its corrections, given any of them.
 
-    A correction of anything but a first entry of the same two people stands alone.
+    A correction is returned alone unless it names a first entry between the same two people.
     """
     first = entry.corrects or entry.id
     sql = """SELECT rowid FROM market_entries WHERE key = ?1 AND corrects IS NULL
@@ -179,7 +179,7 @@ def history_of(peer: Peer, entry: Entry) -> list[Entry]:
 
 
 def series_of(peer: Peer, entry: Entry) -> list[Entry]:
-    """Return the corrections of the same payment, or the payments for the same deal, with it."""
+    """Return an entry and the other corrections of its payment, or other payments of its deal."""
     if entry.corrects:
         return history_of(peer, entry)[1:] or [entry]
     found = entries_of_deal(peer, entry.deal, (entry.payer, entry.payee)) if entry.deal else [entry]
@@ -187,7 +187,7 @@ def series_of(peer: Peer, entry: Entry) -> list[Entry]:
 
 
 def signed(peer: Peer, entries: Collection[Entry]) -> list[Signed]:
-    """Return entries with their places in the feeds, in the order of their ids."""
+    """Return entries with their sequences and those of their answers, sorted by id."""
     by_key = {each.id: each for each in entries}
     rows = _read(peer, _SIGNED, as_list(by_key))
     return [
@@ -197,11 +197,11 @@ def signed(peer: Peer, entries: Collection[Entry]) -> list[Signed]:
 
 
 def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
-    """Return what speaks against those of some entries that the owner pays or is paid by."""
+    """Return the conflicts of those entries in which the owner is payer or payee."""
     found: dict[MsgId, Advice] = {}
     own = (each for each in entries if each.change_for(peer.id) and each.state != "withdrawn")
     left = {each.id: each for each in own if each.corrects or each.deal or _equal(peer, each)}
-    while left:  # a series is read once, however many of its entries are asked for
+    while left:  # read each series once, however many of its entries are given
         key, entry = next(iter(left.items()))
         series = signed(peer, series_of(peer, entry))
         first = history_of(peer, entry)[0] if entry.corrects else None
@@ -216,20 +216,20 @@ def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
 
 
 def amount_now(peer: Peer, entry: Entry) -> Decimal:
-    """Return what the payment of an entry comes to with its confirmed corrections."""
+    """Return the amount of an entry's payment after confirmed corrections."""
     first, *later = history_of(peer, entry)
     return corrected_amount(first, later)
 
 
 def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
-    """Return what the owner's open claims would take from a payer."""
+    """Return the total that the owner's open entries would debit from a payer."""
     sql = """SELECT ifnull(sum(amount), 0) FROM market_entries
         WHERE book = ? AND author = ? AND state < 2 AND payer = ?"""
     return _number(_read(peer, sql, account.book, peer.id, payer)[0][0])
 
 
 def waiting_in(peer: Peer, account: Account) -> int:
-    """Count what waits for the owner: a proposal, claims of others, own disputed ones."""
+    """Count what needs the owner's answer: a proposal, others' entries, own disputed ones."""
     if peer.id not in account.traders:
         return int(peer.id in account.people and peer.id not in account.limits)
     asked = _asked(peer, account)
@@ -302,7 +302,7 @@ def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list
 
 
 def _entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
-    """Return the entries whose row numbers a query gives, newest first."""
+    """Return the entries whose rowids a query selects, newest first."""
     numbers = [number for (number,) in _read(peer, sql, *bindings)]
     rows = [list(row) for row in _read(peer, _ENTRIES, str(numbers))] if numbers else []
     for row in rows:

@@ -1,4 +1,4 @@
-"""Fetching the feeds that the settlement of a former member's balance needs."""
+"""Replicates the feeds that are needed to settle the balance of a former group member."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -12,11 +12,11 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.peer import Peer
 
 POLL_S = 5.0
-"""How often a running peer looks whether accounts or groups have changed."""
+"""How often a running peer checks whether accounts or groups have changed."""
 
 
 async def request_feeds(peer: Peer) -> set[FeedId] | None:
-    """Ask for these feeds, and return them; None while the books cannot be read."""
+    """Request these feeds and return them, or return None while the view is unreadable."""
     with suppress(ApiError), store_faults():
         await queries.folded(peer)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
@@ -27,7 +27,7 @@ async def request_feeds(peer: Peer) -> set[FeedId] | None:
 
 @asynccontextmanager
 async def replicate_while_running(peer: Peer) -> AsyncIterator[None]:
-    """Keep these feeds while the peer serves."""
+    """Update the requested feeds in the background while the peer runs."""
     task = asyncio.create_task(_poll(peer))
     try:
         yield
@@ -47,7 +47,7 @@ async def _poll(peer: Peer) -> None:
 
 
 def _feeds_to_settle(peer: Peer) -> set[FeedId]:
-    """Return whose feeds no group brings, although a balance of a former member needs them."""
+    """Return the feeds that a former member's balance needs and the group does not replicate."""
     feeds: set[FeedId] = set()
     for account in queries.accounts_of(peer):
         if account.group and peer.id in account.traders:

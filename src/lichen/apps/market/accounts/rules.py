@@ -1,7 +1,7 @@
-"""Accounts and entries as values, and what may be signed. Everything here is pure.
+"""Accounts and entries as values, and pure rules for what may be signed.
 
-The books hold all that two people have signed. A limit decides only what a peer signs: feeds share
-no clock, so nobody could tell afterwards which entry was the one too many.
+Every entry that both people signed counts. A limit restricts only what a peer signs: feeds share no
+clock, so nobody could determine afterwards which entry exceeded it.
 """
 
 from collections.abc import Collection
@@ -13,16 +13,16 @@ from lichen.apps.market.amounts import Amount
 from lichen.feed.message import FeedId, MsgId
 
 STATES = ("claimed", "disputed", "withdrawn", "confirmed")
-"""Of all that was said about an entry, the last in this order counts. Tables keep the index."""
+"""If several states apply to an entry, the last in this order wins. Tables store the index."""
 ZERO = Decimal(0)
 
 
 class Account(Struct, frozen=True, rename="camel"):
-    """An account of two neighbours, a circle or a group."""
+    """An account shared by two to seven people, or by a private group."""
 
     id: MsgId
     book: str
-    """What stands for it in the tables."""
+    """Its key in the tables."""
     author: FeedId
     name: str
     unit: str
@@ -30,34 +30,34 @@ class Account(Struct, frozen=True, rename="camel"):
     people: tuple[FeedId, ...]
     """Who may take part."""
     limits: dict[FeedId, Decimal | None]
-    """What each who has answered agrees to; None for who has declined or left."""
+    """The limit of each person who has answered; None if they declined or left."""
     limit: Decimal | None
     """How far a balance may go below zero; None until two take part."""
     balances: dict[FeedId, Decimal]
-    """From confirmed entries. Their sum is zero."""
+    """The balances from confirmed entries. They sum to zero."""
     typed_unit: str = ""
-    """The unit of a number that is typed alone: hours, in minutes that were proposed as hours."""
+    """The unit of a bare number: ``h`` if the account was proposed in hours but counts minutes."""
 
     def has(self, feed: FeedId) -> bool:
-        """Tell whether somebody takes part."""
+        """Return whether a person takes part."""
         return self.limits.get(feed) is not None
 
     def is_settling(self, feed: FeedId) -> bool:
-        """Tell whether somebody takes no part, but has a balance."""
+        """Return whether a person has a balance without taking part."""
         return not self.has(feed) and bool(self.balances.get(feed))
 
     @property
     def traders(self) -> list[FeedId]:
-        """Return who can pay or be paid."""
+        """Return the people who can pay or be paid."""
         return [feed for feed in self.balances if self.has(feed) or self.is_settling(feed)]
 
     @property
     def everybody(self) -> list[FeedId]:
-        """Return who may take part, and former members who have a balance."""
+        """Return the people who may take part, and former members with a balance."""
         return [feed for feed in self.balances if feed in self.people or self.is_settling(feed)]
 
     def amount(self, value: Decimal) -> Amount:
-        """Return a number with the unit of the account."""
+        """Return a value as an amount in the account's unit."""
         return Amount(value, self.unit)
 
 
@@ -73,7 +73,7 @@ class Entry(Struct, frozen=True, rename="camel"):
     amount: Decimal
     note: str
     at_ms: int
-    """As its author says. It orders the statement and decides nothing."""
+    """The time that its author claims. It only orders the statement."""
     state: str
     corrects: MsgId | None
     deal: MsgId | None
@@ -81,32 +81,32 @@ class Entry(Struct, frozen=True, rename="camel"):
     """Why it is disputed."""
 
     def change_for(self, feed: FeedId) -> Decimal:
-        """Return what it adds to somebody's balance once it is confirmed."""
+        """Return what it adds to a person's balance once it is confirmed."""
         return {self.payee: self.amount, self.payer: -self.amount}.get(feed, ZERO)
 
     @property
     def is_open(self) -> bool:
-        """Tell whether it can still be confirmed or withdrawn."""
+        """Return whether it can still be confirmed or withdrawn."""
         return self.state in {"claimed", "disputed"}
 
 
 class Advice(Struct, frozen=True):
-    """What speaks against an entry; ``rivals.py`` has the kinds."""
+    """A conflict with another entry. ``kind`` is ``rival``, ``done``, ``void`` or ``double``."""
 
     kind: str
     other: MsgId
-    """The entry that is the cause."""
+    """The conflicting entry."""
     amount: Decimal | None = None
-    """What a suspected double that is confirmed should be corrected to."""
+    """For a confirmed ``double``: the amount to correct it to."""
 
     @property
     def forbids(self) -> bool:
-        """Tell whether the entry must not be confirmed."""
+        """Return whether the entry must not be confirmed."""
         return self.kind != "double"
 
 
 class Gap(Struct, frozen=True):
-    """Why members may see different balances, or miss each other; ``gaps.py`` has the kinds."""
+    """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``."""
 
     kind: str
     person: FeedId
@@ -123,7 +123,7 @@ class Statement(Struct, frozen=True):
     waiting: list[Entry]
     """Entries of any page that wait for the owner's answer, and the owner's open claims."""
     older: MsgId | None
-    """The entry after which the next page begins."""
+    """The entry after which the next page starts."""
     advice: dict[MsgId, Advice] = {}
     gaps: list[Gap] = []
 
@@ -135,16 +135,16 @@ def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:
 
 
 def is_within_limit(balance: Decimal, reserved: Decimal, amount: Decimal, limit: Decimal) -> bool:
-    """Tell whether a payer can pay an amount besides what the signer's open claims reserve."""
+    """Return whether a payer can afford an amount on top of what open entries reserve."""
     return balance - reserved - amount >= -limit
 
 
 def settles(balance: Decimal, change: Decimal) -> bool:
-    """Tell whether a change brings a balance nearer to zero, and not beyond."""
+    """Return whether a change moves a balance towards zero without crossing it."""
     return balance * change < 0 and abs(change) <= abs(balance)
 
 
 def corrected_amount(first: Entry, corrections: Collection[Entry]) -> Decimal:
-    """Return what an entry comes to with its confirmed corrections."""
+    """Return the amount of an entry after its confirmed corrections."""
     changes = (each.change_for(first.payee) for each in corrections if each.state == "confirmed")
     return sum(changes, first.amount)

@@ -1,10 +1,10 @@
-"""The books, folded from opened messages in any order.
+"""The view of accounts, which is independent of the order of messages.
 
-A message lands in the *book* that follows from the account it names, its unit and its readers. One
-with the wrong unit or from an outsider lands in a book that no account has, so no fold has to wait
-for the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
-when it becomes confirmed, which can happen once. Sequences tell what an author knew when signing;
-they and ``total`` decide what is advised, never a balance.
+A message is filed in a *book*, a ledger keyed by its account, unit and readers. One with the wrong
+unit or from an outsider ends up in a book that belongs to no account, so the fold never waits for
+the account. An entry is inserted once and its state only rises. A trigger adds it to the totals
+when it is confirmed, which happens at most once. Sequences show what an author knew when signing;
+they and ``total`` affect advice, never a balance.
 """
 
 from collections.abc import Sequence
@@ -33,11 +33,11 @@ from lichen.store.views import FoldRow
 from lichen.words import N_
 
 PERIOD_BITS = 30
-"""Totals are kept for periods of twelve days, so an old balance needs few entries added up."""
+"""Totals are stored per twelve days, so a past balance needs only a few entries summed."""
 TIME_MS_MAX = 1 << 42
 """The year 2109. It bounds the number of periods, whatever times people claim."""
 STATEMENT_ROWS = 25
-"""Rows inserted at once: for each statement with a trigger, SQLite copies the pages it changes."""
+"""Rows per INSERT: SQLite copies the changed pages for each statement that has a trigger."""
 
 _ADD_TO_TOTALS = f"""
     INSERT INTO market_totals VALUES (new.book, new.payer, new.at_ms >> {PERIOD_BITS}, -new.amount)
@@ -122,7 +122,7 @@ _Values = tuple[str | int | None, ...]
 
 
 class AccountsView:
-    """Accounts, the limits of their members, entries, answers and totals."""
+    """Indexes accounts, their members' limits, entries, answers and totals."""
 
     name = "market_accounts"
     title = N_("Accounts")
@@ -163,8 +163,8 @@ class AccountsView:
 
 
 def _add(db: apsw.Connection, entries: list[_Values], answers: list[_Values]) -> None:
-    """Add entries and answers, and keep which confirmed entries are not here."""
-    # In this order most entries are written once, with their last state.
+    """Add entries and answers, and record the confirmations whose entry is missing."""
+    # With answers first, most entries are written only once, in their final state.
     _insert(db, _ADD_ANSWERS, answers)
     _insert(db, _ADD_ENTRIES, entries)
     keys = {entry[0] for entry in entries}
@@ -183,13 +183,13 @@ def _readers(content: Content, author: str) -> str:
     recps = content.get("recps")
     try:
         return _people(tuple(recps), author) if isinstance(recps, list) else ""
-    except TypeError:  # objects, which the cache cannot keep
+    except TypeError:  # objects are not hashable, so the cache cannot take them
         return _people(read_recps(recps), author)
 
 
 @lru_cache(64)
 def _people(recps: tuple[str, ...], author: str) -> str:
-    """Return the readers of a message to people. Naming a group without its key gives none."""
+    """Return the readers of a direct message; none if ``recps`` names a group without its key."""
     people = sorted({*read_recps([*recps]), author})
     is_valid = 1 < len(people) <= RECIPIENTS_MAX and all(map(is_feed_id, people))
     return " ".join(people) if is_valid else ""
@@ -229,7 +229,7 @@ def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
 
 
 def _name_group(db: apsw.Connection, row: FoldRow, content: Content) -> None:
-    """Keep what a group is called, by which people choose it for an account."""
+    """Record a group's name, by which people select it for an account."""
     tangle, name = parse_tangle(content, "group"), parse_line(content, "name")
     if row.group and tangle and name and content.get("about") in (row.group, tangle.root):
         db.execute(_SET_GROUP_NAME, (row.group, _time_of(row), name))

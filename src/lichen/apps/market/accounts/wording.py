@@ -1,4 +1,4 @@
-"""The words for accounts that pages, commands and refusals share."""
+"""The texts about accounts that pages, commands and errors share."""
 
 from lichen.apps.market.accounts.conflicts import DONE, DOUBLE, RIVAL, VOID
 from lichen.apps.market.accounts.rules import Gap
@@ -16,7 +16,7 @@ ADVICE = {
 
 
 def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
-    """Return the warning about a gap, given what its people are called."""
+    """Return the warning about a gap, given the names of its people."""
     if gap.kind == "block":
         return N_(
             "{name} blocks {other}, so entries may not reach every member. Balances can differ.",

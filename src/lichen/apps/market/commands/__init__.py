@@ -1,4 +1,4 @@
-"""The market in a terminal."""
+"""The command table of the market."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

@@ -1,4 +1,4 @@
-"""An offer or need in a few words."""
+"""The one-line summary of an offer or need in message listings."""
 
 from lichen.apps.market.offers.content import parse_offer
 from lichen.cli.app import Content, Naming
@@ -6,7 +6,7 @@ from lichen.cli.words import _
 
 
 def market_offer_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody has or needs something, and below it the title."""
+    """Return whether the author offers or needs something, and the title on a second line."""
     terms = parse_offer(content)
     if terms is None:
         return ""

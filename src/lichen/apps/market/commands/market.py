@@ -1,4 +1,4 @@
-"""``market``: the commands of all parts under one word."""
+"""The ``market`` command, which gathers the subcommands of all parts."""
 
 from lichen.apps.market.accounts import commands as accounts
 from lichen.apps.market.deals import commands as deals

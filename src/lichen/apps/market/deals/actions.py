@@ -1,4 +1,4 @@
-"""What the owner signs in deals. Each function raises ApiError, and then publishes nothing."""
+"""The owner's actions in deals. One that raises ApiError has published nothing."""
 
 import asyncio
 import secrets
@@ -60,7 +60,7 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
 
 
 def check_open(peer: Peer, offer: Offer, now: float) -> None:
-    """Refuse an offer for which the owner cannot ask."""
+    """Refuse an offer that is the owner's or is not open."""
     if offer.author == peer.id:
         raise ApiError("refused", N_("You cannot make a deal with yourself."))
     if (status := offer.status(now * 1000)) != "open":
@@ -68,7 +68,7 @@ def check_open(peer: Peer, offer: Offer, now: float) -> None:
 
 
 def open_request(peer: Peer, offer: Offer) -> Deal | None:
-    """Return the owner's unanswered request for an offer. Blocks."""
+    """Return the owner's unanswered request for an offer. Blocking."""
     asked = (deal for deal in queries.my_deals(peer) if deal.state == "asked")
     own = (deal for deal in asked if deal.steps[0].author == peer.id)
     return next((deal for deal in own if deal.terms.offer == offer.id), None)
@@ -77,7 +77,7 @@ def open_request(peer: Peer, offer: Offer) -> Deal | None:
 async def take_step(
     peer: Peer, key: object, act: str, text: str, now: float, due: str = ""
 ) -> bool:
-    """Publish a step together with what it changes in public. False: it was taken before."""
+    """Publish a step and the public marks it causes. Return False if it was already taken."""
     async with _locked(peer):
         case = await queries.open_case(peer, key, now)
         deal = case.deal
@@ -100,13 +100,13 @@ async def take_step(
             marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
         elif act == "agree":
             raise ApiError("refused", WARNINGS["unfit"])
-        # In this order no reader ever has an agreed deal without its mark.
+        # In this order, no reader ever sees an agreed deal without its mark.
         await peer.publish([*marks, *step] if act == "agree" else [*step, *marks])
         return True
 
 
 def payments_of(peer: Peer, deal: Deal) -> list[Payment]:
-    """Return the entries in which the taker pays for a deal, unless withdrawn. Blocks."""
+    """Return the taker's payments for a deal, except withdrawn ones. Blocking."""
     entries = accounts.entries_of_deal(peer, deal.id, (deal.terms.giver, deal.terms.taker))
     entries = [e for e in entries if e.payer == deal.terms.taker and e.state != "withdrawn"]
     advice = accounts.advice_for(peer, entries)
@@ -119,7 +119,7 @@ def payments_of(peer: Peer, deal: Deal) -> list[Payment]:
 
 
 def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
-    """Return the accounts through which a deal can be paid, with the price in each. Blocks.
+    """Return the accounts that can pay for a deal, each with the price in its unit. Blocking.
 
     The price is rounded where an account cannot hold it.
     """
@@ -131,7 +131,7 @@ def accounts_for(peer: Peer, deal: Deal) -> list[tuple[Account, Amount]]:
 
 
 def is_exact(deal: Deal, paid: Amount) -> bool:
-    """Tell whether an amount is the price of a deal, and not only near it."""
+    """Return whether an amount is exactly the price of a deal."""
     return deal.terms.price is not None and convert(deal.terms.price, paid.unit) == paid
 
 
@@ -141,7 +141,7 @@ def viable_payments(payments: list[Payment]) -> list[Payment]:
 
 
 def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
-    """Return the other party's claim if no other payment stands, and it is the price."""
+    """Return the other party's entry if it is the only viable payment and matches the price."""
     viable, price = viable_payments(payments), deal.terms.price
     if len(viable) != 1 or price is None or deal.state in {"asked", "cancelled"}:
         return None
@@ -196,7 +196,7 @@ def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
 
 
 def _day(text: str, now: float) -> date | None:
-    """Read a typed day that lies ahead; None for no text."""
+    """Parse a typed date that is not in the past; return None for an empty text."""
     if not text.strip():
         return None
     today = day_of(now * 1000)
@@ -209,7 +209,7 @@ def _day(text: str, now: float) -> date | None:
 
 
 def _extension(deal: Deal, own: FeedId, day: date | None) -> date:
-    """Return the day to extend a loan to; for a lender who names none, the one asked for."""
+    """Return the new due date; a lender who names none grants the borrower's."""
     day = day or (deal.wish if own == deal.terms.giver else None)
     if day is None or deal.due is None or day <= deal.due:
         raise ApiError("usage", N_("Name a day after {day}.", day=str(deal.due)))
@@ -265,7 +265,7 @@ def _addressed(message: Content, terms: Terms, is_public: bool) -> Content:
 
 
 def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
-    """Return what the author of an offer says in public with a step."""
+    """Return the public messages that the author of an offer publishes with a step."""
     others = [each for each in queries.agreed_deals(peer, offer.id, peer.id) if each.id != deal.id]
     deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
     stale = things.stale_marks(offer, others if act == "agree" else deals)

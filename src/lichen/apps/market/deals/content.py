@@ -1,7 +1,7 @@
 """The messages of a deal; see docs/market-deals.md.
 
-The accept holds all terms, and its id is the id of the deal. Every other message is a step that
-names it. An accept with a term that cannot be read is no deal: nobody agrees to a part of one.
+The accept contains all terms, and its id is the id of the deal. Every other message is a step that
+refers to it. An accept with an invalid term is ignored, since nobody agrees to part of a deal.
 """
 
 from collections.abc import Mapping
@@ -19,15 +19,15 @@ ACTS = (
     "accept", "agree", "handover", "receipt", "extend", "return", "returned", "cancel", "seen",
     "thanks",
 )  # fmt: skip
-"""In the order in which the steps of a deal are listed."""
+"""The kinds of steps, in the order in which they are listed."""
 TYPES = {f"market/{act}": act for act in ACTS}
 MODES = ("give", "lend", "help")
 WITNESSES_MAX = 5
-"""A private message has at most seven readers, and two of them make the deal."""
+"""A private message has at most seven readers, and two of them are the parties."""
 TEXT_CHARACTERS_MAX = 500
-"""A note of this length fits into an encrypted accept with all witnesses, in any script."""
+"""A note of this length, in any script, fits into an encrypted accept with all witnesses."""
 DUE_YEARS = range(2000, 3000)
-"""Years that every calendar program reads."""
+"""Years that every calendar program supports."""
 
 
 class Terms(Struct, frozen=True):
@@ -39,7 +39,7 @@ class Terms(Struct, frozen=True):
     title: str
     mode: str
     salt: str
-    """Random, so that only readers of the deal know which public mark belongs to it."""
+    """Random, so that only readers of the deal can link it to its public mark."""
     quantity: Amount | None = None
     price: Amount | None = None
     due: date | None = None
@@ -48,7 +48,7 @@ class Terms(Struct, frozen=True):
 
     @property
     def people(self) -> tuple[FeedId, ...]:
-        """Return whose steps count."""
+        """Return the people whose steps count."""
         return (self.giver, self.taker, *self.witnesses)
 
 
@@ -74,13 +74,13 @@ def encode_accept(terms: Terms, text: str = "") -> dict[str, JsonValue]:
 def encode_step(
     act: str, deal: MsgId, text: str = "", due: date | None = None
 ) -> dict[str, JsonValue]:
-    """Return the content of any later step; only an extension has a day."""
+    """Return the content of a step after the accept; only ``extend`` has a due date."""
     more = {"text": text, "due": due.isoformat() if due else ""}
     return {"type": f"market/{act}", "deal": deal, **{k: each for k, each in more.items() if each}}
 
 
 def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | None:
-    """Read an accept; None if anything in it is wrong."""
+    """Parse an accept, or return None if any term is invalid."""
     offer, giver, taker = content.get("offer"), content.get("giver"), content.get("taker")
     witnesses = content.get("witnesses", [])
     if not (is_msg_id(offer) and is_feed_id(giver) and is_feed_id(taker)):
@@ -110,7 +110,7 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | Non
 
 
 def parse_due(text: object) -> date | None:
-    """Read a day such as ``2031-05-17``."""
+    """Parse a date such as ``2031-05-17``, or return None."""
     try:
         day = date.fromisoformat(text) if isinstance(text, str) else None
     except ValueError:
@@ -119,6 +119,6 @@ def parse_due(text: object) -> date | None:
 
 
 def line_in(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return a member as one line of plain text; empty if it is no text."""
+    """Return a member as one line of plain text; empty if it is not a string."""
     text = content.get(name)
     return clean_line(text, TEXT_CHARACTERS_MAX) if isinstance(text, str) else ""

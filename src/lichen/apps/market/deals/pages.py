@@ -1,4 +1,4 @@
-"""Deals in a browser: the request, one deal, Mine, and the history of a thing."""
+"""The pages of deals: the request form, one deal, Mine, and the history of a thing."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
@@ -25,9 +25,9 @@ from lichen.node.typed import chosen_in, number_in
 from lichen.people.circle import circle_of
 
 PAGE_DEALS = 30
-"""Earlier deals on one page of Mine; the open ones are all shown."""
+"""Past deals per page of Mine; open ones are all shown."""
 CANDIDATES_MAX = 300
-"""Followed people who are offered as witnesses: twice a large circle."""
+"""The most followed people who are offered as witnesses: twice a large follow list."""
 
 
 async def show_request(visit: Visit) -> Answer:
@@ -46,7 +46,7 @@ async def show_request(visit: Visit) -> Answer:
 
 
 async def send_request(visit: Visit) -> Answer:
-    """Ask for a deal; after a fault show the form again with all that was typed."""
+    """Ask for a deal; on an error, show the form again with its input."""
     offer, form = await open_offer(visit.peer, _key(visit)), visit.form
     request = AcceptOffer(
         offer.id,
@@ -60,15 +60,15 @@ async def send_request(visit: Visit) -> Answer:
     )
     try:
         return Moved(deal_path(await actions.accept(visit.peer, request, visit.now)))
-    except ApiError as fault:
-        return await _request_form(visit, offer, form, fault)
+    except ApiError as error:
+        return await _request_form(visit, offer, form, error)
 
 
-async def show_deal(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_deal(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a deal, and what the owner can do."""
     data = await _deal_data(visit)
     queries.mark_read(visit.peer, data["case"].deal)
-    data |= {"version": digest_of(data), "fault": fault, "text": visit.form.get("text", "")}
+    data |= {"version": digest_of(data), "fault": error, "text": visit.form.get("text", "")}
     data["due"] = visit.form.get("due", "")
     return await _render(visit, "deal", data, data["case"].deal.terms.people)
 
@@ -79,12 +79,12 @@ async def take_step(visit: Visit) -> Answer:
     act, text = form.get("act", ""), form.get("text", "")
     try:
         if "account" in form:
-            # Where the price is rounded, the button says so.
+            # If the price is rounded, the button has said so.
             await actions.pay(peer, deal.id, form["account"], may_round=True)
         else:
             await actions.take_step(peer, deal.id, act, text, visit.now, form.get("due", ""))
-    except ApiError as fault:
-        return await show_deal(visit, fault)
+    except ApiError as error:
+        return await show_deal(visit, error)
     return Moved(deal_path(deal.id))
 
 
@@ -166,13 +166,13 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
 
 
 async def _request_form(
-    visit: Visit, offer: Offer, form: Mapping[str, str], fault: ApiError | None = None
+    visit: Visit, offer: Offer, form: Mapping[str, str], error: ApiError | None = None
 ) -> Answer:
     circle = await asyncio.to_thread(circle_of, visit.peer, visit.peer.id)
     known = sorted(circle.follows - circle.hidden - {offer.author})[:CANDIDATES_MAX]
     faces = await visit.peer.faces(known)
     known.sort(key=lambda feed: (not faces[feed].name, (faces[feed].name or "").casefold()))
-    data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": fault}
+    data = {"offer": offer, "form": form, "known": known, "chosen": chosen_in(form), "fault": error}
     return await _render(visit, "request", data, [offer.author, *known])
 
 

@@ -1,4 +1,4 @@
-"""Deals as the views have them. What is not ``async`` blocks, and runs in any thread."""
+"""Queries for deals. Call the synchronous ones in a thread."""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -26,12 +26,12 @@ from lichen.words import N_
 
 PUBLIC, PRIVATE = "market_deals", "private_market_deals"
 OTHERS_MAX = 500
-"""Deals in one list in which the owner took no step: others can write any number of them."""
+"""The most deals listed in which the owner took no step, since others can write any number."""
 REMINDER_DAYS = 1
-"""So long before it is due, a deal counts as waiting: there is still time to arrange a meeting."""
+"""Days before the due date on which a deal needs attention, leaving time to arrange a meeting."""
 LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
 PUBLIC_ACTS = frozenset({"release", "restock"})
-"""They are no steps of a deal, and only correct what its offer says in public."""
+"""These are not steps of a deal; they only update the public state of its offer."""
 
 _TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
 _STEPS = """
@@ -52,12 +52,12 @@ _known: WeakKeyDictionary[Peer, tuple[object, tuple[Deal, ...]]] = WeakKeyDictio
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the newest offers and steps can be read."""
+    """Wait until the views of deals and offers have caught up with the log."""
     await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
 
 
 def is_folded_to(peer: Peer, newest: int) -> bool:
-    """Tell whether the views hold every message up to a ``received_no``."""
+    """Return whether the views cover every message up to a ``received_no``."""
     views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
     return all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
 
@@ -72,12 +72,12 @@ async def open_deal(peer: Peer, key: object) -> Deal:
 
 
 async def open_case(peer: Peer, key: object, now: float) -> Case:
-    """Return one deal as it stands. Raises ApiError."""
+    """Return one deal from the owner's point of view. Raises ApiError."""
     return (await asyncio.to_thread(cases_of, peer, [await open_deal(peer, key)], now))[0]
 
 
 def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
-    """Return the owner's deals, those that wait first. Requests that fit no offer are left out."""
+    """Return the owner's deals, waiting ones first, without requests that match no offer."""
     deals = [deal for deal in my_deals(peer) if has_done or deal.state != "done"]
     cases = [
         case
@@ -89,7 +89,7 @@ def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
 
 
 def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
-    """Return how deals stand."""
+    """Return deals from the owner's point of view."""
     offers = read_offers(peer, {deal.terms.offer for deal in deals}) if deals else {}
     agreed: dict[MsgId, list[Deal]] = {}
     for deal in my_deals(peer):
@@ -118,7 +118,7 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
 
 
 def mark_read(peer: Peer, deal: Deal) -> None:
-    """Note that the owner has seen a deal."""
+    """Mark a deal as read."""
     if number := _unread_answer(peer, deal):
         peer.desk.mark_read(peer.private.mark_of(deal.id.encode()), number)
 
@@ -129,10 +129,10 @@ def read_deal(peer: Peer, key: object) -> Deal | None:
 
 
 def my_deals(peer: Peer) -> tuple[Deal, ...]:
-    """Return the deals in which the owner is a party or a witness, the newest first.
+    """Return the deals in which the owner is a party or a witness, newest first.
 
     Hiding a person hides their requests, but no deal in which the owner took a step. Every page
-    asks, so the answer is kept until a view changes.
+    needs the result, so it is cached until a view changes.
     """
     hidden = circle_of(peer, peer.id).hidden_listed
     version = (peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC), hidden)
@@ -155,7 +155,7 @@ def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
 
 
 def _unread_answer(peer: Peer, deal: Deal) -> int:
-    """Return the ``received_no`` of the other party's yes, no or new day; 0 if none is unread."""
+    """Return the ``received_no`` of the other party's unread agree, cancel or extend, or 0."""
     own = {each.act for each in deal.steps if each.author == peer.id}
     if own.isdisjoint({"accept", "agree"}):
         return 0

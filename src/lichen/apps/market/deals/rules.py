@@ -1,8 +1,8 @@
-"""The state of a deal, and who can do what next.
+"""Pure rules for the state of a deal, and for who can take which step.
 
 The state depends only on which steps exist, not on their order or on a clock. A thing changes hands
-when both have said so; a loan ends when the lender says so. Witnesses and due dates change no
-state.
+when both parties say so; a loan ends when the lender says so. Witnesses and due dates do not affect
+the state.
 """
 
 import hashlib
@@ -33,7 +33,7 @@ _AWAITED = {
 
 
 class Step(Struct, frozen=True, rename="camel"):
-    """One message of a deal. Its time is what the author claims, and is only shown."""
+    """One message of a deal. Its time is the author's claim, and is only displayed."""
 
     key: MsgId
     act: str
@@ -42,7 +42,7 @@ class Step(Struct, frozen=True, rename="camel"):
     at_ms: float = 0
     text: str = ""
     due: date | None = None
-    """The day to which a lender extends a loan, or for which a borrower asks."""
+    """The new due date that a lender grants or a borrower asks for."""
 
 
 class Deal(Struct, frozen=True, rename="camel"):
@@ -62,21 +62,21 @@ class Deal(Struct, frozen=True, rename="camel"):
         return next((each for each in self.steps if each.act == act), None)
 
     def is_party(self, feed: FeedId) -> bool:
-        """Tell whether somebody gives or takes."""
+        """Return whether a feed is the giver or the taker."""
         return feed in {self.terms.giver, self.terms.taker}
 
     def other(self, feed: FeedId) -> FeedId:
-        """Return with whom a party has the deal."""
+        """Return the other party."""
         return self.terms.taker if feed == self.terms.giver else self.terms.giver
 
     @property
     def is_over(self) -> bool:
-        """Tell whether nothing remains to be handed over."""
+        """Return whether the deal is completed or cancelled."""
         return self.state in {"done", "cancelled"}
 
     @property
     def wish(self) -> date | None:
-        """Return the later day for which the borrower asks."""
+        """Return the later due date that the borrower asks for, if any."""
         days = (step.due for step in self.steps if step.author == self.terms.taker)
         return next((day for day in days if day and self.due and day > self.due), None)
 
@@ -87,14 +87,15 @@ class Deal(Struct, frozen=True, rename="camel"):
 
 
 def promise_of(key: MsgId, terms: Terms) -> str:
-    """Return what stands for a deal in public. Its id would show who asked."""
+    """Return the public mark of a deal. Its id would reveal who asked."""
     return hashlib.sha256(f"{key} {terms.salt}".encode()).hexdigest()[:32]
 
 
 def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool = False) -> Deal:
-    """Return a deal. Of each kind of step, the first of each person who may take it counts.
+    """Build a deal from its steps.
 
-    Of extensions the last counts.
+    For each kind of step and each person allowed to take it, the first counts; for ``extend``, the
+    last.
     """
     owner = terms.taker if accept.author == terms.giver else terms.giver
     first: dict[tuple[int, FeedId], Step] = {}
@@ -108,14 +109,14 @@ def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool
 
 
 def acts_of(deal: Deal, feed: FeedId) -> list[str]:
-    """Return the steps that somebody can take now."""
+    """Return the steps that a person can take now."""
     taken = {step.act for step in deal.steps if step.author == feed} - {"extend"}
     possible = (act for act in _NEXT[deal.state] if act not in taken)
     return [act for act in possible if feed in _who_may(act, deal.terms, deal.owner)]
 
 
 def is_turn(deal: Deal, feed: FeedId) -> bool:
-    """Tell whether the other party waits for an answer of this one."""
+    """Return whether the other party is waiting for this person's answer."""
     return not _AWAITED.get(deal.state, set()).isdisjoint(acts_of(deal, feed))
 
 

@@ -1,7 +1,7 @@
-"""What deals do to the thing of an offer: how much is promised, who owns it and who has it.
+"""The effect of deals on an offered thing: how much is promised, who owns it and who has it.
 
-Pure functions. The history is computed by the rules of the vocabulary, from steps that are
-confirmed, in the order of the feed of the offer's author.
+These are pure functions. The history is computed by the rules of Value Flows from confirmed steps,
+in the order of the offer author's feed.
 """
 
 from collections.abc import Sequence
@@ -20,7 +20,7 @@ MODE_ACTIONS = {"give": "transfer", "lend": "transferCustody", "help": "deliverS
 
 
 class Move(Struct, frozen=True, rename="camel"):
-    """A line in the history of a thing. ``what``: offered, give, lend, help or returned."""
+    """An event in the history of a thing. ``what`` is offered, give, lend, help or returned."""
 
     what: str
     giver: str
@@ -31,7 +31,7 @@ class Move(Struct, frozen=True, rename="camel"):
 
 
 class Holding(Struct, frozen=True):
-    """Whose a thing or a part of a stock is, and who has it."""
+    """The owner and the current holder of a thing, or of part of a stock."""
 
     owner: str
     holder: str
@@ -39,7 +39,7 @@ class Holding(Struct, frozen=True):
 
 
 class Thing(Struct, frozen=True, rename="camel"):
-    """What the readable deals say of an offer."""
+    """The history of an offered thing, according to the readable deals."""
 
     moves: list[Move]
     holdings: list[Holding]
@@ -53,7 +53,7 @@ def mode_of(offer: Offer) -> str:
 
 
 def fits(deal: Deal, offer: Offer) -> bool:
-    """Tell whether a deal asks the offer's author for what is offered, in its unit."""
+    """Return whether a deal matches the author, side, mode and unit of an offer."""
     terms = deal.terms
     return (
         deal.owner == offer.author == (terms.giver if offer.side == "have" else terms.taker)
@@ -76,7 +76,7 @@ def left_of(offer: Offer, deals: Sequence[Deal]) -> Decimal:
 
 
 def left_to_publish(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
-    """Return what the author should say is left; None for all, or if a mark says it is nothing."""
+    """Return the remainder to publish; None if all is left, or a mark shows that nothing is."""
     left = max(left_of(offer, deals), Decimal(0))
     if offer.quantity is None or left == offer.quantity.value or not (left or offer.left):
         return None
@@ -84,14 +84,14 @@ def left_to_publish(offer: Offer, deals: Sequence[Deal]) -> Amount | None:
 
 
 def stale_marks(offer: Offer, deals: Sequence[Deal]) -> list[str]:
-    """Return the public marks of these deals that are no longer true."""
+    """Return the public marks of these deals that are outdated."""
     is_free = left_of(offer, deals) > 0
     marks = (deal.promise for deal in deals if is_free or not _holds(deal, offer))
     return [mark for mark in marks if mark in offer.promises]
 
 
 def warning_of(deal: Deal, offer: Offer) -> str:
-    """Return what the offer says against a deal: unfit, taken, twice, unmarked, or nothing."""
+    """Return the warning for a deal: ``unfit``, ``taken``, ``twice``, ``unmarked`` or empty."""
     if not fits(deal, offer):
         return "unfit"
     has_others = any(mark != deal.promise for mark in offer.promises)
@@ -119,7 +119,7 @@ def events_of(deal: Deal) -> list[Event]:
 
 
 def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
-    """Return the history of what is offered. Help and needs have events, but no stock."""
+    """Return the Value Flows books of an offer. Help and needs have events, but no stock."""
     deals = [deal for deal in deals if fits(deal, offer)]
     if offer.side == "need" or offer.way == "help":
         return reduce(event for deal in deals for event in events_of(deal))
@@ -137,7 +137,7 @@ def books_of(offer: Offer, deals: Sequence[Deal]) -> Books:
 
 
 def thing_of(offer: Offer, deals: Sequence[Deal]) -> Thing:
-    """Return the history of an offer in everyday terms."""
+    """Return the history of an offer as moves and holdings."""
     books = books_of(offer, deals)
     steps = {str(step.key): (step, deal) for deal in deals for step in deal.steps}
     moves = []
@@ -158,7 +158,7 @@ def thing_of(offer: Offer, deals: Sequence[Deal]) -> Thing:
 
 
 def _holds(deal: Deal, offer: Offer) -> bool:
-    if deal.state == "disputed":  # the other's claim alone must not keep an offer from its author
+    if deal.state == "disputed":  # the other party's claim alone must not tie up the offer
         return not any((step.act, step.author) == ("cancel", deal.owner) for step in deal.steps)
     is_back = deal.state == "done" and (offer.side, offer.way) == ("have", "lend")
     return deal.state not in {"asked", "cancelled"} and not is_back

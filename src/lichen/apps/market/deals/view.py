@@ -1,4 +1,4 @@
-"""The messages of deals. Public and private ones have the same tables, and never mix."""
+"""The views of public and private deals. They have the same schema, and never mix."""
 
 from collections.abc import Sequence
 
@@ -26,7 +26,7 @@ def sql_for(sql: str, is_public: bool) -> str:
 
 
 class DealsView:
-    """Terms by deal, deals by whom they ask, and each author's step of each kind that counts."""
+    """Indexes the terms and people of each deal, and each author's effective step of each kind."""
 
     version = 2
     types = frozenset(TYPES)
@@ -49,7 +49,7 @@ class DealsView:
         self._is_public = is_public
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add accepts and steps; a step may come before its accept."""
+        """Add accepts and steps; a step may arrive before its accept."""
         for row in rows:
             act, content = TYPES.get(row.type or ""), row.content
             if act is None or not isinstance(content, dict) or row.group is not None:

@@ -1,4 +1,4 @@
-"""The words for deals that pages and commands share."""
+"""The texts about deals that pages and commands share."""
 
 from datetime import date
 
@@ -36,7 +36,7 @@ STEP_LABELS = {
     "release": N_("Remove the mark “promised”"),
     "restock": N_("Show publicly how much is left"),
 }
-"""What a step says: the text of its button, and its line in the list of steps."""
+"""The label of each step, on its button and in the list of steps."""
 WARNINGS = {
     "unfit": N_("This deal does not fit the offer or need that it names."),
     "taken": N_("This is already promised to somebody else."),
@@ -59,7 +59,7 @@ MOVES = {
 
 
 def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
-    """Return what a step says."""
+    """Return the label of a step, with the date of an extension."""
     if day is None:
         return words.tell(STEP_LABELS[act])
     if is_giver:
@@ -68,7 +68,7 @@ def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> s
 
 
 def format_day(day: date, words: Words) -> str:
-    """Return a day for a reader."""
+    """Format a date in the reader's language."""
     from babel import dates, localedata  # noqa: PLC0415 (slow to import)
 
     locale = words.language if localedata.exists(words.language) else "en"

@@ -1,4 +1,4 @@
-"""Due dates as iCalendar: a whole day for each deal that is agreed and not over."""
+"""Due dates as iCalendar: an all-day event for each deal that is agreed and not over."""
 
 from collections.abc import Iterator
 
@@ -9,7 +9,7 @@ from lichen.text.calendars import encode_line, encode_text, encode_time
 ALARM = "-PT15H"
 """Nine in the morning of the day before."""
 _TIME_MS_MAX = 1 << 42
-"""The year 2109: later claims would not fit into every calendar."""
+"""The year 2109: some calendars cannot hold later times."""
 
 
 def encode_due_dates(records: Records) -> Iterator[str]:
@@ -30,7 +30,7 @@ def _lines(records: Records) -> Iterator[str]:
         yield from ("BEGIN:VEVENT", f"UID:{segment_of(deal.id)}@ssb")
         yield f"DTSTAMP:{encode_time(min(max(agree.at_ms, 0), _TIME_MS_MAX))}"
         yield f"DTSTART;VALUE=DATE:{deal.due:%Y%m%d}"
-        if days := (deal.due - terms.due).days:  # a calendar moves an event only if this grows
+        if days := (deal.due - terms.due).days:  # calendars move an event only if this grows
             yield f"SEQUENCE:{days}"
         yield from (f"SUMMARY:{summary}", "CLASS:PRIVATE", "TRANSP:TRANSPARENT")
         yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{summary}")

@@ -1,4 +1,4 @@
-"""``market export``."""
+"""The ``market export`` command."""
 
 import os
 from pathlib import Path

@@ -25,7 +25,7 @@ Node = dict[str, JsonValue]
 VF = "https://w3id.org/valueflows/ont/vf#"
 _OM2 = "http://www.ontology-of-units-of-measure.org/resource/om-2/"
 _CONTROLS = {code: f"\\u{code:04x}" for code in range(0x7F, 0xA0)}
-"""JSON allows them unescaped, but a terminal would obey them."""
+"""JSON allows these unescaped, but a terminal would interpret them."""
 _TYPED = {
     "@vocab": "action purpose",
     "@id": """provider receiver primaryAccountable hasUnit conformsTo resourceConformsTo
@@ -43,7 +43,7 @@ _CONTEXT = {
 
 
 def encode_graph(records: Records) -> Iterator[str]:
-    """Yield the document, one node to a line."""
+    """Yield the document, one node per line."""
     yield f'{{"@context":{orjson.dumps(_CONTEXT).decode()},\n"@graph":['
     for count, node in enumerate(_Graph(records).nodes()):
         yield (",\n" if count else "\n") + orjson.dumps(node).decode().translate(_CONTROLS)
@@ -60,7 +60,7 @@ def _balance_uri(account: Account, feed: FeedId) -> str:
 
 
 class _Graph:
-    """Makes nodes, and notes the people and units that they name."""
+    """Builds nodes, and collects the people and units that they refer to."""
 
     def __init__(self, records: Records) -> None:
         self._records = records
@@ -141,7 +141,7 @@ class _Graph:
         uri = to_uri(account.id)
         name = account.name or account.unit
         yield _node("ResourceSpecification", uri, name=name, mediumOfExchange=True)
-        # Added up here, so that the file agrees with itself even if entries arrive meanwhile.
+        # Summed here, so that the file is consistent even if entries arrive during the export.
         balances = dict.fromkeys(account.balances, Decimal(0))
         for entry in all_entries(self._records.peer, account):
             if entry.state == "confirmed":
@@ -158,7 +158,7 @@ class _Graph:
             )
 
     def _payment(self, account: Account, entry: Entry) -> Node:
-        """Return an entry. A correction has the direction of what it corrects, and a sign."""
+        """Return the event of an entry. A correction has its payment's direction, and is signed."""
         first = history_of(self._records.peer, entry)[0] if entry.corrects else entry
         first = first if first.state == "confirmed" else entry
         event = _node(

@@ -1,4 +1,4 @@
-"""The page of the downloads. They hold private text, so none of them is a feed."""
+"""The download page. The files contain private text, so none is offered as a feed."""
 
 from contextlib import suppress
 from functools import partial
@@ -22,11 +22,11 @@ async def show_exports(visit: Visit) -> Answer:
 
 
 async def send_file(kind: Format, visit: Visit) -> Answer:
-    """Send an export; ``?account=`` keeps one of the accounts."""
+    """Send an export; ``?account=`` limits it to one account."""
     account = visit.query.get("account", "")
-    with suppress(ValueError):  # what is no id names no account
+    with suppress(ValueError):  # a malformed id is reported as an unknown account
         account = message_of(account)
-    words = words_for(visit.words.language)  # without the marks of direction that pages get
+    words = words_for(visit.words.language)  # without the direction marks that pages get
     records = await read_records(visit.peer, words, account)
     return Download((piece.encode() for piece in kind.pieces(records)), kind.media_type, kind.file)
 

@@ -1,4 +1,4 @@
-"""What an export is made of. Entries can be many, so the formats read them while they write."""
+"""The data of an export. Entries can be numerous, so the formats read them as they write."""
 
 import asyncio
 from collections.abc import Mapping
@@ -28,12 +28,12 @@ class Records(Struct, frozen=True):
     """Public names only: an export may be passed on."""
 
     def name(self, feed: FeedId) -> str:
-        """Return what somebody is called, or their id."""
+        """Return a person's public name, or their id."""
         return self.names.get(feed) or feed
 
 
 async def read_records(peer: Peer, words: Words, account: object = None) -> Records:
-    """Return everything, with all accounts or with one. Raises ApiError."""
+    """Return the data to export, with all accounts or only one. Raises ApiError."""
     await deals.folded(peer)
     await accounts.folded(peer)
     if account:

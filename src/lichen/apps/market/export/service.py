@@ -1,4 +1,4 @@
-"""The formats, and the method ``market.export``."""
+"""The export formats, and the method ``market.export``."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
@@ -17,7 +17,7 @@ from lichen.sdk.methods import method_table
 from lichen.words import N_, choose_language, words_for
 
 PIECE_LINES = 50
-"""Lines that are made and sent in one go: usually less than 50 kB."""
+"""Lines per piece: usually less than 50 kB."""
 
 
 class Format(Struct, frozen=True):
@@ -28,7 +28,7 @@ class Format(Struct, frozen=True):
     lines: Callable[[Records], Iterator[str]]
 
     def pieces(self, records: Records) -> Iterator[str]:
-        """Yield the text of the file. It blocks: take the pieces in a thread."""
+        """Yield the text of the file in pieces. Blocking; iterate in a thread."""
         lines = self.lines(records)
         while piece := "".join(islice(lines, PIECE_LINES)):
             yield piece

@@ -1,7 +1,7 @@
 """Entries and deals as CSV (RFC 4180) for spreadsheets.
 
-A spreadsheet computes a cell that looks like a formula, and changes one that looks like a number or
-a date. Such a text gets an apostrophe in front. Numbers have the decimal mark of the reader.
+A spreadsheet evaluates a cell that looks like a formula, and reformats one that looks like a number
+or date. Such text is prefixed with an apostrophe. Numbers use the reader's decimal separator.
 """
 
 import re
@@ -24,7 +24,7 @@ _LOOKS_LIKE_VALUE = re.compile(
     re.IGNORECASE,
 )
 _INNER_FORMULA = re.compile(r'([,;][ "]*)(?=[=@]|[+-].*[(|])')
-"""A program that is set to the other separator begins a cell there."""
+"""A program that expects the other separator would start a new cell here."""
 
 
 def encode_entries(records: Records) -> Iterator[str]:
@@ -54,13 +54,13 @@ def encode_deals(records: Records) -> Iterator[str]:
 
 
 def encode_row(cells: Iterable[Cell], words: Words) -> str:
-    """Return one line. Where the comma is the decimal mark, spreadsheets expect semicolons."""
+    """Return one line. Where the comma is the decimal separator, cells are split by semicolons."""
     mark = decimal_mark(words.language)
     return (";" if mark == "," else ",").join(_cell(cell, mark) for cell in cells) + "\r\n"
 
 
 def _head(names: str, words: Words) -> str:
-    return "\ufeff" + encode_row(names.split(), words)  # Excel needs this mark to read UTF-8
+    return "\ufeff" + encode_row(names.split(), words)  # Excel needs the BOM to read UTF-8
 
 
 def _cell(cell: Cell, mark: str) -> str:

@@ -1,7 +1,4 @@
-"""Adding, replacing, renewing and withdrawing offers. All is checked before anything is signed.
-
-The details are texts as people type them, by the names in ``DETAILS``.
-"""
+"""The owner's actions on offers. Everything is checked before anything is signed."""
 
 import datetime as dt
 import re
@@ -35,7 +32,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase
 
 DAYS = 30
-"""So long an offer is listed unless its author says otherwise."""
+"""How long an offer is listed by default."""
 DAYS_MAX = 365
 """A forgotten offer leaves the lists within a year."""
 LOCK = "market.write"
@@ -62,7 +59,7 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
 async def renew(
     peer: Peer, key: object, days: str, now_ms: float, *, is_dry_run: bool = False
 ) -> OfferChange:
-    """List an own offer for some days from now, also if it is over. Raises ApiError."""
+    """List an offer for some days from now, even if it is closed or expired. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_own(peer, key)
         expires_ms = max(_expiry(old, days, now_ms), 0 if days else old.expires_ms)
@@ -73,7 +70,7 @@ async def renew(
 
 
 async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> OfferChange:
-    """Take an own offer off the lists. Its promises stand. Raises ApiError."""
+    """Close an offer of the owner; its promises remain. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_own(peer, key)
         contents = [_encode_closed(old)] if old.state == "open" else []
@@ -96,7 +93,7 @@ def _encode_closed(offer: Offer) -> Content:
 
 
 def one_of(text: str, choices: Sequence[str], default: str) -> str:
-    """Return the choice that a text names; the default for no text. Raises ApiError."""
+    """Return the choice that a text names, or the default if it is empty. Raises ApiError."""
     if text and text.lower() not in choices:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(choices)))
     return text.lower() or default
@@ -167,9 +164,9 @@ def _start(text: str, now_ms: float) -> int:
     today = day_of(now_ms)
     try:
         day = parse_day(text, today)
-    except ApiError as fault:
-        cause = Phrase("{message} {hint}", {"message": fault.message, "hint": fault.hint})
-        raise ApiError("usage", N_("Check the first day."), cause) from fault
+    except ApiError as error:
+        cause = Phrase("{message} {hint}", {"message": error.message, "hint": error.hint})
+        raise ApiError("usage", N_("Check the first day."), cause) from error
     if not 0 <= (day - today).days <= DAYS_MAX:
         raise ApiError(
             "usage", N_("Give a first day within the next year, such as {day}.", day=str(today))

@@ -56,7 +56,7 @@ _OPTIONS = (
 
 
 def detail_options(function: Callable[..., object]) -> Callable[..., object]:
-    """Add the line and the options of an offer or need."""
+    """Add the arguments and options that ``have`` and ``need`` share."""
     for option in reversed(_OPTIONS):
         function = option(function)
     return function

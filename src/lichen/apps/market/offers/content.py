@@ -1,7 +1,7 @@
 """The messages of an offer or need; see docs/market.md.
 
 The terms never change, so a deal that names an offer means the same to everybody. Strangers write
-these messages: an optional member of the wrong kind counts as absent. An unreadable price voids the
+these messages, so an optional member of the wrong type counts as absent. An invalid price voids the
 offer, which would otherwise look like a gift.
 """
 
@@ -23,11 +23,11 @@ WAYS = ("give", "lend", "sell", "help")
 KINDS = ("food", "tools", "household", "clothes", "transport", "garden", "care", "learning")
 STATES = ("open", "closed")
 LINE_CHARACTERS_MAX = 120
-"""Characters of a title or an area: one line."""
+"""The longest title or area: one line."""
 TEXT_CHARACTERS_MAX = 2_000
-"""Characters of a description: it fits into a message even if each must be escaped."""
+"""The longest description. It fits into a message even if every character is escaped."""
 EPOCH_MS_MAX = 32_503_680_000_000
-"""The year 3000 begins: every earlier time can be written in every time zone."""
+"""The start of the year 3000; any earlier time can be formatted in every time zone."""
 DAY_MS = 86_400_000
 _CENT = Decimal("0.01")
 
@@ -35,7 +35,7 @@ Content = dict[str, JsonValue]
 
 
 class Terms(msgspec.Struct, frozen=True, rename="camel"):
-    """What somebody has or needs. ``price`` is for all of it; ``from_ms``: not before then."""
+    """What somebody has or needs. ``price`` is for all of it, and ``from_ms`` is its start."""
 
     side: str
     title: str
@@ -52,7 +52,7 @@ class Terms(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Offer(Terms, frozen=True, kw_only=True):
-    """An offer or need, with what its author said of it last."""
+    """An offer or need with its latest state."""
 
     id: MsgId
     author: FeedId
@@ -60,13 +60,13 @@ class Offer(Terms, frozen=True, kw_only=True):
     expires_ms: int
     state: str = "open"
     promises: tuple[str, ...] = ()
-    """The marks of the promises that stand. More than one is a double promise."""
+    """The marks of its unreleased promises. More than one means a double promise."""
     left: Amount | None = None
-    """What deals have left of the quantity; None if its author has reported none."""
+    """The quantity that remains after deals; None if its author has published none."""
 
     @property
     def rest(self) -> tuple[Amount | None, Amount | None]:
-        """Return the quantity that can be asked for, and its share of the price, to propose."""
+        """Return the available quantity and its proportional price, as defaults for a form."""
         if not (self.left and self.left.value and self.quantity):
             return self.quantity, self.price
         if self.price is None:
@@ -84,12 +84,12 @@ class Offer(Terms, frozen=True, kw_only=True):
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the title in a content."""
+    """Return the title of an offer or accept."""
     return _line(content.get("title"))
 
 
 def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
-    """Return the terms of an offer; None if the content is no valid one."""
+    """Return the terms of an offer, or None if it is invalid."""
     side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
     title, image = title_of(content), link_of(content.get("image"))
     price = read_amount(content.get("price"))
@@ -113,7 +113,7 @@ def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
 
 
 def parse_time(value: JsonValue) -> int | None:
-    """Return a time in milliseconds; None if the value is none."""
+    """Return a time in milliseconds, or None if the value is invalid."""
     if isinstance(value, bool) or not isinstance(value, int | float):
         return None
     return int(value) if 1 <= value < EPOCH_MS_MAX else None
@@ -146,7 +146,7 @@ def encode_state(offer: MsgId, state: str, expires_ms: int, left: Amount | None 
 
 
 def encode_promise(offer: MsgId, promise: str, is_released: bool = False) -> Content:
-    """Return the public mark of a promise, or its release. ``promise`` must not show to whom."""
+    """Return the public mark of a promise, or its release. It must not reveal the other party."""
     content: Content = {"type": PROMISED, "offer": offer, "promise": promise}
     return {**content, "released": True} if is_released else content
 

@@ -1,4 +1,4 @@
-"""Offers in a browser: Nearby, Add, the page of one, and what open pages ask about them."""
+"""The pages of offers: Nearby, Add and one offer, with their watches."""
 
 import asyncio
 import time
@@ -31,7 +31,7 @@ from lichen.node.paths import segment_of
 from lichen.people.circle import BLOCKS, circle_of
 
 PAGE_ROWS = 24
-"""Offers on a page: full rows of two or three."""
+"""Offers per page: full rows of two or three."""
 
 
 FORM_FIELDS = (
@@ -94,7 +94,7 @@ async def show_one(visit: Visit) -> Answer:
 
 
 async def show_form(visit: Visit) -> Answer:
-    """Show the form, with the area of the last own offer or with an offer that is replaced."""
+    """Show the form, prefilled from the offer being edited or with the last area used."""
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
         old = await actions.open_own(peer, parse_key(visit.path["offer"]))
@@ -106,7 +106,7 @@ async def show_form(visit: Visit) -> Answer:
 
 
 async def save(visit: Visit) -> Answer:
-    """Publish the form; after a fault show it again with all that was typed and chosen."""
+    """Publish the form; on an error, show it again with its input and picture."""
     peer, typed = visit.peer, dict(visit.form)
     if typed.get("no-image") or not is_blob_id(typed.get("image")):
         typed["image"] = ""
@@ -117,40 +117,40 @@ async def save(visit: Visit) -> Answer:
         fields = {name: typed.get(name, "") for name in FORM_FIELDS}
         request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
         return _redirect(await actions.add(peer, request, visit.now * 1000))
-    except ApiError as fault:
-        return _form(typed, fault)
+    except ApiError as error:
+        return _form(typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
-    """List an own offer again or for longer."""
+    """Renew an offer of the owner."""
     key = parse_key(visit.path["offer"])
     written = await actions.renew(visit.peer, key, "", visit.now * 1000)
     return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def withdraw(visit: Visit) -> Answer:
-    """Close an own offer."""
+    """Close an offer of the owner."""
     written = await actions.withdraw(visit.peer, parse_key(visit.path["offer"]))
     return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def watch_due(visit: Visit) -> JsonValue:
-    """Tell how many own offers need renewing by now; the page may be open for days."""
+    """Count the owner's offers that need renewing, by the current time: pages stay open long."""
     return len(await asyncio.to_thread(due_offers, visit.peer, time.time() * 1000))
 
 
 async def watch_list(visit: Visit) -> JsonValue:
-    """Tell the version of a page of a list."""
+    """Return the version of a page of a list."""
     return {"version": _version(visit, await asyncio.to_thread(_listed, visit))}
 
 
 async def watch_one(visit: Visit) -> JsonValue:
-    """Tell the version of the offer ``of``."""
+    """Return the version of the offer ``of``."""
     return {"version": _version(visit, await _watched_offers(visit))}
 
 
 async def watch_lines(visit: Visit) -> JsonValue:
-    """Tell way, price and status of the offers ``of``, for their messages on other pages."""
+    """Return way, price and status of the offers ``of``, for their cards on other pages."""
     found = await asyncio.to_thread(_describe, visit, await _watched_offers(visit))
     return {
         segment_of(key): {
@@ -190,21 +190,21 @@ def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, st
     return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
 
-def _form(typed: Mapping[str, str], fault: ApiError | None = None) -> Answer:
+def _form(typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
     data = {
         "typed": {name: typed.get(name, "") for name in FORM_FIELDS},
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
         "days_max": actions.DAYS_MAX,
-        "fault": fault,
+        "fault": error,
     }
-    return Shown("market/offers/form.html", data, 400 if fault else 200)
+    return Shown("market/offers/form.html", data, 400 if error else 200)
 
 
 def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
-    """Return the details with which an offer is replaced by one of what is left."""
+    """Return the form fields for replacing an offer with what is left of it."""
     left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
-    # What is lent comes back.
+    # A lent thing comes back, so all of it remains on offer.
     quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
     return {
         **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},

@@ -1,6 +1,6 @@
-"""Offers and needs as the owner sees them. For any thread.
+"""Queries for offers and needs. Safe to call from any thread.
 
-Hiding, distance and the clock decide only what is listed. ``read_offers`` depends on none of them.
+Hiding, hops and the clock affect only what is listed. ``read_offers`` ignores all three.
 """
 
 import asyncio
@@ -23,11 +23,11 @@ from lichen.people.hiding.rules import Cause
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS
-"""So long before its expiry the author is reminded of an offer: more than a weekend."""
+"""How long before expiry the author is reminded: more than a weekend."""
 AUTHOR_OFFERS_MAX = 200
-"""Current offers of one person that are listed, the newest: nobody fills the list alone."""
+"""The most current offers that are listed per author, so that nobody can flood the list."""
 CHUNK_ROWS = 100
-"""Offers that are read in one go: a page, and some that turn out not to belong on it."""
+"""Offers read per query: a page, plus some that may be filtered out."""
 
 _OFFERS = """
 SELECT offer, state, expires_ms, rest, unit, (
@@ -56,7 +56,7 @@ ORDER BY expires_ms LIMIT ?
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the view holds what the log got last."""
+    """Wait until the view has caught up with the log."""
     await peer.folded(OffersView.name)
 
 
@@ -74,7 +74,7 @@ async def open_offer(peer: Peer, key: object) -> Offer:
 
 
 def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
-    """Return those of some messages that are offers or needs."""
+    """Return the offers and needs among these messages."""
     rows: list[Any] = peer.views.read(_OFFERS, (as_list(keys),))
     return {offer.id: offer for offer in map(_offer, rows)}
 
@@ -85,7 +85,7 @@ def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
 
 
 def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
-    """Yield what is neither over nor hidden, of the feeds that are kept, the newest first."""
+    """Yield the open, unexpired, unhidden offers of replicated feeds, newest first."""
     circle = circle_of(peer, peer.id)
     rows = peer.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, before))
     near = (row for row in rows if _is_near(peer, FeedId(str(row[1]))))
@@ -118,7 +118,7 @@ def _offer(row: tuple[bytes, str, int, int, str | None, str]) -> Offer:
 
 
 def _is_near(peer: Peer, feed: FeedId) -> bool:
-    # Blocks are left to the circle, which keeps private ones from a public token.
+    # Blocks are applied later, by code that hides private ones from a public token.
     return peer.is_kept(feed) or peer.real_relation(feed) == BLOCKS
 
 

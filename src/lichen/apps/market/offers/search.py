@@ -1,4 +1,4 @@
-"""Finding offers: by a filter, and as matches. For any thread.
+"""Filtering and matching offers. Safe to call from any thread.
 
 An offer and a need match if they share a kind or a word of their titles, their areas share a word
 or one has none, and there is a time at which both are valid.
@@ -20,20 +20,20 @@ from lichen.node.peer import Peer
 
 LISTS = ("all", "have", "need", "own")
 COMPARED_MAX = 1_000
-"""Current offers among which matches are sought, the newest: a page can wait for so many."""
+"""How many of the newest current offers are searched for matches while a page waits."""
 MATCHES_MAX = 5
-"""Matches that are shown, the best."""
+"""How many of the best matches are shown."""
 _FILLERS = (
     "the and for with from some someone have need old new free good small large one two street road"
     " der die das den dem ein eine einen und fur mit von habe suche brauche strasse"
     " les des une pour avec cherche rue los las una con para por del busco calle uma com rua"
 )
-"""Words that say nothing about a thing or an area."""
+"""Stop words, which identify neither a thing nor an area."""
 _SKIPPED = frozenset(_FILLERS.split())
 
 
 class Filter(msgspec.Struct, frozen=True):
-    """What a list is limited to. An empty member limits nothing."""
+    """The criteria of a list. An empty member matches everything."""
 
     list: str = "all"
     kind: str = ""
@@ -41,7 +41,7 @@ class Filter(msgspec.Struct, frozen=True):
     words: str = ""
 
     def admits(self, offer: Offer) -> bool:
-        """Tell whether an offer belongs on the list."""
+        """Return whether an offer meets the criteria."""
         return (
             self.list in {"all", "own", offer.side}
             and self.kind in {"", offer.kind}
@@ -51,7 +51,7 @@ class Filter(msgspec.Struct, frozen=True):
 
 
 class Match(msgspec.Struct, frozen=True):
-    """An offer or need, and one of somebody else that fits it."""
+    """An offer or need, and somebody else's that matches it."""
 
     sought: Offer
     found: Offer
@@ -69,7 +69,7 @@ def list_offers(
 
 
 def find_matches(peer: Peer, now_ms: float, offer: Offer | None = None) -> list[Match]:
-    """Return the best matches of an offer, or of all that the owner has and needs."""
+    """Return the best matches for an offer, or for all of the owner's offers and needs."""
     sought = [offer] if offer else list(islice(own_offers(peer), AUTHOR_OFFERS_MAX))
     if not any(each.status(now_ms) == "open" for each in sought):
         return []
@@ -77,7 +77,7 @@ def find_matches(peer: Peer, now_ms: float, offer: Offer | None = None) -> list[
 
 
 def match(sought: Sequence[Offer], others: Iterable[Offer], now_ms: float) -> list[Match]:
-    """Return those of the others that fit an offer sought; shared words come before kinds."""
+    """Match ``others`` against ``sought``; matches by word come before matches by kind."""
     by_clue: defaultdict[str, list[tuple[Offer, set[str]]]] = defaultdict(list)
     for one in sought:
         for clue in _clues(one):
@@ -110,7 +110,7 @@ def _clues(offer: Offer) -> list[str]:
 
 
 def _words(text: str) -> set[str]:
-    """Return the words that say something, without a plural ``s``; all, if none does."""
+    """Return the significant words without a plural ``s``, or all words if none is significant."""
     words = set(re.findall(r"\w+", _plain(text)))
     return {word.removesuffix("s") for word in words - _SKIPPED if len(word) > 2} or words
 

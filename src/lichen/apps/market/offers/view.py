@@ -1,7 +1,7 @@
 """The view of offers and needs, with their states and promises.
 
-Rows are kept by offer and author. What others say of an offer therefore never meets its row, in
-whatever order it arrives. A state is only replaced by a later one, and a release is final.
+Rows are keyed by offer and author, so messages by others never affect an offer, whatever their
+order. A state is replaced only by a later one, and a release is final.
 """
 
 from collections.abc import Sequence
@@ -41,7 +41,7 @@ ON CONFLICT DO UPDATE SET is_released = max(is_released, excluded.is_released)
 
 
 class OffersView:
-    """Offers and needs. ``offer`` is the ``Offer`` as published, in JSON, once that is folded."""
+    """Indexes offers and needs. The column ``offer`` is the published ``Offer``, as JSON."""
 
     name = "market_offers"
     title = N_("Offers and needs")
@@ -62,7 +62,7 @@ class OffersView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add offers, and what is said of them."""
+        """Add offers, their states and their promises."""
         for row in rows:
             if isinstance(row.content, str):
                 continue

@@ -1,4 +1,4 @@
-"""Offers in everyday words, for pages and the terminal."""
+"""The texts about offers that pages and commands share."""
 
 import datetime as dt
 
@@ -22,7 +22,7 @@ _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed"
 
 
 def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
-    """Return the terms as a person reads them; what is absent is empty."""
+    """Return the terms as display texts; absent ones are empty."""
     return {
         "side": words.tell(_SIDE_LABELS[terms.side]),
         "way": words.tell(WAY_LABELS[terms.way]),
@@ -34,7 +34,7 @@ def _describe_terms(terms: Terms, words: Words) -> dict[str, str]:
 
 
 def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
-    """Return the same with the expiry, and with the status unless it is open."""
+    """Return the display texts of the terms, the expiry and, unless it is open, the status."""
     status = words.tell(_STATUS_LABELS.get(offer.status(now_ms), ""))
     facts = {
         **_describe_terms(offer, words),
@@ -52,7 +52,7 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
 
 
 def day_of(epoch_ms: float) -> dt.date:
-    """Return the date of a time in the time zone of this computer."""
+    """Return the local date of a time."""
     return dt.datetime.fromtimestamp(epoch_ms / 1000, dt.UTC).astimezone().date()
 
 
@@ -64,4 +64,4 @@ def _format_quantity(terms: Terms, words: Words) -> str:
 
 
 def _format_day(epoch_ms: int, words: Words) -> str:
-    return words.ago(epoch_ms / 1000, 0)  # a time in the future is facts as its whole date
+    return words.ago(epoch_ms / 1000, 0)  # a future time is formatted as a full date

@@ -1,4 +1,4 @@
-"""Private conversations in a terminal."""
+"""The command table of private conversations."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

@@ -1,4 +1,4 @@
-"""``private``: conversations that only the people in them can read."""
+"""The ``private`` command, which lists and shows conversations."""
 
 from typing import TYPE_CHECKING
 

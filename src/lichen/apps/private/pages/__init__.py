@@ -1,7 +1,6 @@
-"""Private conversations in a browser: all of them, one, and the choice of people for a new one.
+"""The routes and watches of private conversations.
 
-The address of a conversation names its people, so nobody writes to others than those who stand on
-the page.
+The path of a conversation names its people, so a form can only write to those shown on its page.
 """
 
 from lichen.apps.private.pages.conversation import (

@@ -1,7 +1,7 @@
-"""One conversation: its messages, and the form to write in it.
+"""The page of one conversation, with its compose form.
 
-What is typed is a draft until it is sent. A form that was sent before says nothing again, also when
-the peer was started anew in between.
+Typed text is saved as a draft until it is sent. Submitting a form twice publishes it once, even
+across a restart.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ from lichen.store.errors import StoreError
 
 
 async def show_one(visit: Visit) -> Answer:
-    """Show a conversation, and a form to write in it; it may be empty yet."""
+    """Show a conversation, which may be empty, and its compose form."""
     others = people_at(visit)
     await actions.folded(visit.peer)
     draft = await asyncio.to_thread(_initial_draft, visit, others)
@@ -39,11 +39,11 @@ async def show_one(visit: Visit) -> Answer:
 
 
 def _initial_draft(visit: Visit, others: tuple[FeedId, ...]) -> Draft:
-    """Return the draft that a page names, else the last one for these people, else an empty one."""
+    """Return the draft in the query, else the latest for these people, else an empty one."""
     named = visit.query.get("draft")
     for draft in drafts.drafts_of(visit.peer, others):
         if named in {None, draft.word}:
-            # The peer may have ended between sending a message and forgetting its draft.
+            # The peer may have stopped between sending a message and deleting its draft.
             if not actions.find_sent(visit.peer, others, draft.text, draft.since):
                 return draft
             with suppress(StoreError):
@@ -66,7 +66,7 @@ async def _show(
     is_preview: bool = False,
     is_asked: bool = False,
     has_new_files: bool = False,
-    fault: ApiError | None = None,
+    error: ApiError | None = None,
 ) -> Answer:
     peer, others, before = visit.peer, draft.others, number_in(visit.query, "before")
     found = await asyncio.to_thread(queries.read_conversation, peer, others, before=before)
@@ -96,10 +96,10 @@ async def _show(
             "is_asked": is_asked,
             "is_preview": is_preview and bool(draft.text.strip()),
             "has_new_files": has_new_files,
-            "fault": fault,
+            "fault": error,
             "faces": await peer.faces(people | candidates | named),
         },
-        400 if fault else 200,
+        400 if error else 200,
     )
     with suppress(StoreError):
         queries.mark_read(peer, found)
@@ -107,16 +107,16 @@ async def _show(
 
 
 async def write(visit: Visit) -> Answer:
-    """Seal what a form holds for the people of its address, or show how it will look.
+    """Encrypt and publish the form for the people in the path, or preview it.
 
-    Where several people fit a name in it, the form comes back and asks. So it does with new files.
+    The form is shown again if a name matches several people, or if files were just attached.
     """
     peer, act = visit.peer, visit.form.get("act")
     await actions.folded(peer)
     try:
         written = await attach_files(visit, is_private=True)
-    except ApiError as fault:
-        return await _show(visit, _try_save(visit, _draft_in(visit)), fault=fault)
+    except ApiError as error:
+        return await _show(visit, _try_save(visit, _draft_in(visit)), error=error)
     visit = msgspec.structs.replace(visit, form={**visit.form, "text": written.text})
     draft = _draft_in(visit)
     if act == "unanswer":
@@ -137,23 +137,23 @@ async def write(visit: Visit) -> Answer:
             if prepared.said.open_names:
                 return await _show(visit, draft, prepared.said, is_asked=True)
             key = (await actions.send(peer, prepared)).key
-        except ApiError as fault:
-            return await _show(visit, draft, fault=fault)
-    # It is sent: a draft that cannot be dropped must not make anybody send it again.
+        except ApiError as error:
+            return await _show(visit, draft, error=error)
+    # The message is sent. An error here must not make the user send it again.
     with suppress(StoreError):
         drafts.drop(peer, draft.word, visit.form)
     return Moved(f"{path_of(draft.others)}#m-{segment_of(key)}")
 
 
 def _try_save(visit: Visit, draft: Draft) -> Draft:
-    """Keep a draft if that can be; else (too long, disk full) the page that answers holds it."""
+    """Save a draft. If it is too long or the disk is full, the response still has the text."""
     with suppress(StoreError):
         drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
     return draft
 
 
 def _draft_in(visit: Visit) -> Draft:
-    """Return what a form holds. Raises ApiError: its address names nobody."""
+    """Return the draft in the submitted form. Raises ApiError for a malformed path."""
     form, answers = visit.form, visit.form.get("answers", "")
     return Draft(
         form.get("draft", "")[:WORD_CHARACTERS_MAX],
@@ -165,7 +165,7 @@ def _draft_in(visit: Visit) -> Draft:
 
 
 async def _find_sent(visit: Visit, draft: Draft) -> MsgId | None:
-    """Return the message that a form has become already: its answer got lost on the way."""
+    """Return the message that this form already published, if its response was lost."""
     if number_in(visit.form, "since") is None:
         return None
     find = actions.find_sent
@@ -173,7 +173,7 @@ async def _find_sent(visit: Visit, draft: Draft) -> MsgId | None:
 
 
 async def save_draft(visit: Visit) -> Answer:
-    """Keep what is typed so far; what was sent in the meantime is no draft. Raises StoreError."""
+    """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
     draft = _draft_in(visit)
     if await _find_sent(visit, draft) is None:
         drafts.save(visit.peer, draft, visit.form, visit.now * 1000)
@@ -183,16 +183,16 @@ async def save_draft(visit: Visit) -> Answer:
 
 
 async def send_browser_key(visit: Visit) -> Answer:
-    """Send the key with which a page seals what this browser keeps while the peer is away.
+    """Send the key with which the browser encrypts drafts while the peer is unreachable.
 
-    It is given to whoever is let in, and nowhere kept by the browser.
+    Only signed-in browsers get it, and they do not store it.
     """
     key = visit.peer.private.drafts.browser_key()
     return Sent(key, "application/octet-stream", {"cache-control": "no-store"})
 
 
 async def watch_conversation(visit: Visit) -> JsonValue:
-    """Tell how many messages of others came into a conversation; null for none."""
+    """Return a notice of new messages by others in a conversation, or None."""
     after = number_in(visit.query, "after") or 0
     try:
         people = people_in(visit.query.get("people", ""))

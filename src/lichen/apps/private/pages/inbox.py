@@ -1,4 +1,4 @@
-"""All conversations: unread ones first, and what was begun and not sent."""
+"""The list of conversations and drafts, and the form that starts a conversation."""
 
 import asyncio
 
@@ -43,20 +43,20 @@ async def show_all(visit: Visit) -> Answer:
 
 
 async def mark_all_read(visit: Visit) -> Answer:
-    """Count as read what came up to a message: what came since was on no page yet."""
+    """Mark all as read up to the newest message that the page showed."""
     newest_no = number_in(visit.form, "newest")
     await asyncio.to_thread(queries.mark_all_read, visit.peer, newest_no or 0)
     return Moved("/private")
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
-    """Tell in how many conversations there is something new."""
+    """Return the number of unread conversations."""
     await visit.peer.private.folded(ConversationsView.name)
     return await asyncio.to_thread(queries.count_unread, visit.peer)
 
 
 async def choose(visit: Visit) -> Answer:
-    """Offer people by name, keep who is chosen, and lead to the conversation with them."""
+    """Show the form for selecting people, or redirect to the conversation with them."""
     await actions.folded(visit.peer)
     query = visit.query
     name = query.get("name", "").strip()[:NAME_TYPED_MAX]

@@ -1,4 +1,4 @@
-"""What stands in the addresses of these pages: people."""
+"""The paths of conversations, which list their people."""
 
 from collections.abc import Iterable
 
@@ -12,7 +12,7 @@ from lichen.node.peer import Peer
 from lichen.node.private import Opened
 
 SEPARATOR = "."
-"""What stands between people in the address of a conversation."""
+"""Separates the people in the path of a conversation."""
 
 
 def path_of(people: Iterable[FeedId]) -> str:
@@ -21,7 +21,7 @@ def path_of(people: Iterable[FeedId]) -> str:
 
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
-    """Return the path of a message on its page of its conversation; None if it is in none."""
+    """Return the link to a message in its conversation, or None if it belongs to none."""
     key, others = opened.stored.key, others_of(opened.recps, peer.id)
     if read_message(peer, key) is None:
         return None
@@ -31,12 +31,12 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
 
 
 def people_in(segment: str) -> frozenset[FeedId]:
-    """Return who is named in the address of a conversation. Raises ValueError."""
+    """Return the people in the path segment of a conversation. Raises ValueError."""
     return frozenset(map(feed_of, segment.split(SEPARATOR)))
 
 
 def people_at(visit: Visit) -> tuple[FeedId, ...]:
-    """Return with whom the conversation is that a path names. Raises ApiError."""
+    """Return the other people of the conversation in the path. Raises ApiError."""
     try:
         return others_of(people_in(visit.path["people"]), visit.peer.id)
     except ValueError as error:

@@ -1,8 +1,8 @@
-// What is typed in a private conversation is kept by the peer, encrypted in its files. Without this
-// module it is kept whenever the form is sent.
+// Saves private drafts to the peer while they are typed; the peer stores them encrypted. Without
+// this module a draft is saved only when its form is submitted.
 //
-// While the peer does not answer, this browser keeps the text, encrypted. The peer gives the key to
-// pages of a browser that is let in; it is in memory only, so nobody can read the text later who is not.
+// While the peer is unreachable, the text goes to localStorage, encrypted. Only a signed-in browser
+// gets the key, and holds it in memory only, so the text is unreadable after signing out.
 
 const SAVE_MS = 500;
 const RETRY_MS = 2000;
@@ -14,18 +14,18 @@ const state = form?.querySelector("[data-draft-state]");
 const place = `${location.pathname}/draft`;
 const prefix = `private ${form?.dataset.private} `;
 
-const isKept = ([name, value]) => name !== "once" && typeof value === "string"; // no files
-const bodyOf = () => new URLSearchParams([...new FormData(form)].filter(isKept)).toString();
+const isField = ([name, value]) => name !== "once" && typeof value === "string"; // no files
+const bodyOf = () => new URLSearchParams([...new FormData(form)].filter(isField)).toString();
 
 async function fetchKey() {
   const response = await fetch("/private/key").catch(() => null);
-  // A browser that is let in no more may still have this page: it goes, and the door is shown.
+  // A signed-out browser may still show this page; reloading replaces it with the sign-in page.
   if (response?.status === 401) location.replace(location.pathname);
   if (!response?.ok) return null;
   return crypto.subtle.importKey("raw", await response.arrayBuffer(), "AES-GCM", false, ["encrypt", "decrypt"]);
 }
 
-// Gives a draft to the peer. Tells whether it is kept there, null if the peer does not answer.
+// Sends a draft to the peer. Returns whether it was saved, or null if the peer is unreachable.
 async function send(to, body) {
   try {
     return (await fetch(to, { method: "POST", body: new URLSearchParams(body) })).ok;
@@ -34,7 +34,7 @@ async function send(to, body) {
   }
 }
 
-// The browser's own memory. It may be full or switched off.
+// localStorage may be full or disabled.
 
 async function remember(body) {
   try {
@@ -53,7 +53,7 @@ function forget(name) {
   try {
     localStorage.removeItem(name);
   } catch {
-    // Nothing was remembered.
+    // Then nothing was stored either.
   }
 }
 
@@ -64,7 +64,7 @@ async function recall(sealed) {
   return JSON.parse(new TextDecoder().decode(plain));
 }
 
-// Gives the peer what earlier pages could not.
+// Sends the drafts that earlier pages left in localStorage.
 async function catchUp() {
   const left = Object.entries(localStorage).filter(([name]) => name.startsWith(prefix));
   let found = null;
@@ -78,10 +78,10 @@ async function catchUp() {
 }
 
 let timer = null;
-let kept = form && bodyOf();
+let saved = form && bodyOf();
 let isSent = false;
-let isLeaving = false; // a request that the browser gives up then says nothing of the peer
-let last = Promise.resolve(); // one step after the other
+let isLeaving = false; // a request aborted by navigation does not mean that the peer is down
+let last = Promise.resolve(); // saves run one at a time
 
 const inTurn = (step) => (last = last.then(step));
 
@@ -92,12 +92,12 @@ function soon(after_ms) {
 
 async function save() {
   const body = bodyOf();
-  if (isSent || body === kept) return;
+  if (isSent || body === saved) return;
   const isSaved = await send(place, body);
   if (isLeaving) return;
   const isHere = isSaved === null && (await remember(body));
   if (isSaved) {
-    kept = body;
+    saved = body;
     forget(prefix + form.elements.draft.value);
   }
   state.textContent = !text.value.trim() ? "" : isSaved ? state.dataset.kept : isHere ? state.dataset.here : state.dataset.lost;
@@ -105,9 +105,9 @@ async function save() {
   return isSaved;
 }
 
-// A form goes out once the peer has its text: then nothing hangs on whether its answer arrives.
-async function pass(event) {
-  if (isSent || bodyOf() === kept) return;
+// Submits the form only once the peer has the draft, so that a lost response loses no text.
+async function submitWhenSaved(event) {
+  if (isSent || bodyOf() === saved) return;
   event.preventDefault();
   const button = event.submitter;
   clearTimeout(timer);
@@ -125,14 +125,14 @@ if (form) {
     isSent = false;
     soon(SAVE_MS);
   });
-  form.addEventListener("submit", pass);
+  form.addEventListener("submit", submitWhenSaved);
   addEventListener("pagehide", () => {
     isLeaving = true;
-    if (!isSent && bodyOf() !== kept) navigator.sendBeacon(place, new URLSearchParams(bodyOf()));
+    if (!isSent && bodyOf() !== saved) navigator.sendBeacon(place, new URLSearchParams(bodyOf()));
   });
-  catchUp().catch(() => null); // what is damaged, or for another key, stays closed
+  catchUp().catch(() => null); // ignore drafts that are damaged or use another key
 }
-// Somebody has gone back to this very page.
+// The page was restored from the back/forward cache.
 addEventListener("pageshow", ({ persisted }) => {
   if (!persisted) return;
   isSent = isLeaving = false;

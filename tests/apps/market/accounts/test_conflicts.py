@@ -1,4 +1,4 @@
-"""Honest people who follow the program's advice, while apart at random, count nothing twice."""
+"""Honest people who follow the advice count nothing twice, however they sync."""
 
 import asyncio
 from collections.abc import Awaitable, Iterator
@@ -27,7 +27,7 @@ LIVES = settings(max_examples=sized(15, 300))
 
 
 class Member:
-    """What the accounts need of a peer, in memory: the real view, reading and writing run on it."""
+    """An in-memory peer on which the real view, queries and actions of accounts run."""
 
     def __init__(self, number: int, rng: Random) -> None:
         self.id, self._rng = feed_id_from_bytes(bytes([number]) * 32), rng
@@ -45,7 +45,7 @@ class Member:
         return asyncio.Lock()
 
     async def _folded(self, *_views: str) -> None:
-        """Messages are folded as they come."""
+        """Return at once, since messages are folded on arrival."""
 
     async def publish(self, said: Any, people: Any) -> FoldRow:
         key, said = msg_id_from_bytes(self._rng.randbytes(32)), {**said, "recps": [*people]}
@@ -53,7 +53,7 @@ class Member:
         AccountsView().fold(self._db, self.feed[-1:])
         return self.feed[-1]
 
-    def hear(self, other: "Member", most: int | None = None) -> None:
+    def receive(self, other: "Member", most: int | None = None) -> None:
         new = other.feed[self._heard :][:most]
         self._heard += len(new)
         AccountsView().fold(self._db, new)
@@ -78,8 +78,8 @@ class Pair:
         self.meet()
 
     def meet(self) -> None:
-        self.ada.hear(self.bo)
-        self.bo.hear(self.ada)
+        self.ada.receive(self.bo)
+        self.bo.receive(self.ada)
 
     def pay(self, who: Member, amount: Decimal = PRICE, deal: Any = None) -> Awaitable[Any]:
         return actions.record(who.peer, self.account, self.ada.id, self.bo.id, amount, "", deal)
@@ -128,13 +128,13 @@ async def act(pair: Pair, who: Member, wish: Any) -> None:
 
 
 async def live_apart(pair: Pair, wish: Any, allowed: set[Decimal]) -> None:
-    """Act at random, with syncs that go one way or break off; then meet and finish."""
+    """Act at random with one-way and interrupted syncs, then sync fully and finish."""
     for who in pair.rng.sample(pair.both, pair.rng.choice([1, 2])):
         with suppress(ApiError):
             await wish(who)
     for _ in range(12):
         who, other = pair.rng.sample(pair.both, 2)
-        who.hear(other, pair.rng.choice([0, 1, 1, None]))
+        who.receive(other, pair.rng.choice([0, 1, 1, None]))
         for _ in range(pair.rng.choice([1, 2])):
             await act(pair, who, wish)
         assert pair.totals() <= allowed

@@ -41,7 +41,7 @@ async def listed(house: Any, query: str = "") -> list[str]:
     return titles
 
 
-def test_nearby_has_what_is_current_in_the_circle(
+def test_nearby_lists_the_current_offers_of_the_network(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -77,7 +77,7 @@ def test_nearby_has_what_is_current_in_the_circle(
     visit(scene)
 
 
-def test_an_offer_that_expired_meanwhile_is_reminded_of_unless_promised(visit: Visit) -> None:
+def test_an_expired_offer_has_a_reminder_unless_it_is_promised(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         key = (await house.call("publish", content("Ladder", expires=days(-40))))["key"]
         path = offer_path(key)
@@ -106,7 +106,7 @@ def test_an_offer_that_expired_meanwhile_is_reminded_of_unless_promised(visit: V
     visit(scene)
 
 
-def test_the_form_asks_back_keeps_the_picture_and_replaces(visit: Visit) -> None:
+def test_the_form_reports_errors_retains_the_picture_and_replaces(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         file = io.BytesIO()
         Image.new("RGB", (8, 8)).save(file, "PNG")

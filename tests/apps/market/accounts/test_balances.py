@@ -1,4 +1,4 @@
-"""The books depend on the set of messages alone, and hold only what two people have signed."""
+"""Balances depend only on the set of messages, and count only what both people signed."""
 
 from decimal import Decimal
 from random import Random
@@ -21,7 +21,7 @@ ADA, BO, CY = PEOPLE
 
 
 class Log:
-    """Opened messages of an account of three."""
+    """The decrypted messages of an account of three people."""
 
     def __init__(self) -> None:
         self.rows: list[FoldRow] = []
@@ -56,7 +56,7 @@ def books_of(peer: Any) -> Any:
 
 
 def trade(rng: Random) -> tuple[Log, dict[Any, Decimal]]:
-    """Return a log with answers of every kind by everybody, and the balances it must give."""
+    """Return a log with every kind of answer by everybody, and its expected balances."""
     log, balances = Log(), dict.fromkeys(PEOPLE, Decimal(0))
     for _ in range(20):
         payer, payee = rng.sample(PEOPLE, 2)

@@ -29,7 +29,7 @@ def kilos(value: str) -> dict[str, str]:
 
 
 async def says(house: Any, who: Any, act: str, **content: Any) -> Any:
-    """Let a neighbour send a private message of the market; return its id."""
+    """Receive a private market message from a neighbour; return its id."""
     people = [who.id, house.own]
     text = json.dumps({"type": f"market/{act}", "recps": people, **content}).encode()
     box = box1(
@@ -46,7 +46,7 @@ async def asks(house: Any, who: Any, offer: str, **more: Any) -> Any:
 
 
 async def offers(house: Any, who: Any = None, **more: Any) -> Any:
-    """Let a neighbour or the owner offer something."""
+    """Publish an offer as a neighbour or as the owner."""
     said = {"type": "market/offer", "side": "have", "title": "Thing", "way": "give"}
     content = {**said, "expires": 9e12, **more}
     if who is None:
@@ -162,7 +162,7 @@ def test_requests_that_fit_no_own_offer_bind_nobody(visit: Visit, writer: Any) -
     visit(scene)
 
 
-def test_wrong_requests_are_shown_back(visit: Visit, writer: Any) -> None:
+def test_an_invalid_request_shows_the_form_again(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         one, price = writer(1), {"value": "4", "unit": "EUR"}
         offer = await offers(house, one, way="sell", quantity=kilos("2"), price=price)

@@ -1,4 +1,4 @@
-"""Private messages where public ones are: found only when asked for, never answered in public."""
+"""Private messages appear in search only on request, and never get public replies."""
 
 from collections.abc import Callable
 from typing import Any
@@ -13,7 +13,7 @@ Visit = Callable[[Any], None]
 
 
 async def talk(house: Any, anna: Any) -> tuple[Any, Any]:
-    """Return the ids of a message in a group, from before the invitation, and of one to Anna."""
+    """Return the ids of a group message from before the invitation, and of a message to Anna."""
     in_group = anna.say("The heron stands by the weir")
     anna.invite(house.own, text="heron")
     await house.receive(anna.writer)
