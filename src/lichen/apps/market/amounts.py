@@ -18,9 +18,8 @@ from lichen.apps.market.units import UNITS, Measure, factor_of, is_unit, measure
 from lichen.feed.canonical import JsonValue
 from lichen.words import N_, Phrase, Words
 
-PLACES = 3
-"""Decimal places: enough for the grams of a kilogram and the minor unit of any currency."""
 SCALE = 1000
+"""Three decimal places: enough for the grams of a kilogram and the minor unit of any currency."""
 VALUE_MAX = 999_999_999
 """In thousandths, nine million times this amount still fits into an SQLite integer."""
 TYPED_CHARACTERS_MAX = 60
