@@ -1,4 +1,4 @@
-"""The app of private groups as the peer takes it: its view, its methods, its pages."""
+"""The groups app: its view, methods and pages."""
 
 from lichen.apps.groups.view import GroupsView
 from lichen.node.app import App, Place
@@ -9,7 +9,7 @@ APP = App(
     name="groups",
     package="lichen.apps.groups",
     private_views=(GroupsView(),),
-    private_path=later("lichen.apps.groups.pages.shared:path_of_message"),
+    private_path=later("lichen.apps.groups.pages.paths:path_of_message"),
     methods=later("lichen.apps.groups.service:METHODS"),
     pages=later("lichen.apps.groups.pages:PAGES"),
     watches=later("lichen.apps.groups.pages:WATCHES"),

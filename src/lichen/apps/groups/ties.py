@@ -1,7 +1,7 @@
 """The groups that the owner shares with somebody."""
 
-from lichen.apps.groups.pages.shared import path_of
-from lichen.apps.groups.reading import groups_of
+from lichen.apps.groups.pages.paths import path_of
+from lichen.apps.groups.queries import groups_of
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
 from lichen.node.ties import Tie
@@ -9,7 +9,7 @@ from lichen.words import N_
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
-    """Return the groups that somebody is in or has begun, also those that the owner has left."""
+    """Return the groups that a feed is in or has created, even if the owner has left them."""
     shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
     return [
         Tie(

@@ -26,7 +26,7 @@ from lichen.apps.market.accounts.content import (
 )
 from lichen.apps.market.amounts import Amount
 from lichen.apps.market.deals.content import Terms, encode_accept, encode_step
-from lichen.apps.market.export.tables import encode_row
+from lichen.apps.market.export.spreadsheets import encode_row
 from lichen.apps.market.offers import content as offers
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.refs import blob_id_from_bytes
@@ -49,7 +49,7 @@ async def trade(house: Any, other: Any) -> None:
     def theirs(content: Any) -> Any:
         keys = {name: os.urandom(32) for name in ("one_time_secret", "body_key")}
         box = box1(json.dumps({**content, "recps": pair}).encode(), pair, nonce=bytes(24), **keys)
-        return other.add(f"{b64encode(box).decode()}.box", 1e30).key  # a time of no calendar
+        return other.add(f"{b64encode(box).decode()}.box", 1e30).key  # an impossible timestamp
 
     other.write(type="about", about=other.id, name="Neighbour")
     image = blob_id_from_bytes(bytes(32))

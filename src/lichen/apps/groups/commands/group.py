@@ -1,16 +1,381 @@
-"""``group``: the commands of private groups under one word."""
+"""The ``group`` command and its subcommands."""
 
-from lichen.apps.groups.commands.joining import (
-    accept_command,
-    decline_command,
-    invite_command,
-    leave_command,
-    new_command,
+from collections.abc import Iterable
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import click
+import msgspec
+
+from lichen.apps.groups import api
+from lichen.cli.again import giving_back
+from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.naming import mention_option
+from lichen.cli.private_groups import called, find_group, find_invitation, write_to_group
+from lichen.cli.publishing import (
+    attach_option,
+    check_files,
+    describe_option,
+    dry_run_option,
+    encoding_option,
+    read_stdin,
 )
-from lichen.apps.groups.commands.reading import list_command, show_command
-from lichen.apps.groups.commands.writing import write_command
-from lichen.cli.command import section
-from lichen.cli.words import _
+from lichen.cli.rendering import first_words, indented, local_time
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.terminal import clean_block, clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.message import FeedId, MsgId
+from lichen.words import parse_phrase
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
+LIMIT_DEFAULT = 10
+CHANGES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+
+text_option = click.option(
+    "--text", metavar="TEXT", default="", help=_("A few words for those whom you invite.")
+)
+
+
+@command(
+    "new",
+    examples=(
+        "lichen group new Family",
+        'lichen group new Family --invite anna --invite bert --text "Welcome"',
+    ),
+    exits=CHANGES,
+)
+@click.argument("name", metavar="NAME")
+@click.option(
+    "--invite",
+    "people",
+    metavar="NAME",
+    multiple=True,
+    help=_("Whom to invite at once. Repeat it for up to 15 people."),
+)
+@text_option
+async def new_command(session: Session, name: str, people: tuple[str, ...], text: str) -> None:
+    """Start a private group, and invite people now or later.
+
+    Only its members can read what is written there, and who they are. Prints the id of the group.
+    With --json it is given as groups.list does.
+    """
+    async with session.client() as client:
+        group = await api.CreateGroup(name, await _feeds(client, people), text).call(client)
+        session.out.value(group, group.id)
+        await _print_members(session, client, group)
+    session.out.words(_("Next: lichen group write GROUP TEXT"))
+
+
+@command(
+    "invite",
+    examples=("lichen group invite family anna bert",),
+    exits=CHANGES,
+)
+@click.argument("group", metavar="GROUP")
+@click.argument("people", metavar="NAME...", nargs=-1, required=True)
+@text_option
+async def invite_command(session: Session, group: str, people: tuple[str, ...], text: str) -> None:
+    """Invite people to a private group.
+
+    They will be able to read everything in it, from the beginning; that cannot be taken back. With
+    --json there is a line for each member, as groups.members gives it.
+    """
+    async with session.client() as client:
+        found, names = await _find(client, group), Names(client)
+        members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
+        await names.learn(each.id for each in members)
+        for each in members:
+            session.out.value(each, names.name(each.id))
+
+
+@command("accept", examples=("lichen group accept family",), exits=CHANGES)
+@click.argument("group", metavar="GROUP")
+async def accept_command(session: Session, group: str) -> None:
+    """Accept an invitation to a private group.
+
+    From then on Lichen fetches and keeps the messages of all its members. GROUP is the beginning of
+    its id, or its name if the invitation says it: lichen group list. With --json the group is given
+    as groups.list does.
+    """
+    async with session.client() as client:
+        ref = await _find_invited(client, group)
+        found = await api.AcceptInvitation(ref).call(client)
+        session.out.value(found, ref)
+        await _print_members(session, client, found)
+
+
+@command("decline", examples=("lichen group decline family",), exits=CHANGES)
+@click.argument("group", metavar="GROUP")
+async def decline_command(session: Session, group: str) -> None:
+    """Decline an invitation to a private group.
+
+    Nothing of it is fetched. GROUP is the beginning of its id, or its name if the invitation says
+    it: lichen group list. With --json the invitation is given as groups.invitations does.
+    """
+    async with session.client() as client:
+        ref = await _find_invited(client, group)
+        session.out.value(await api.DeclineInvitation(ref).call(client), ref)
+    session.out.words(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
+
+
+@command("leave", examples=("lichen group leave family --for-good",), exits=CHANGES)
+@click.argument("group", metavar="GROUP")
+@click.option(
+    "--for-good", "is_sure", is_flag=True, help=_("Confirm that nobody can invite you again.")
+)
+@click.option("--anyway", is_flag=True, help=_("Also if something is not settled, such as a debt."))
+async def leave_command(session: Session, group: str, is_sure: bool, anyway: bool) -> None:
+    """Leave a private group. This is final: nobody can invite you to it again.
+
+    What you have received stays readable for you, and what you wrote stays with the others. With
+    --json the group is given as groups.list does.
+    """
+    async with session.client() as client:
+        ref = (await _find(client, group)).id
+        unsettled = await api.ListUnsettled(ref).call(client)
+        # The peer's refusal names the first one.
+        for each in unsettled[1:] if is_sure and not anyway else unsettled:
+            session.out.words(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
+        if not is_sure:
+            raise usage_error(
+                _("Leaving is final: nobody can invite you to this group again."),
+                _("If you are sure, add: --for-good"),
+            )
+        session.out.value(await api.LeaveGroup(ref, anyway).call(client), ref)
+    session.out.words(_("You have left this group."))
+
+
+async def _find(client: "Client", text: str) -> api.GroupSummary:
+    return msgspec.convert(await find_group(client, text), api.GroupSummary)
+
+
+async def _find_invited(client: "Client", text: str) -> str:
+    return msgspec.convert(await find_invitation(client, text), api.GroupInvitation).id
+
+
+def _title(group: api.GroupSummary, names: Names) -> str:
+    return called(msgspec.to_builtins(group), names)
+
+
+async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
+    return [FeedId(await resolve(client, who, FEED)) for who in people]
+
+
+async def _print_members(session: Session, client: "Client", group: api.GroupSummary) -> None:
+    names = Names(client)
+    await names.learn(group.members)
+    session.out.words(_title(group, names))
+    people = ", ".join(map(names.name, group.members))
+    session.out.words(_("Members: {people}").format(people=people))
+
+
+@command(
+    "list",
+    examples=("lichen group list", "lichen group list --json | jq -r .name"),
+)
+@click.option("--declined", is_flag=True, help=_("Also list the invitations that you declined."))
+async def list_command(session: Session, declined: bool) -> None:
+    """List your private groups and invitations.
+
+    Open invitations come first, then groups with new messages. With --json there is a line for each
+    invitation, as groups.invitations gives it, and one for each group, as groups.list does.
+    """
+    async with session.client() as client:
+        invitations = await api.ListInvitations(declined).call(client)
+        groups, names = await api.ListGroups().call(client), Names(client)
+        people = [each.invited_by for each in invitations]
+        await names.learn(people + [feed for group in groups for feed in group.members[:3]])
+        for each in invitations:
+            session.out.value(each, _invitation(each, names))
+        for group in groups:
+            session.out.value(group, _summary(group, names))
+        if not groups and not invitations:
+            session.out.words(_("You are in no group yet."))
+            session.out.words(_("Next: lichen group new NAME"))
+        await tell_missing(session.out, client)
+
+
+def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
+    """Format an invitation: its sender, the start of its text, and how to accept it."""
+    ref, name = short_id(invitation.id), names.name(invitation.invited_by)
+    head = _("{name} invites you to the group {id}").format(name=name, id=ref)
+    if invitation.declined:
+        head += "  " + _("declined")
+    lines = [first_words(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
+    return "\n".join([head, *(indented(line) for line in lines if line), ""])
+
+
+def _summary(group: api.GroupSummary, names: Names) -> str:
+    """Format a group: time, name and unread count, then the start of its last message."""
+    head, last = _title(group, names), group.last
+    if last is not None:
+        head = f"{local_time(last.timestamp)}  {head}"
+    if group.left:
+        head += "  " + _("left")
+    elif group.unread:
+        head += "  " + _("{count} new").format(count=WORDS.number(group.unread))
+    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
+
+
+@command(
+    "show",
+    examples=(
+        "lichen group show family",
+        "lichen group show family %Kwa6Ey       # one thread",
+        "lichen group show family --json | jq -r .messages[0].text",
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("group", metavar="GROUP")
+@click.argument("thread", metavar="[ID]", required=False)
+@limit_option(LIMIT_DEFAULT)
+@since_option
+async def show_command(
+    session: Session, since: Since, group: str, thread: str | None, limit: int
+) -> int:
+    """Show a private group, or one thread of it.
+
+    Shows the members and the newest threads. GROUP is its name, or the beginning of its id. With
+    --json there is a line for each thread, as groups.threads gives it, or for each message of the
+    one thread, as groups.messages does.
+
+    Code 4: there is no such group, or nothing is written there.
+    """
+    async with session.client() as client:
+        found, names = await _find(client, group), Names(client)
+        if thread is None:
+            await _show_members(session, client, found, names)
+            request = api.ListThreads(found.id, limit)
+            is_empty = await _show_threads(session, client, request, names, since)
+        else:
+            root, is_empty = MsgId(await resolve(client, thread, MESSAGE)), True
+            async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
+                is_empty = False
+                await names.learn([message.author])
+                if since.holds(message.timestamp):
+                    session.out.value(message, _message(message, names, session))
+        if is_empty:
+            session.out.words(_("Nothing is written there yet."))
+        await tell_missing(session.out, client)
+    return Exit.NOT_FOUND if is_empty else Exit.DONE
+
+
+async def _show_members(
+    session: Session, client: "Client", group: api.GroupSummary, names: Names
+) -> None:
+    members = await api.ListMembers(group.id).call(client)
+    await names.learn(feed for each in members for feed in (each.id, each.invited_by) if feed)
+    session.out.words(_title(group, names))
+    for each in members:
+        line = names.name(each.id)
+        if each.invited_by:
+            line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
+        session.out.words(indented(line))
+    session.out.words("")
+
+
+async def _show_threads(
+    session: Session, client: "Client", request: api.ListThreads, names: Names, since: Since
+) -> bool:
+    """Print threads with their first and newest messages; return whether there were none."""
+    is_empty = True
+    async for thread in request.stream(client):
+        is_empty = False
+        messages = thread.messages
+        if since.ms is not None and not any(since.holds(each.timestamp) for each in messages):
+            continue
+        await names.learn(each.author for each in messages)
+        left_out = thread.count - len(messages)
+        parts = [_message(each, names, session) for each in messages]
+        if left_out > 0:
+            words = WORDS.ngettext("{n} more message", "{n} more messages", left_out)
+            ref = short_id(thread.root)
+            parts.insert(1, f"{words.format(n=WORDS.number(left_out))}  {ref}\n")
+        first, *others = parts or [""]
+        session.out.value(thread, "\n".join([first, *map(indented, others)]))
+    return is_empty
+
+
+def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
+    head = (
+        session.out.style(local_time(message.timestamp), "dim"),
+        session.out.style(names.name(message.author), "bold"),
+        session.out.style(short_id(message.key), "dim"),
+    )
+    text = indented(clean_block(message.text).strip("\n"))
+    return f"{'  '.join(head)}\n{text}\n"
+
+
+@command(
+    "write",
+    examples=(
+        'lichen group write family "Supper at eight"',
+        "lichen group write family - < letter.md",
+        'lichen group write family --root %Kwa6Ey "I will be late"   # reply',
+        'lichen group write family --attach oven.jpg --describe "A clay oven"',
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+)
+@click.argument("group", metavar="GROUP")
+@click.argument("text", default="")
+@click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
+@mention_option
+@attach_option
+@describe_option
+@encoding_option
+@dry_run_option
+async def write_command(
+    session: Session,
+    group: str,
+    text: str,
+    root: str | None,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
+) -> None:
+    """Write to a private group.
+
+    The text is in Markdown; - reads it from standard input. All members can read it, also those who
+    join later; nobody else can. Everybody can see that you wrote something.
+
+    Prints the id of the new message. If it cannot be published, the command to publish it later is
+    written to standard error ("again" with --json).
+
+    With --attach, the text ends with the files, encrypted like it. Pictures are made small, and
+    location and camera data are removed; other files stay as they are, up to 5 MB.
+    """
+    is_piped = text == "-"
+    body = read_stdin(encoding).strip() if is_piped else text
+    if not body.strip() and not files:
+        raise usage_error(_("There is no text to publish."))
+    check_files(files, descriptions)
+    words = ["write", group, *(["--root", root] if root is not None else [])]
+    words += [word for each in mentions for word in ("--mention", each)]
+    words += [word for each in files for word in ("--attach", str(each))]
+    words += [word for each in descriptions for word in ("--describe", each)]
+    words += ["-"] if is_piped else ["--", body] if body.startswith("-") else [body]
+    piped = body if is_piped else None
+    with giving_back(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
+        await write_to_group(
+            session,
+            group,
+            body,
+            root=root,
+            mentions=mentions,
+            files=files,
+            descriptions=descriptions,
+            is_piped=is_piped,
+            is_dry_run=is_dry_run,
+        )
+
 
 group_command = section(
     "group",

@@ -1,7 +1,7 @@
-"""Why the books of an account may differ between its members, and what leaving its group means.
+"""Why members may see different balances, and what is unsettled when one leaves a group.
 
-A block stops messages in both directions, and the blocked person often never receives the block.
-They notice it only by a confirmation whose entry is missing, or by an answer that does not come.
+A block stops messages in both directions, and the blocked person often never receives it. They
+notice only a confirmation whose entry is missing, or an answer that never comes.
 """
 
 import asyncio
@@ -10,7 +10,7 @@ from itertools import islice
 from msgspec.structs import replace
 
 from lichen.apps.market import amounts
-from lichen.apps.market.accounts import reading
+from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
@@ -18,7 +18,7 @@ from lichen.people.circle import BLOCKS, as_list, public_blockers
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
-"""Gaps of one kind that are named: more would tell nothing new."""
+"""The most gaps of one kind that are reported; more would add nothing."""
 
 _MISSING = """
 SELECT value FROM json_each(?2) j
@@ -31,26 +31,26 @@ SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the books and the blocks hold what the log got last, but not for long."""
+    """Wait briefly until the views of accounts and contacts have caught up with the log."""
     await peer.folded("contacts")
-    await reading.folded(peer)
+    await queries.folded(peer)
 
 
 async def open_statement(
-    peer: Peer, account: Account, after: Entry | None, count: int = reading.PAGE_ENTRIES
+    peer: Peer, account: Account, after: Entry | None, count: int = queries.PAGE_ENTRIES
 ) -> Statement:
-    """Return a page of an account with its gaps, also those of the kind ``unanswered``."""
+    """Return a page of an account with all its gaps, including ``unanswered``."""
     await folded(peer)
-    statement = await asyncio.to_thread(reading.statement_of, peer, account, after, count)
+    statement = await asyncio.to_thread(queries.statement_of, peer, account, after, count)
     gaps = await asyncio.to_thread(lambda: gaps_of(peer, account) + _unanswered(peer, account))
     return replace(statement, gaps=gaps)
 
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:
-    """Return ``block``, ``missing`` and ``left`` with the people concerned. Blocks."""
+    """Return the gaps ``block``, ``missing`` and ``left``. Blocking; call it in a thread."""
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
-    # Whether somebody whom the owner blocks has joined meanwhile cannot be known.
+    # The owner cannot know whether a blocked person has joined since.
     blocks = [Gap("block", peer.id, f) for f in account.balances if peer.relation(f) == BLOCKS]
     blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
     left = (feed for feed in account.traders if feed not in account.people)
@@ -63,23 +63,13 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
     """Return what the owner would leave unsettled in the accounts of a group."""
-    await reading.folded(peer)
+    await queries.folded(peer)
     return await asyncio.to_thread(_open_in_group, peer, group)
-
-
-def feeds_to_settle(peer: Peer) -> set[FeedId]:
-    """Return whose feeds no group brings, although a balance of a former member needs them."""
-    feeds: set[FeedId] = set()
-    for account in reading.accounts_of(peer):
-        if account.group and peer.id in account.traders:
-            is_member = peer.id in account.people
-            feeds.update(f for f in account.traders if not (is_member and f in account.people))
-    return feeds - {peer.id}
 
 
 def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
     found = []
-    for account in reading.accounts_of(peer):
+    for account in queries.accounts_of(peer):
         if account.group != group:
             continue
         balance, name = account.balances[peer.id], account.name or N_("Account")
@@ -89,13 +79,13 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
         elif balance > 0:
             owed = N_("You are owed {amount} in the account “{name}”.", amount=amount, name=name)
             found.append(owed)
-        if reading.statement_of(peer, account, count=1).waiting:
+        if queries.statement_of(peer, account, count=1).waiting:
             found.append(N_("The account “{name}” has open entries with you.", name=name))
     return found
 
 
 def _unanswered(peer: Peer, account: Account) -> list[Gap]:
-    """Return whose answer to a third member is not here."""
+    """Return the people whose answer to another member's entry has not arrived."""
     others = [feed for feed in account.balances if feed != peer.id]
     return _asked_for(peer, "unanswered", _UNANSWERED, account, others, peer.id)
 

@@ -1,16 +1,16 @@
-"""What an export is made of. Entries can be many, so the formats read them while they write."""
+"""The data of an export. Entries can be numerous, so the formats read them as they write."""
 
 import asyncio
 from collections.abc import Mapping
 
 from msgspec import Struct
 
-from lichen.apps.market.accounts import reading as accounts
+from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.rules import Account
-from lichen.apps.market.deals import reading as deals
+from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.rules import Deal
 from lichen.apps.market.offers.content import Offer
-from lichen.apps.market.offers.reading import own_offers, read_offers
+from lichen.apps.market.offers.queries import own_offers, read_offers
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.words import Words
@@ -28,12 +28,12 @@ class Records(Struct, frozen=True):
     """Public names only: an export may be passed on."""
 
     def name(self, feed: FeedId) -> str:
-        """Return what somebody is called, or their id."""
+        """Return a person's public name, or their id."""
         return self.names.get(feed) or feed
 
 
 async def read_records(peer: Peer, words: Words, account: object = None) -> Records:
-    """Return everything, with all accounts or with one. Raises ApiError."""
+    """Return the data to export, with all accounts or only one. Raises ApiError."""
     await deals.folded(peer)
     await accounts.folded(peer)
     if account:

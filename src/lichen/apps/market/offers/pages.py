@@ -1,35 +1,43 @@
-"""Offers in a browser: Nearby, Add, the page of one, and what open pages ask about them."""
+"""The pages of offers: Nearby, Add and one offer, with their watches."""
 
 import asyncio
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from urllib.parse import urlencode
 
 import msgspec
 
-from lichen.apps.market.offers import writing
-from lichen.apps.market.offers.content import KINDS, LINE_CHARACTERS_MAX, Offer
-from lichen.apps.market.offers.finding import LISTS, Filter, find_matches, list_offers
-from lichen.apps.market.offers.part import offer_path
-from lichen.apps.market.offers.reading import (
+from lichen.apps.market import amounts
+from lichen.apps.market.offers import actions
+from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
+from lichen.apps.market.offers.queries import (
     cause_of,
     due_offers,
     folded,
     open_offer,
     read_offers,
 )
-from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, tell_offer
+from lichen.apps.market.offers.search import LISTS, Filter, find_matches, list_offers
+from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
+from lichen.apps.market.paths import offer_path, parse_key
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.pictures import prepare_picture
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
-from lichen.node.paths import message_of, segment_of
+from lichen.node.paths import segment_of
 from lichen.people.circle import BLOCKS, circle_of
 
 PAGE_ROWS = 24
-"""Offers on a page: full rows of two or three."""
+"""Offers per page: full rows of two or three."""
+
+
+FORM_FIELDS = (
+    "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
+    "replaces",
+)  # fmt: skip
 
 
 async def show_nearby(visit: Visit) -> Answer:
@@ -38,7 +46,7 @@ async def show_nearby(visit: Visit) -> Answer:
     await folded(peer)
     found = await asyncio.to_thread(_listed, visit)
     due = await asyncio.to_thread(due_offers, peer, now_ms)
-    after = _key_in(visit.query.get("after", ""))
+    after = parse_key(visit.query.get("after", ""))
     is_front = wanted == Filter() and after is None
     matches = await asyncio.to_thread(find_matches, peer, now_ms) if is_front else []
     shown = [*found, *due, *(each.found for each in matches)]
@@ -55,7 +63,7 @@ async def show_nearby(visit: Visit) -> Answer:
             "due": due,
             "matches": matches,
             "kind_labels": KIND_LABELS,
-            "told": await asyncio.to_thread(_told, visit, shown),
+            "told": await asyncio.to_thread(_describe, visit, shown),
             "version": _version(visit, found),
             "faces": await peer.faces(each.author for each in shown),
         },
@@ -65,7 +73,7 @@ async def show_nearby(visit: Visit) -> Answer:
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
     peer, now_ms = visit.peer, visit.now * 1000
-    offer = await open_offer(peer, _key_in(visit.path["offer"]))
+    offer = await open_offer(peer, parse_key(visit.path["offer"]))
     matches = [each.found for each in await asyncio.to_thread(find_matches, peer, now_ms, offer)]
     cause, shown = cause_of(circle_of(peer, peer.id), offer), [offer, *matches]
     named = cause.named if cause else ()
@@ -78,7 +86,7 @@ async def show_one(visit: Visit) -> Answer:
             "is_blocked": peer.relation(offer.author) == BLOCKS,
             "cause": cause,
             "matches": matches,
-            "told": await asyncio.to_thread(_told, visit, shown),
+            "told": await asyncio.to_thread(_describe, visit, shown),
             "version": _version(visit, [offer]),
             "faces": await peer.faces([*(each.author for each in shown), *named]),
         },
@@ -86,19 +94,19 @@ async def show_one(visit: Visit) -> Answer:
 
 
 async def show_form(visit: Visit) -> Answer:
-    """Show the form, with the area of the last own offer or with an offer that is replaced."""
+    """Show the form, prefilled from the offer being edited or with the last area used."""
     peer, now_ms = visit.peer, visit.now * 1000
     if "offer" in visit.path:
-        old = await writing.open_own(peer, _key_in(visit.path["offer"]))
-        return _form(writing.details_of(old, visit.words.language, now_ms))
+        old = await actions.open_own(peer, parse_key(visit.path["offer"]))
+        return _form(_prefill(old, visit.words.language, now_ms))
     await folded(peer)
     last = await asyncio.to_thread(list_offers, peer, Filter("own"), now_ms, 1)
     area, side = last[0].area if last else "", visit.query.get("side", "")
-    return _form({"side": side, "area": area, "days": str(writing.DAYS)})
+    return _form({"side": side, "area": area, "days": str(actions.DAYS)})
 
 
 async def save(visit: Visit) -> Answer:
-    """Publish the form; after a fault show it again with all that was typed and chosen."""
+    """Publish the form; on an error, show it again with its input and picture."""
     peer, typed = visit.peer, dict(visit.form)
     if typed.get("no-image") or not is_blob_id(typed.get("image")):
         typed["image"] = ""
@@ -106,53 +114,55 @@ async def save(visit: Visit) -> Answer:
         if (upload := visit.uploads.get("picture")) is not None:
             picture = await prepare_picture(upload.data)
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
-        return _go_to(await writing.add(peer, typed, visit.words.language, visit.now * 1000))
-    except ApiError as fault:
-        return _form(typed, fault)
+        fields = {name: typed.get(name, "") for name in FORM_FIELDS}
+        request = msgspec.convert({**fields, "language": visit.words.language}, AddOffer)
+        return _redirect(await actions.add(peer, request, visit.now * 1000))
+    except ApiError as error:
+        return _form(typed, error)
 
 
 async def renew(visit: Visit) -> Answer:
-    """List an own offer again or for longer."""
-    key = _key_in(visit.path["offer"])
-    written = await writing.renew(visit.peer, key, "", visit.now * 1000)
-    return Moved("/market") if visit.form.get("back") else _go_to(written)
+    """Renew an offer of the owner."""
+    key = parse_key(visit.path["offer"])
+    written = await actions.renew(visit.peer, key, "", visit.now * 1000)
+    return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def withdraw(visit: Visit) -> Answer:
-    """Close an own offer."""
-    written = await writing.withdraw(visit.peer, _key_in(visit.path["offer"]))
-    return Moved("/market") if visit.form.get("back") else _go_to(written)
+    """Close an offer of the owner."""
+    written = await actions.withdraw(visit.peer, parse_key(visit.path["offer"]))
+    return Moved("/market") if visit.form.get("back") else _redirect(written)
 
 
 async def watch_due(visit: Visit) -> JsonValue:
-    """Tell how many own offers need renewing by now; the page may be open for days."""
+    """Count the owner's offers that need renewing, by the current time: pages stay open long."""
     return len(await asyncio.to_thread(due_offers, visit.peer, time.time() * 1000))
 
 
 async def watch_list(visit: Visit) -> JsonValue:
-    """Tell the version of a page of a list."""
+    """Return the version of a page of a list."""
     return {"version": _version(visit, await asyncio.to_thread(_listed, visit))}
 
 
 async def watch_one(visit: Visit) -> JsonValue:
-    """Tell the version of the offer ``of``."""
-    return {"version": _version(visit, await _asked(visit))}
+    """Return the version of the offer ``of``."""
+    return {"version": _version(visit, await _watched_offers(visit))}
 
 
 async def watch_lines(visit: Visit) -> JsonValue:
-    """Tell way, price and status of the offers ``of``, for their messages on other pages."""
-    found = await asyncio.to_thread(_told, visit, await _asked(visit))
+    """Return way, price and status of the offers ``of``, for their cards on other pages."""
+    found = await asyncio.to_thread(_describe, visit, await _watched_offers(visit))
     return {
         segment_of(key): {
-            "text": " · ".join(filter(None, (told["way"], told["price"], told["status"]))),
+            "text": " · ".join(filter(None, (facts["way"], facts["price"], facts["status"]))),
             "mayChange": True,
         }
-        for key, told in found.items()
+        for key, facts in found.items()
     }
 
 
-async def _asked(visit: Visit) -> list[Offer]:
-    keys = set(filter(None, map(_key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+async def _watched_offers(visit: Visit) -> list[Offer]:
+    keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
     return list((await asyncio.to_thread(read_offers, visit.peer, keys)).values())
 
 
@@ -167,7 +177,7 @@ def _filter(visit: Visit) -> Filter:
 
 
 def _listed(visit: Visit) -> list[Offer]:
-    after = _key_in(visit.query.get("after", ""))
+    after = parse_key(visit.query.get("after", ""))
     return list_offers(visit.peer, _filter(visit), visit.now * 1000, PAGE_ROWS + 1, after)
 
 
@@ -176,31 +186,42 @@ def _version(visit: Visit, offers: Sequence[Offer]) -> str:
     return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
 
 
-def _told(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
-    return {each.id: tell_offer(each, visit.words, visit.now * 1000) for each in offers}
+def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
+    return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
 
-def _form(typed: writing.Details, fault: ApiError | None = None) -> Answer:
+def _form(typed: Mapping[str, str], error: ApiError | None = None) -> Answer:
     data = {
-        "typed": {name: typed.get(name, "") for name in writing.DETAILS},
+        "typed": {name: typed.get(name, "") for name in FORM_FIELDS},
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
-        "days_max": writing.DAYS_MAX,
-        "fault": fault,
+        "days_max": actions.DAYS_MAX,
+        "fault": error,
     }
-    return Shown("market/offers/form.html", data, 400 if fault else 200)
+    return Shown("market/offers/form.html", data, 400 if error else 200)
 
 
-def _go_to(written: writing.Written) -> Answer:
+def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:
+    """Return the form fields for replacing an offer with what is left of it."""
+    left_ms = offer.expires_ms - max(now_ms, offer.from_ms or 0)
+    # A lent thing comes back, so all of it remains on offer.
+    quantity, price = (offer.quantity, offer.price) if offer.way == "lend" else offer.rest
+    return {
+        **{name: getattr(offer, name) for name in ("side", "title", "way", "kind", "text", "area")},
+        "image": offer.image or "",
+        "quantity": f"{amounts.typed(quantity, language)} {offer.counted}".strip()
+        if quantity
+        else "",
+        "price": amounts.typed(price, language, is_price=True) if price else "",
+        "from": str(day_of(offer.from_ms)) if offer.from_ms and offer.from_ms > now_ms else "",
+        "days": str(max(1, round(left_ms / DAY_MS)) if left_ms > 0 else actions.DAYS),
+        "replaces": offer.id,
+    }
+
+
+def _redirect(written: OfferChange) -> Answer:
     assert written.id, "a page makes no dry run"
     return Moved(offer_path(written.id))
-
-
-def _key_in(segment: str) -> MsgId | None:
-    try:
-        return message_of(segment)
-    except ValueError:
-        return None
 
 
 PAGES = (

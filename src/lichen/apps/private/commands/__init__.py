@@ -1,4 +1,4 @@
-"""Private conversations in a terminal."""
+"""The command table of private conversations."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _
@@ -6,7 +6,7 @@ from lichen.cli.words import _
 COMMANDS = Commands(
     {
         _("Read"): {
-            "private": ("reading", _("List private conversations, or show one.")),
+            "private": ("private", _("List private conversations, or show one.")),
         },
     },
 )

@@ -1,18 +1,16 @@
-"""Private conversations in a browser: all of them, one, and the choice of people for a new one.
+"""The routes and watches of private conversations.
 
-The address of a conversation names its people, so nobody writes to others than those who stand on
-the page.
+The path of a conversation names its people, so a form can only write to those shown on its page.
 """
 
 from lichen.apps.private.pages.conversation import (
-    keep_draft,
+    save_draft,
     send_browser_key,
     show_one,
     watch_conversation,
     write,
 )
-from lichen.apps.private.pages.listing import mark_all_read, show_all, watch_unread
-from lichen.apps.private.pages.people import choose
+from lichen.apps.private.pages.inbox import choose, mark_all_read, show_all, watch_unread
 from lichen.node.page import Page, Watch
 
 PAGES = (
@@ -22,7 +20,7 @@ PAGES = (
     Page("/private/key", send_browser_key),
     Page("/private/{people}", show_one),
     Page("/private/{people}", write, "POST"),
-    Page("/private/{people}/draft", keep_draft, "POST"),
+    Page("/private/{people}/draft", save_draft, "POST"),
 )
 WATCHES = (
     Watch("private.unread", watch_unread),

@@ -1,0 +1,339 @@
+"""Queries for the list of groups, the threads of a group, and one thread.
+
+Messages by blocked people are left out and counted.
+"""
+
+import hashlib
+from collections import Counter
+from collections.abc import Iterable
+
+import msgspec
+import orjson
+
+from lichen.apps.groups.rules import Claim, Placed, choose_name, in_order
+from lichen.apps.groups.view import group_mark
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import parse_said
+from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
+from lichen.node.peer import Peer
+from lichen.node.private.groups import GroupInfo
+from lichen.people.circle import as_marks, circle_of
+from lichen.sdk.posts.private import PrivatePost
+from lichen.store.log import Stored, feed_mark
+
+UNREAD_SEARCH_MAX = 1_000
+"""How many of the most recently active threads are searched for unread messages."""
+THREADS_MAX = 20
+"""Threads per page."""
+REPLIES_SHOWN = 2
+"""How many of a thread's newest replies the group page shows."""
+FIRST_MEMBERS = 4
+"""Three avatars are shown, and the owner's is skipped."""
+MESSAGES_MAX = 100
+"""Messages per page of a thread."""
+NUMBER_MAX = 2**62
+"""Greater than any ``received_no``."""
+
+Cursor = tuple[int, int]
+"""A position in a group's threads: the time and ``received_no`` of a thread's last message."""
+FIRST: Cursor = (NUMBER_MAX, NUMBER_MAX)
+
+
+class Group(msgspec.Struct, frozen=True):
+    """A group and its name, which is empty if nobody has named it."""
+
+    info: GroupInfo
+    name: str
+
+    @property
+    def mark(self) -> bytes:
+        """Return its key in the tables."""
+        return group_mark(self.info.id)
+
+    @property
+    def first_members(self) -> tuple[FeedId, ...]:
+        """Return the members whose avatars and names represent it."""
+        return self.info.members[:FIRST_MEMBERS]
+
+
+class Message(PrivatePost, frozen=True):
+    """A message of a group."""
+
+    @property
+    def placed(self) -> Placed:
+        """Return its position in its thread."""
+        causes = [*self.said.branch, *([self.said.root] if self.said.root else [])]
+        return Placed(self.key, tuple(causes), self.shown_ms)
+
+
+class Summary(msgspec.Struct, frozen=True):
+    """A group in a list, with its unread count and its last message."""
+
+    group: Group
+    unread: int = 0
+    last_ms: int = 0
+    last: Message | None = None
+
+
+class Thread(msgspec.Struct, frozen=True):
+    """A page of a thread. ``root`` is None if it is missing or its author is blocked.
+
+    ``count`` covers all stored messages of the thread. ``earlier_before`` is the ``before`` of the
+    previous page, or None.
+    """
+
+    key: MsgId
+    root: Message | None
+    replies: tuple[Message, ...]
+    count: int
+    hidden_count: int = 0
+    read_to_no: int = 0
+    newest_no: int = 0
+    earlier_before: int | None = None
+
+    @property
+    def messages(self) -> tuple[Message, ...]:
+        """Return the visible messages in order."""
+        return self.replies if self.root is None else (self.root, *self.replies)
+
+
+class Threads(msgspec.Struct, frozen=True):
+    """A page of a group's threads. ``older_before`` is the cursor of the next page, or None."""
+
+    threads: tuple[Thread, ...]
+    newest_no: int
+    older_before: Cursor | None
+
+
+def groups_of(peer: Peer, infos: Iterable[GroupInfo]) -> list[Group]:
+    """Return groups with their names."""
+    known = {group_mark(info.id): info for info in infos}
+    blocks = frozenset(map(feed_mark, circle_of(peer, peer.id).blocks))
+    claims: dict[bytes, list[Claim]] = {mark: [] for mark in known}
+    for mark, feed, said_ms, name in peer.private.views.read(
+        "SELECT group_id, feed, said_ms, name FROM json_each(?) g"
+        " CROSS JOIN groups_names ON group_id = unhex(g.value)",
+        (_listed(known),),
+    ):
+        if feed not in blocks:
+            claims[_bytes(mark)].append(Claim(str(name), _number(said_ms)))
+    return [Group(info, choose_name(claims[mark])) for mark, info in known.items()]
+
+
+def find_group(peer: Peer, root: MsgId) -> Group | None:
+    """Return the group with this root, or None if the owner never joined it."""
+    found = groups_of(peer, [info for info in peer.groups.all() if info.root == root])
+    return found[0] if found else None
+
+
+def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:
+    """Map members to who invited them, except those who added themselves."""
+    rows = peer.private.views.read(
+        "SELECT feed, invited_by FROM groups_inviters WHERE group_id = ?", (group.mark,)
+    )
+    return {FeedId(str(feed)): FeedId(str(by)) for feed, by in rows if feed != by}
+
+
+def active_members(peer: Peer, group: Group) -> set[FeedId]:
+    """Return the members who are known to have joined; the others may have declined."""
+    rows = peer.private.views.read(
+        "SELECT DISTINCT feed FROM groups_said WHERE group_id = ?", (group.mark,)
+    )
+    marks = {mark for (mark,) in rows}
+    wrote = (feed for feed in group.info.members if feed_mark(feed) in marks)
+    known = {peer.id, group.info.creator, *wrote, *inviters(peer, group).values()}
+    return known.intersection(group.info.members)
+
+
+def summaries(peer: Peer) -> list[Summary]:
+    """Return all groups by latest activity, but unread ones first and left ones last."""
+    groups = groups_of(peer, peer.groups.all())
+    unread = count_unread(peer, groups)
+    places = {
+        _bytes(mark): (_number(last_ms), _number(last_no))
+        for mark, last_ms, last_no in peer.private.views.read(
+            "SELECT group_id, last_ms, last_no FROM json_each(?) g"
+            " CROSS JOIN groups_threads ON group_id = unhex(g.value) AND thread ="
+            " (SELECT thread FROM groups_threads WHERE group_id = unhex(g.value)"
+            "  ORDER BY last_ms DESC, last_no DESC LIMIT 1)",
+            (_listed(group.mark for group in groups),),
+        )
+    }
+    blocks = circle_of(peer, peer.id).blocks
+    last = {
+        stored.received_no: stored
+        for stored in peer.log.at_numbers([number for _ms, number in places.values()])
+        if stored.feed not in blocks
+    }
+    found = []
+    for group in groups:
+        last_ms, number = places.get(group.mark, (0, 0))
+        message = open_message(peer, last[number]) if number in last else None
+        found.append(Summary(group, unread[group.mark], last_ms, message))
+    found.sort(key=lambda each: each.last_ms, reverse=True)
+    return sorted(found, key=lambda each: (each.group.info.is_left, not each.unread))
+
+
+def count_unread(peer: Peer, groups: Iterable[Group]) -> Counter[bytes]:
+    """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
+    known = {group.mark: group for group in groups if not group.info.is_left}
+    unread = []
+    for mark, thread, newest_no in peer.private.views.read(
+        "SELECT group_id, thread, newest_no FROM groups_threads"
+        " WHERE newest_no > 0 ORDER BY newest_no DESC LIMIT ?",
+        (UNREAD_SEARCH_MAX,),
+    ):
+        if _bytes(mark) in known:
+            read_to = _read_to(peer, known[_bytes(mark)], msg_id_from_bytes(_bytes(thread)))
+            if _number(newest_no) > read_to:
+                unread.append((_bytes(mark).hex(), _bytes(thread).hex(), read_to))
+    rows = peer.private.views.read(
+        "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
+        " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
+        " AND received_no > (t.value ->> 2)"
+        " WHERE feed NOT IN (SELECT value FROM json_each(?)) GROUP BY 1",
+        (orjson.dumps(unread).decode(), _never_unread(peer)),
+    )
+    return Counter({_bytes(mark): _number(count) for mark, count in rows})
+
+
+def open_message(peer: Peer, stored: Stored) -> Message | None:
+    """Decrypt a message from a group's tables; return None if that is not possible any more.
+
+    The tables record which key decrypted it. The group named in its content is only a claim.
+    """
+    opened = peer.private.get(stored.key)
+    said = None if opened is None else parse_said(opened.content)
+    return None if said is None else Message.of(stored, said)
+
+
+def read_threads(peer: Peer, group: Group, before: Cursor | None = None) -> Threads:
+    """Return a page of a group's threads, the most recently active first."""
+    rows = peer.private.views.read(
+        "SELECT thread, last_ms, last_no, newest_no FROM groups_threads"
+        " WHERE group_id = ? AND (last_ms, last_no) < (?, ?)"
+        " ORDER BY last_ms DESC, last_no DESC LIMIT ?",
+        (group.mark, *(before or FIRST), THREADS_MAX + 1),
+    )
+    threads = [
+        read_thread(peer, group, msg_id_from_bytes(_bytes(row[0])), limit=REPLIES_SHOWN)
+        for row in rows[:THREADS_MAX]
+    ]
+    last = rows[THREADS_MAX - 1] if len(rows) > THREADS_MAX else None
+    return Threads(
+        tuple(threads),
+        max((_number(row[3]) for row in rows), default=0),
+        None if last is None else (_number(last[1]), _number(last[2])),
+    )
+
+
+def read_thread(
+    peer: Peer,
+    group: Group,
+    thread: MsgId,
+    *,
+    before: int | None = None,
+    limit: int = MESSAGES_MAX,
+) -> Thread:
+    """Return a thread's root and its newest replies, or those before a ``received_no``."""
+    place, first = (group.mark, msg_key_bytes(thread)), peer.log.get(thread)
+    root_no = 0 if first is None else first.received_no
+    ((count, is_root_here),) = peer.private.views.read(
+        "SELECT count(*), ifnull(max(received_no = ?), 0) FROM groups_said"
+        " WHERE group_id = ? AND thread = ?",
+        (root_no, *place),
+    )
+    root = open_message(peer, first) if first is not None and is_root_here else None
+    numbers = [
+        _number(number)
+        for (number,) in peer.private.views.read(
+            "SELECT received_no FROM groups_said"
+            " WHERE group_id = ? AND thread = ? AND received_no < ? AND received_no != ?"
+            " ORDER BY received_no DESC LIMIT ?",
+            (*place, before or NUMBER_MAX, root_no, limit + 1),
+        )
+    ]
+    shown = numbers[:limit]
+    blocks = circle_of(peer, peer.id).blocks
+    opened = [open_message(peer, stored) for stored in peer.log.at_numbers(shown)]
+    found = {each.key: each for each in opened if each is not None}
+    seen = {key: each for key, each in found.items() if each.feed not in blocks}
+    is_root_hidden = root is not None and root.feed in blocks
+    return Thread(
+        thread,
+        None if is_root_hidden else root,
+        tuple(seen[key] for key in in_order(each.placed for each in seen.values())),
+        _number(count),
+        len(found) - len(seen) + is_root_hidden,
+        _read_to(peer, group, thread),
+        max([root_no, *shown]),
+        shown[-1] if len(numbers) > limit else None,
+    )
+
+
+def count_after(peer: Peer, group: Group, after: int, thread: MsgId | None = None) -> int:
+    """Count the messages of others in a group or thread after a ``received_no``."""
+    threads = (
+        [thread]
+        if thread
+        else [
+            msg_id_from_bytes(_bytes(each))
+            for (each,) in peer.private.views.read(
+                "SELECT thread FROM groups_threads WHERE newest_no > ? AND group_id = ?"
+                " ORDER BY newest_no DESC LIMIT ?",
+                (after, group.mark, UNREAD_SEARCH_MAX),
+            )
+        ]
+    )
+    ((count,),) = peer.private.views.read(
+        "SELECT count(*) FROM json_each(?) t CROSS JOIN groups_said"
+        " ON group_id = ? AND thread = unhex(t.value) AND received_no > ?"
+        " WHERE feed NOT IN (SELECT value FROM json_each(?))",
+        (_listed(map(msg_key_bytes, threads)), group.mark, after, _never_unread(peer)),
+    )
+    return _number(count)
+
+
+def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
+    """Mark a thread as read up to its newest visible message. Raises StoreError."""
+    if found.newest_no > found.read_to_no:
+        peer.desk.mark_read(_read_mark(group, found.key), found.newest_no)
+
+
+def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
+    """Mark all threads of a group as read up to a ``received_no``. Raises StoreError."""
+    peer.desk.mark_read(_read_mark(group), newest_no)
+
+
+def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
+    """Return the later of the read marks of a thread and of its group."""
+    marks = (_read_mark(group, thread), _read_mark(group))
+    return max(map(peer.desk.read_to, marks))
+
+
+def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
+    """Return the id under which the read mark of a group or thread is stored.
+
+    It differs from the thread's id, because a group can reply privately to a public thread.
+    """
+    parts = group.mark + (msg_key_bytes(thread) if thread else b"")
+    return msg_id_from_bytes(hashlib.sha256(parts).digest())
+
+
+def _never_unread(peer: Peer) -> str:
+    """Return the feeds whose messages never count as unread, as a list for SQL."""
+    return as_marks({peer.id, *circle_of(peer, peer.id).blocks})
+
+
+def _listed(marks: Iterable[bytes]) -> str:
+    return orjson.dumps([mark.hex() for mark in marks]).decode()
+
+
+def _bytes(value: object) -> bytes:
+    assert isinstance(value, bytes), "the column holds bytes"
+    return value
+
+
+def _number(value: object) -> int:
+    assert isinstance(value, int), "the column holds integers"
+    return value

@@ -1,0 +1,243 @@
+"""The owner's actions in accounts. One that raises ApiError has published nothing."""
+
+import asyncio
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import AbstractAsyncContextManager
+from decimal import Decimal
+from math import inf
+
+from lichen.apps.market import amounts
+from lichen.apps.market.accounts import content, queries, rules
+from lichen.apps.market.accounts.conflicts import DONE
+from lichen.apps.market.accounts.rules import ZERO, Account, Entry
+from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.accounts.wording import ADVICE, PAID
+from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
+from lichen.feed.boxes.private_box import RECIPIENTS_MAX
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import BLOCKS
+from lichen.words import N_
+
+
+def read_typed(text: str, language: str, unit: str | None, bare: str = "") -> amounts.Amount:
+    """Parse an unambiguous amount; without ``unit``, as a price or limit."""
+    if unit is None:
+        return require_amount(amounts.parse_price(text, language, may_be_zero=True), language)
+    found = amounts.parse_amount(text, language, unit, may_be_zero=True, bare=bare)
+    return require_amount(found, language)
+
+
+def read_value(text: str, language: str, account: Account) -> Decimal:
+    """Parse an amount, and return its value in the unit of an account."""
+    return read_typed(text, language, account.unit, account.typed_unit).value
+
+
+async def propose(
+    peer: Peer, people: Collection[FeedId], group: str | None, limit: amounts.Amount, name: str = ""
+) -> MsgId:
+    """Propose an account in the unit of its limit, or in minutes for hours."""
+    others = sorted(set(people) - {peer.id})
+    if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
+        most = RECIPIENTS_MAX - 1
+        raise ApiError("usage", N_("Choose 1 to {most} other people, or one group.", most=most))
+    if any(peer.real_relation(feed) == BLOCKS for feed in others):
+        raise ApiError("refused", N_("You block this person."))
+    if group and await asyncio.to_thread(peer.groups.get, group) is None:
+        raise ApiError("not-found", N_("You are not in this group."))
+    if limit.unit == "one":
+        raise ApiError("usage", N_("Write the limit with its unit: 10 h, 100 credit or 50 EUR."))
+    typed = "h" if limit.unit == "h" else ""
+    limit = require_amount(amounts.convert(limit, "min"), "en") if typed else limit
+    message = content.encode_account(limit.unit, limit.value, _line(name), typed)
+    sent = peer.groups.publish(message, group) if group else peer.private.publish(message, others)
+    return (await sent).key
+
+
+async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
+    """Take part in an account up to a limit; with None, decline or leave it."""
+    async with _locked(peer):
+        account = await queries.open_account(peer, key)
+        if peer.id not in account.people:
+            raise ApiError("not-found", N_("This account is not here."))
+        if limit is None:
+            waiting = (await asyncio.to_thread(queries.statement_of, peer, account)).waiting
+            if account.balances[peer.id] or any(each.author == peer.id for each in waiting):
+                reason = N_("You can leave when your balance is zero and you have no open entry.")
+                raise ApiError("refused", reason)
+        return await _publish(peer, account, content.encode_limit(key, account.unit, limit))
+
+
+async def record(
+    peer: Peer,
+    key: MsgId,
+    payer: FeedId,
+    payee: FeedId,
+    amount: Decimal,
+    note: str = "",
+    deal: MsgId | None = None,
+) -> MsgId:
+    """Enter a payment by or to the owner."""
+    async with _locked(peer):
+        account = await queries.open_account(peer, key)
+        earlier = []
+        if deal:
+            found = await asyncio.to_thread(queries.entries_of_deal, peer, deal, (payer, payee))
+            earlier = [each for each in found if each.payer == payer and not each.corrects]
+            viable = await asyncio.to_thread(_viable, peer, earlier)
+            if any(each.state != "disputed" or each.author == peer.id for each in viable):
+                raise ApiError("refused", PAID)
+        more = {"note": _line(note), "deal": deal}
+        return await _claim(peer, account, (payer, payee), amount, earlier, more)
+
+
+async def correct(peer: Peer, key: MsgId, amount: Decimal, note: str = "") -> MsgId:
+    """Enter the difference that brings a confirmed payment to ``amount``; return the entry.
+
+    If the other person has entered the same correction, confirm theirs instead.
+    """
+    async with _locked(peer):
+        entry, account = await _own_entry(peer, key)
+        first, *later = await asyncio.to_thread(queries.history_of, peer, entry)
+        if first.state != "confirmed" or first.corrects:
+            raise ApiError("refused", N_("This entry cannot be corrected. Write a new one."))
+        change, note = amount - rules.corrected_amount(first, later), _line(note) or first.note
+        for each in await asyncio.to_thread(_viable, peer, [e for e in later if e.is_open]):
+            is_same = each.change_for(first.payee) == change
+            if each.author == peer.id:
+                waits = N_("You have entered this correction. It waits for the other person.")
+                other = N_("Withdraw your own correction of this entry first.")
+                raise ApiError("refused", waits if is_same and each.state == "claimed" else other)
+            if is_same:
+                await _confirm(peer, account, each, "")
+                return each.id
+        if not change:
+            raise ApiError("usage", N_("Nothing to change; nothing was published."))
+        people = (first.payer, first.payee) if change > 0 else (first.payee, first.payer)
+        more = {"note": note, "corrects": first.id, "total": amounts.encode_value(amount)}
+        return await _claim(peer, account, people, abs(change), later, more)
+
+
+async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgId:
+    """Confirm or dispute the other person's entry, or withdraw the owner's."""
+    async with _locked(peer):
+        entry, account = await _own_entry(peer, key)
+        if not entry.is_open:
+            raise ApiError("refused", N_("This entry is already confirmed or withdrawn."))
+        if confirms:
+            return await _confirm(peer, account, entry, _line(note))
+        return await _reject(peer, entry, _line(note))
+
+
+def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
+    """Serialise writes, and refuse them while a balance could be incomplete."""
+    refusal = N_("Accounts are still being indexed.")
+    return lock_when_folded(peer, AccountsView.name, queries.folded, queries.is_folded_to, refusal)
+
+
+async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:
+    entry = await queries.open_entry(peer, key)
+    _refuse_others(peer, entry.payer, entry.payee)
+    return entry, await queries.open_account(peer, entry.account)
+
+
+def _refuse_others(peer: Peer, payer: FeedId, payee: FeedId) -> None:
+    if (payer == peer.id) == (payee == peer.id):
+        raise ApiError("refused", N_("The entry must be between you and one other person."))
+
+
+def _viable(peer: Peer, entries: Sequence[Entry]) -> list[Entry]:
+    """Return the entries that are confirmed, or can still be."""
+    advice = queries.advice_for(peer, (each for each in entries if each.is_open))
+    barred = {key for key, each in advice.items() if each.forbids}
+    return [each for each in entries if each.state != "withdrawn" and each.id not in barred]
+
+
+async def _confirm(peer: Peer, account: Account, entry: Entry, note: str) -> MsgId:
+    """Confirm an entry, and withdraw the owner's rivals of it."""
+    if entry.author == peer.id:
+        raise ApiError("refused", N_("Only the other person can confirm your entry."))
+    advice = (await asyncio.to_thread(queries.advice_for, peer, [entry])).get(entry.id)
+    if advice and advice.forbids:
+        other = N_("The other entry: {id}", id=advice.other)
+        is_paid = entry.deal and advice.kind == DONE
+        raise ApiError("refused", PAID if is_paid else ADVICE[advice.kind], other)
+    series = await asyncio.to_thread(queries.series_of, peer, entry)
+    own = [each for each in series if each.is_open and each.author == peer.id]
+    # Leaving a group does not revoke what one has signed there.
+    bound = [peer.id, entry.author] if entry.author in account.people else [peer.id]
+    _check_people(account, {feed: entry.change_for(feed) for feed in bound})
+    await _check_limit(peer, account, entry.payer, entry.amount, own)
+    message = content.encode_answer(account.id, account.unit, entry.id, True, note)
+    key = await _publish(peer, account, message)
+    for each in own:
+        await _reject(peer, each)
+    return key
+
+
+async def _reject(peer: Peer, entry: Entry, note: str = "") -> MsgId:
+    message = content.encode_answer(entry.account, entry.unit, entry.id, False, note)
+    return await _publish(peer, await queries.open_account(peer, entry.account), message)
+
+
+async def _claim(
+    peer: Peer,
+    account: Account,
+    people: tuple[FeedId, FeedId],
+    amount: Decimal,
+    earlier: Sequence[Entry],
+    more: Mapping[str, str | None],
+) -> MsgId:
+    """Publish an entry that replaces the unconfirmed ones among ``earlier``."""
+    payer, payee = people
+    _refuse_others(peer, payer, payee)
+    message = content.encode_entry(account.id, account.unit, payer, payee, amount, **more)
+    if not content.parse_thousandths(message, "amount"):
+        raise ApiError("usage", N_("An amount must be more than zero."))
+    own = [each for each in earlier if each.is_open and each.author == peer.id]
+    _check_people(account, {payer: -amount, payee: amount})
+    await _check_limit(peer, account, payer, amount, own)
+    # Answer withdrawn entries too: only that shows that the new entry is not their rival.
+    theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
+    answers = await asyncio.to_thread(queries.signed, peer, theirs)
+    for each in (*own, *(each.entry for each in answers if each.disputed == inf)):
+        await _reject(peer, each)
+    return await _publish(peer, account, message)
+
+
+def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
+    """Refuse to change the balance of a non-participant, except towards zero."""
+    for feed, change in changes.items():
+        if feed not in account.traders:
+            raise ApiError("refused", N_("Both people must agree to the account first."))
+        if account.is_settling(feed) and not rules.settles(account.balances[feed], change):
+            reason = N_("The balance of somebody who has left can only be brought nearer to zero.")
+            raise ApiError("refused", reason)
+
+
+async def _check_limit(
+    peer: Peer, account: Account, payer: FeedId, amount: Decimal, withdrawn: Collection[Entry]
+) -> None:
+    """Refuse a payment over the limit, not counting own entries that are being withdrawn."""
+    limit = min((each for each in account.limits.values() if each is not None), default=ZERO)
+    reserved = await asyncio.to_thread(queries.reserved_for, peer, account, payer)
+    reserved -= sum(e.amount for e in withdrawn if (e.account, e.payer) == (account.id, payer))
+    if not rules.is_within_limit(account.balances.get(payer, ZERO), reserved, amount, limit):
+        raise ApiError(
+            "refused",
+            N_("The payer would owe more than the agreed limit."),
+            N_("Your open entries count, too. Withdraw one, or agree on a higher limit."),
+        )
+
+
+def _line(text: str) -> str:
+    return check_line(text, content.LINE_CHARACTERS_MAX)
+
+
+async def _publish(peer: Peer, account: Account, message: content.Content) -> MsgId:
+    if account.group is None:
+        return (await peer.private.publish(message, account.people)).key
+    if peer.id in account.people:
+        return (await peer.groups.publish(message, account.group)).key
+    return (await peer.groups.publish_after_leaving(message, account.group)).key

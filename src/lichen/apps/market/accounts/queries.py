@@ -1,0 +1,318 @@
+"""Queries for accounts and statements. Call the synchronous ones in a thread."""
+
+import asyncio
+from collections.abc import Collection, Iterable, Iterator
+from decimal import Decimal
+from math import inf
+from typing import Any
+
+from lichen.apps.market.accounts import conflicts
+from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
+from lichen.apps.market.accounts.rules import (
+    STATES,
+    ZERO,
+    Account,
+    Advice,
+    Entry,
+    Statement,
+    agreed_limit,
+    corrected_amount,
+)
+from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
+from lichen.apps.market.amounts import SCALE
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import as_list, circle_of
+from lichen.words import N_
+
+PAGE_ENTRIES = 30
+"""Entries per page of a statement, and per list of open entries."""
+PROPOSALS_MAX = 5
+"""The most unanswered proposals that are listed per person, so that nobody can flood the list."""
+NEAR_ENTRIES_MAX = 200
+"""How many entries on each side of a payment are searched for a duplicate: a busy week."""
+EQUAL_ENTRIES_MAX = 7
+"""How many of the nearest equal entries are examined: a week of daily payments."""
+
+_ENTRIES = """
+SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state, corrects, deal,
+    iif(state = 1, (SELECT note FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0), '')
+FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
+CROSS JOIN market_accounts a ON a.book = e.book ORDER BY at_ms DESC, e.key DESC
+"""
+_SIGNED = """
+SELECT sequence, total,
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.author AND confirms = 0),
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 1),
+    (SELECT sequence FROM market_answers
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0)
+FROM json_each(?) j CROSS JOIN market_entries e ON e.key = j.value ORDER BY j.key
+"""
+_EQUAL = """
+SELECT n.rowid FROM market_entries e CROSS JOIN market_entries n
+WHERE e.key = ?1 AND n.rowid IN (
+    SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+        AND at_ms BETWEEN e.at_ms - ?2 AND e.at_ms ORDER BY at_ms DESC LIMIT ?3)
+    UNION ALL SELECT * FROM (SELECT rowid FROM market_entries WHERE book = e.book
+        AND at_ms BETWEEN e.at_ms AND e.at_ms + ?2 ORDER BY at_ms LIMIT ?3))
+AND (n.author, n.payer, n.payee, n.amount) = (e.asked, e.payer, e.payee, e.amount)
+AND n.corrects IS NULL AND (n.deal IS NULL OR e.deal IS NULL)
+ORDER BY abs(n.at_ms - e.at_ms), n.key LIMIT ?4
+"""
+_PAGE = """
+SELECT rowid FROM market_entries WHERE book = ? AND (at_ms, key) < (?, ?)
+ORDER BY at_ms DESC, key DESC LIMIT ?
+"""
+_BALANCE_AFTER = """
+SELECT (SELECT ifnull(sum(total), 0) FROM market_totals
+        WHERE book = ?1 AND member = ?2 AND period <= ?3 >> ?5)
+    - (SELECT ifnull(sum(amount * ((payee = ?2) - (payer = ?2))), 0) FROM market_entries
+        WHERE book = ?1 AND (at_ms, key) > (?3, ?4) AND at_ms < ((?3 >> ?5) + 1) << ?5
+        AND state = 3)
+"""
+_PROPOSED = """
+SELECT key FROM market_accounts a WHERE author = ?1 AND (readers GLOB '%*' OR instr(readers, ?2))
+AND NOT EXISTS (SELECT 1 FROM market_limits WHERE book = a.book AND member = ?2) LIMIT ?3
+"""
+
+
+async def folded(peer: Peer) -> None:
+    """Wait briefly until the views of accounts and groups have caught up with the log."""
+    await peer.private.folded(AccountsView.name, "groups")
+
+
+def is_folded_to(peer: Peer, newest: int) -> bool:
+    """Return whether the view covers every message up to a ``received_no``."""
+    parts = peer.private.views.folded(AccountsView.name)
+    return any(first <= 1 and newest <= last for first, last in parts)
+
+
+async def open_account(peer: Peer, key: object) -> Account:
+    """Return an account by its id. Raises ApiError."""
+    await folded(peer)
+    account = await asyncio.to_thread(_account, peer, str(key))
+    if account is None:
+        raise ApiError("not-found", N_("This account is not here."))
+    return account
+
+
+async def open_entry(peer: Peer, key: object) -> Entry:
+    """Return an entry by its id. Raises ApiError."""
+    await folded(peer)
+    sql = "SELECT rowid FROM market_entries WHERE key = ?"
+    for entry in await asyncio.to_thread(_entries, peer, sql, str(key)):
+        return entry
+    raise ApiError("not-found", N_("This entry is not here."))
+
+
+def accounts_of(peer: Peer) -> list[Account]:
+    """Return the accounts that are proposed to the owner, then those in use, then those left."""
+    sql = """SELECT key FROM market_limits CROSS JOIN market_accounts USING (book)
+        WHERE member = ? ORDER BY most IS NULL, name, key"""
+    keys = [*_proposed(peer), *(key for (key,) in _read(peer, sql, peer.id))]
+    found = filter(None, (_account(peer, key) for key in dict.fromkeys(keys)))
+    return [each for each in found if peer.id in each.balances]
+
+
+def accounts_with(peer: Peer, feed: FeedId, unit: str | None = None) -> list[Account]:
+    """Return the accounts in which the owner and somebody else take part."""
+    shared = (each for each in accounts_of(peer) if each.has(peer.id) and each.has(feed))
+    return [each for each in shared if unit in (None, each.unit)]
+
+
+def group_name(peer: Peer, group: str) -> str:
+    """Return the name of a private group, or an empty string."""
+    rows = _read(peer, "SELECT name FROM market_group_names WHERE group_id = ?", group)
+    return str(rows[0][0]) if rows else ""
+
+
+def statement_of(
+    peer: Peer, account: Account, after: Entry | None = None, count: int = PAGE_ENTRIES
+) -> Statement:
+    """Return a page of an account."""
+    found = _page(peer, account, after, count + 1)
+    entries, balances = found[:count], {}
+    if entries:
+        place = (entries[0].at_ms, entries[0].id, PERIOD_BITS)
+        balance = _number(_read(peer, _BALANCE_AFTER, account.book, peer.id, *place)[0][0])
+        for entry in entries:
+            if entry.state == "confirmed" and entry.change_for(peer.id):
+                balances[entry.id] = balance
+                balance -= entry.change_for(peer.id)
+    sql = "SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2 LIMIT ?"
+    waiting = _asked(peer, account) + _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
+    older = entries[-1].id if len(found) > count else None
+    advice = advice_for(peer, [*entries, *waiting])
+    return Statement(account, entries, balances, waiting, older, advice)
+
+
+def all_entries(peer: Peer, account: Account) -> Iterator[Entry]:
+    """Yield every entry of an account, newest first."""
+    after = None
+    while entries := _page(peer, account, after, 500):
+        yield from entries
+        after = entries[-1]
+
+
+def entries_of_deal(peer: Peer, deal: MsgId, people: Collection[FeedId]) -> list[Entry]:
+    """Return the entries between two people that name a deal, newest first."""
+    found = _entries(peer, "SELECT rowid FROM market_entries WHERE deal = ?", deal)
+    return [each for each in found if {each.payer, each.payee} == set(people)]
+
+
+def history_of(peer: Peer, entry: Entry) -> list[Entry]:
+    """Return the first entry of a payment and its corrections, given any of them.
+
+    A correction is returned alone unless it names a first entry between the same two people.
+    """
+    first = entry.corrects or entry.id
+    sql = """SELECT rowid FROM market_entries WHERE key = ?1 AND corrects IS NULL
+        UNION ALL SELECT rowid FROM market_entries WHERE corrects = ?1"""
+    found = [each for each in _entries(peer, sql, first) if each.account == entry.account]
+    found = [each for each in found if {each.payer, each.payee} == {entry.payer, entry.payee}]
+    found.sort(key=lambda each: (each.id != first, each.at_ms))
+    return found if found and found[0].id == first else [entry]
+
+
+def series_of(peer: Peer, entry: Entry) -> list[Entry]:
+    """Return an entry and the other corrections of its payment, or other payments of its deal."""
+    if entry.corrects:
+        return history_of(peer, entry)[1:] or [entry]
+    found = entries_of_deal(peer, entry.deal, (entry.payer, entry.payee)) if entry.deal else [entry]
+    return [each for each in found if each.payer == entry.payer and not each.corrects]
+
+
+def signed(peer: Peer, entries: Collection[Entry]) -> list[Signed]:
+    """Return entries with their sequences and those of their answers, sorted by id."""
+    by_key = {each.id: each for each in entries}
+    rows = _read(peer, _SIGNED, as_list(by_key))
+    return [
+        Signed(by_key[key], place, total and _number(total), *(each or inf for each in answers))
+        for key, (place, total, *answers) in zip(sorted(by_key), rows, strict=True)
+    ]
+
+
+def advice_for(peer: Peer, entries: Iterable[Entry]) -> dict[MsgId, Advice]:
+    """Return the conflicts of those entries in which the owner is payer or payee."""
+    found: dict[MsgId, Advice] = {}
+    own = (each for each in entries if each.change_for(peer.id) and each.state != "withdrawn")
+    left = {each.id: each for each in own if each.corrects or each.deal or _equal(peer, each)}
+    while left:  # read each series once, however many of its entries are given
+        key, entry = next(iter(left.items()))
+        series = signed(peer, series_of(peer, entry))
+        first = history_of(peer, entry)[0] if entry.corrects else None
+        for one in (each for each in series if left.pop(each.entry.id, None)):
+            if first:
+                advice = conflicts.on_correction(one, first, series)
+            else:
+                advice = _on_payment(peer, one, series)
+            found |= {one.entry.id: advice} if advice else {}
+        left.pop(key, None)
+    return found
+
+
+def amount_now(peer: Peer, entry: Entry) -> Decimal:
+    """Return the amount of an entry's payment after confirmed corrections."""
+    first, *later = history_of(peer, entry)
+    return corrected_amount(first, later)
+
+
+def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
+    """Return the total that the owner's open entries would debit from a payer."""
+    sql = """SELECT ifnull(sum(amount), 0) FROM market_entries
+        WHERE book = ? AND author = ? AND state < 2 AND payer = ?"""
+    return _number(_read(peer, sql, account.book, peer.id, payer)[0][0])
+
+
+def waiting_in(peer: Peer, account: Account) -> int:
+    """Count what needs the owner's answer: a proposal, others' entries, own disputed ones."""
+    if peer.id not in account.traders:
+        return int(peer.id in account.people and peer.id not in account.limits)
+    asked = _asked(peer, account)
+    advice = advice_for(peer, (each for each in asked if each.corrects or each.deal))
+    beaten = sum(each.kind == conflicts.RIVAL for each in advice.values())
+    sql = "SELECT sum(state) FROM market_entries WHERE book = ? AND author = ? AND state < 2"
+    return len(asked) - beaten + int(_read(peer, sql, account.book, peer.id)[0][0] or 0)
+
+
+def waiting_count(peer: Peer) -> int:
+    """Count what waits for the owner in all accounts."""
+    return sum(waiting_in(peer, account) for account in accounts_of(peer))
+
+
+def _equal(peer: Peer, entry: Entry) -> list[Entry]:
+    """Return equal payments that the other person entered at about the same time."""
+    return _entries(peer, _EQUAL, entry.id, TWIN_MS_MAX, NEAR_ENTRIES_MAX, EQUAL_ENTRIES_MAX)
+
+
+def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
+    equal = signed(peer, _equal(peer, one.entry))
+    if len(series) == 1 and not equal:
+        return None
+    counted = (each.entry for each in (*series, *equal) if each.is_confirmed)
+    now = {each.id: amount_now(peer, each) for each in counted}
+    return conflicts.on_price(one, series, now) or conflicts.on_payment(one, equal, now)
+
+
+def _asked(peer: Peer, account: Account) -> list[Entry]:
+    sql = "SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0 LIMIT ?"
+    found = _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
+    hidden = circle_of(peer, peer.id).hidden if found else ()
+    return [each for each in found if each.author not in hidden]
+
+
+def _proposed(peer: Peer) -> Iterator[str]:
+    sql, author = "SELECT min(author) FROM market_accounts WHERE author > ?", ""
+    while author := _read(peer, sql, author)[0][0]:
+        rows = _read(peer, _PROPOSED, author, peer.id, PROPOSALS_MAX)
+        if rows and author not in circle_of(peer, peer.id).hidden:
+            yield from (key for (key,) in rows)
+
+
+def _account(peer: Peer, key: str) -> Account | None:
+    sql = "SELECT book, author, name, unit, readers, typed_unit FROM market_accounts WHERE key = ?"
+    if not (rows := _read(peer, sql, key)):
+        return None
+    book, author, name, unit, readers, typed = rows[0]
+    group, people = None, readers.split()
+    if readers.startswith("%"):
+        group, info = readers, peer.groups.get(readers)
+        people, name = sorted(info.members if info else ()), name or group_name(peer, group)
+    stated = _read(peer, "SELECT member, most FROM market_limits WHERE book = ? ORDER BY 1", book)
+    limits = {
+        feed: _number(most) if most is not None and feed in people else None
+        for feed, most in stated
+    }
+    sql = "SELECT member, sum(total) FROM market_totals WHERE book = ? GROUP BY member"
+    balances = dict.fromkeys(people, ZERO)
+    balances |= {feed: _number(total) for feed, total in _read(peer, sql, book)}
+    limit = agreed_limit(limits.values())
+    return Account(
+        MsgId(key), book, author, name, unit, group, tuple(people), limits, limit, balances, typed
+    )
+
+
+def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:
+    place = (after.at_ms, after.id) if after else (TIME_MS_MAX + 1, "")
+    return _entries(peer, _PAGE, account.book, *place, count)
+
+
+def _entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
+    """Return the entries whose rowids a query selects, newest first."""
+    numbers = [number for (number,) in _read(peer, sql, *bindings)]
+    rows = [list(row) for row in _read(peer, _ENTRIES, str(numbers))] if numbers else []
+    for row in rows:
+        row[6], row[9] = _number(row[6]), STATES[row[9]]
+    return [Entry(*row) for row in rows]
+
+
+def _read(peer: Peer, sql: str, *bindings: str | int) -> list[tuple[Any, ...]]:
+    return peer.private.views.read(sql, bindings)
+
+
+def _number(thousandths: int) -> Decimal:
+    return Decimal(thousandths) / SCALE

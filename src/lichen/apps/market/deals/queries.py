@@ -1,0 +1,205 @@
+"""Queries for deals. Call the synchronous ones in a thread."""
+
+import asyncio
+from collections.abc import Iterator, Sequence
+from datetime import date
+from typing import Any
+from weakref import WeakKeyDictionary
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.apps.market.deals import things
+from lichen.apps.market.deals.api import Case
+from lichen.apps.market.deals.content import Terms, parse_due
+from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
+from lichen.apps.market.deals.view import sql_for
+from lichen.apps.market.offers.queries import read_offers
+from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.offers.wording import day_of
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.circle import as_list, circle_of
+from lichen.words import N_
+
+PUBLIC, PRIVATE = "market_deals", "private_market_deals"
+OTHERS_MAX = 500
+"""The most deals listed in which the owner took no step, since others can write any number."""
+REMINDER_DAYS = 1
+"""Days before the due date on which a deal needs attention, leaving time to arrange a meeting."""
+LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
+PUBLIC_ACTS = frozenset({"release", "restock"})
+"""These are not steps of a deal; they only update the public state of its offer."""
+
+_TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
+_STEPS = """
+SELECT s.key, act, author, sequence, at_ms, text, due FROM json_each(?) p
+CROSS JOIN market_deal_steps s ON author = p.value AND deal = ?
+"""
+_JOINED = "SELECT DISTINCT deal FROM market_deal_steps WHERE author = ?"
+_ASKED = """
+SELECT deal FROM market_deal_people WHERE feed = ? AND asker NOT IN (SELECT value FROM json_each(?))
+ORDER BY received_no DESC LIMIT ?
+"""
+_AGREED = """
+SELECT deal FROM market_deal_steps CROSS JOIN market_deals USING (deal)
+WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
+"""
+
+_known: WeakKeyDictionary[Peer, tuple[object, tuple[Deal, ...]]] = WeakKeyDictionary()
+
+
+async def folded(peer: Peer) -> None:
+    """Wait until the views of deals and offers have caught up with the log."""
+    await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
+
+
+def is_folded_to(peer: Peer, newest: int) -> bool:
+    """Return whether the views cover every message up to a ``received_no``."""
+    views = (peer.private.views.folded(PRIVATE), *map(peer.views.folded, (PUBLIC, OffersView.name)))
+    return all(any(a <= 1 and newest <= b for a, b in parts) for parts in views)
+
+
+async def open_deal(peer: Peer, key: object) -> Deal:
+    """Return the deal with an id. Raises ApiError."""
+    await folded(peer)
+    deal = await asyncio.to_thread(read_deal, peer, key)
+    if deal is None:
+        raise ApiError("not-found", N_("This deal is not here, or you cannot read it."))
+    return deal
+
+
+async def open_case(peer: Peer, key: object, now: float) -> Case:
+    """Return one deal from the owner's point of view. Raises ApiError."""
+    return (await asyncio.to_thread(cases_of, peer, [await open_deal(peer, key)], now))[0]
+
+
+def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
+    """Return the owner's deals, waiting ones first, without requests that match no offer."""
+    deals = [deal for deal in my_deals(peer) if has_done or deal.state != "done"]
+    cases = [
+        case
+        for case in cases_of(peer, deals, now)
+        if (case.offer and case.warning != "unfit")
+        or any(step.author == peer.id for step in case.deal.steps)
+    ]
+    return sorted(cases, key=lambda case: not case.is_waiting)
+
+
+def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
+    """Return deals from the owner's point of view."""
+    offers = read_offers(peer, {deal.terms.offer for deal in deals}) if deals else {}
+    agreed: dict[MsgId, list[Deal]] = {}
+    for deal in my_deals(peer):
+        if deal.owner == peer.id and deal.terms.offer in offers and deal.step("agree"):
+            agreed.setdefault(deal.terms.offer, []).append(deal)
+    stale = {key for key, some in agreed.items() if things.stale_marks(offers[key], some)}
+    miscounted = {
+        some[0].id
+        for key, some in agreed.items()
+        if offers[key].state == "open"
+        and offers[key].left != things.left_to_publish(offers[key], some)
+    }
+    today, cases = day_of(now * 1000), []
+    for deal in deals:
+        offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
+        warning = things.warning_of(deal, offer) if offer else ""
+        if deal.terms.offer in stale and deal.state == "cancelled" and deal.step("agree"):
+            acts.append("release")
+        elif deal.id in miscounted and deal.terms.offer not in stale:
+            acts.append("restock")
+        has_turn = is_turn(deal, peer.id) or not PUBLIC_ACTS.isdisjoint(acts)
+        section, urgency = _section(deal, peer.id), _urgency(deal, today)
+        is_new = bool(_unread_answer(peer, deal))
+        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency, is_new))
+    return cases
+
+
+def mark_read(peer: Peer, deal: Deal) -> None:
+    """Mark a deal as read."""
+    if number := _unread_answer(peer, deal):
+        peer.desk.mark_read(peer.private.mark_of(deal.id.encode()), number)
+
+
+def read_deal(peer: Peer, key: object) -> Deal | None:
+    """Return the deal with an id, if its accept can be read."""
+    return (_deal(peer, key, False) or _deal(peer, key, True)) if is_msg_id(key) else None
+
+
+def my_deals(peer: Peer) -> tuple[Deal, ...]:
+    """Return the deals in which the owner is a party or a witness, newest first.
+
+    Hiding a person hides their requests, but no deal in which the owner took a step. Every page
+    needs the result, so it is cached until a view changes.
+    """
+    hidden = circle_of(peer, peer.id).hidden_listed
+    version = (peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC), hidden)
+    known = _known.get(peer)
+    if known is None or known[0] != version:
+        found = (
+            *_deals(peer, _JOINED, peer.id),
+            *_deals(peer, _ASKED, peer.id, hidden, OTHERS_MAX),
+        )
+        mine = {deal.id: deal for deal in found if peer.id in deal.terms.people}
+        deals = sorted(mine.values(), key=lambda deal: (-deal.steps[0].at_ms, deal.id))
+        known = _known[peer] = version, tuple(deals)
+    return known[1]
+
+
+def agreed_deals(peer: Peer, offer: MsgId, author: FeedId) -> list[Deal]:
+    """Return the readable deals to which the author of an offer has agreed."""
+    limit = -1 if author == peer.id else OTHERS_MAX
+    return [deal for deal in _deals(peer, _AGREED, author, offer, limit) if deal.owner == author]
+
+
+def _unread_answer(peer: Peer, deal: Deal) -> int:
+    """Return the ``received_no`` of the other party's unread agree, cancel or extend, or 0."""
+    own = {each.act for each in deal.steps if each.author == peer.id}
+    if own.isdisjoint({"accept", "agree"}):
+        return 0
+    acts = {{"agreed": "agree", "cancelled": "cancel"}.get(deal.state)} - own
+    acts |= set() if deal.is_over else {"extend"}
+    news = (peer.log.get(s.key) for s in deal.steps if s.act in acts and s.author != peer.id)
+    number = max((stored.received_no for stored in news if stored), default=0)
+    return number if number and number > peer.read_to(peer.private.mark_of(deal.id.encode())) else 0
+
+
+def _section(deal: Deal, own: FeedId) -> str:
+    if deal.is_over:
+        return "past"
+    if not deal.is_party(own):
+        return "witnessed"
+    if deal.state in {"lent", "returning"}:
+        return "lent" if deal.terms.giver == own else "borrowed"
+    return "asked" if deal.state == "asked" else "promises"
+
+
+def _urgency(deal: Deal, today: date) -> str:
+    if deal.due is None or deal.state not in {"agreed", "claimed", "lent"}:
+        return ""
+    days = (deal.due - today).days
+    return "overdue" if days < 0 else "soon" if days <= REMINDER_DAYS else ""
+
+
+def _deals(peer: Peer, sql: str, *values: str | int) -> Iterator[Deal]:
+    for is_public in (False, True):
+        keys = _read(peer, is_public, sql, *values)
+        yield from filter(None, (_deal(peer, key, is_public) for (key,) in keys))
+
+
+def _deal(peer: Peer, key: MsgId, is_public: bool) -> Deal | None:
+    rows = _read(peer, is_public, _TERMS, key)
+    if not rows:
+        return None
+    terms = msgspec.json.decode(rows[0][0], type=Terms)
+    rows = _read(peer, is_public, _STEPS, as_list(terms.people), key)
+    steps = [replace(Step(*row), due=parse_due(row[-1])) for row in rows]
+    accept = next((step for step in steps if step.key == key), None)
+    return settle(accept, terms, steps, is_public=is_public) if accept else None
+
+
+def _read(peer: Peer, is_public: bool, sql: str, *values: str | int) -> list[Any]:
+    views = peer.views if is_public else peer.private.views
+    return views.read(sql_for(sql, is_public), values)

@@ -1,0 +1,75 @@
+"""The texts about deals that pages and commands share."""
+
+from datetime import date
+
+from lichen.words import N_, Words
+
+STATES = {
+    "asked": N_("Not agreed yet"),
+    "agreed": N_("Agreed"),
+    "claimed": N_("Handover not confirmed yet"),
+    "disputed": N_("Handover disputed"),
+    "lent": N_("On loan"),
+    "returning": N_("Return not confirmed yet"),
+    "done": N_("Completed"),
+    "cancelled": N_("Cancelled"),
+}
+SECTIONS = {
+    "asked": N_("Requests"),
+    "promises": N_("Promises"),
+    "borrowed": N_("Borrowed"),
+    "lent": N_("Lent"),
+    "witnessed": N_("As a witness"),
+    "past": N_("Earlier deals"),
+}
+STEP_LABELS = {
+    "accept": N_("I ask for this deal"),
+    "agree": N_("I agree"),
+    "handover": N_("I have given it"),
+    "receipt": N_("I have received it"),
+    "extend": N_("Extend the loan"),
+    "return": N_("I have given it back"),
+    "returned": N_("I have it back"),
+    "cancel": N_("I cancel this deal"),
+    "seen": N_("I saw the handover"),
+    "thanks": N_("Thank you"),
+    "release": N_("Remove the mark “promised”"),
+    "restock": N_("Show publicly how much is left"),
+}
+"""The label of each step, on its button and in the list of steps."""
+WARNINGS = {
+    "unfit": N_("This deal does not fit the offer or need that it names."),
+    "taken": N_("This is already promised to somebody else."),
+    "twice": N_("This was promised twice. Ask about it before you give or pay anything."),
+    "unmarked": N_("This is not publicly marked as promised, so others can still ask for it."),
+}
+URGENCIES = {"soon": N_("Due soon"), "overdue": N_("Overdue")}
+PAYMENTS = {
+    "claimed": N_("Payment not confirmed yet"),
+    "confirmed": N_("Paid"),
+    "disputed": N_("Payment disputed"),
+}
+MOVES = {
+    "offered": N_("Offered"),
+    "give": N_("Handed over"),
+    "lend": N_("Lent"),
+    "help": N_("Helped"),
+    "returned": N_("Given back"),
+}
+
+
+def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
+    """Return the label of a step, with the date of an extension."""
+    if day is None:
+        return words.tell(STEP_LABELS[act])
+    if is_giver:
+        return words.tell(N_("You can keep it until {day}", day=format_day(day, words)))
+    return words.tell(N_("I ask to keep it until {day}", day=format_day(day, words)))
+
+
+def format_day(day: date, words: Words) -> str:
+    """Format a date in the reader's language."""
+    from babel import dates, localedata  # noqa: PLC0415 (slow to import)
+
+    locale = words.language if localedata.exists(words.language) else "en"
+    return dates.format_date(day, "long", locale)

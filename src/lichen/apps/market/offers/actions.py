@@ -1,0 +1,180 @@
+"""The owner's actions on offers. Everything is checked before anything is signed."""
+
+import datetime as dt
+import re
+from collections.abc import Callable, Sequence
+from functools import partial
+
+from lichen.apps.market import amounts
+from lichen.apps.market.offers.api import AddOffer, OfferChange
+from lichen.apps.market.offers.content import (
+    DAY_MS,
+    KINDS,
+    LINE_CHARACTERS_MAX,
+    SIDES,
+    TEXT_CHARACTERS_MAX,
+    WAYS,
+    Content,
+    Offer,
+    Terms,
+    encode_offer,
+    encode_state,
+)
+from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.offers.wording import day_of
+from lichen.feed.message import BlobId
+from lichen.feed.refs import is_blob_id
+from lichen.node.attachments.files import facts_of
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.times import parse_day
+from lichen.text.lines import clean_line
+from lichen.words import N_, Phrase
+
+DAYS = 30
+"""How long an offer is listed by default."""
+DAYS_MAX = 365
+"""A forgotten offer leaves the lists within a year."""
+LOCK = "market.write"
+
+
+async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
+    """Publish an offer or need, and close the one that it replaces. Raises ApiError."""
+    terms = _terms(peer, request, now_ms)
+    contents = [encode_offer(terms, _expiry(terms, request.days.strip(), now_ms))]
+    async with peer.lock(LOCK):
+        if replaces := request.replaces.strip():
+            old = await open_own(peer, replaces)
+            if old.promises:
+                raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
+            contents.append(_encode_closed(old))
+        if request.dry_run:
+            return OfferChange(None, contents)
+        published = await peer.publish(contents)
+    if terms.image:
+        peer.blobs.share(terms.image)
+    return OfferChange(published[0].key, contents)
+
+
+async def renew(
+    peer: Peer, key: object, days: str, now_ms: float, *, is_dry_run: bool = False
+) -> OfferChange:
+    """List an offer for some days from now, even if it is closed or expired. Raises ApiError."""
+    async with peer.lock(LOCK):
+        old = await open_own(peer, key)
+        expires_ms = max(_expiry(old, days, now_ms), 0 if days else old.expires_ms)
+        contents = [encode_state(old.id, "open", expires_ms, old.left)]
+        if not is_dry_run:
+            await peer.publish(contents)
+    return OfferChange(old.id, contents)
+
+
+async def withdraw(peer: Peer, key: object, *, is_dry_run: bool = False) -> OfferChange:
+    """Close an offer of the owner; its promises remain. Raises ApiError."""
+    async with peer.lock(LOCK):
+        old = await open_own(peer, key)
+        contents = [_encode_closed(old)] if old.state == "open" else []
+        if contents and not is_dry_run:
+            await peer.publish(contents)
+    return OfferChange(old.id, contents)
+
+
+async def open_own(peer: Peer, key: object) -> Offer:
+    """Return an offer of the owner. Raises ApiError."""
+    offer = await open_offer(peer, key)
+    if offer.author != peer.id:
+        raise ApiError("invalid", N_("Only its author can change an offer or need."))
+    return offer
+
+
+def _encode_closed(offer: Offer) -> Content:
+    """Return the content that closes an offer."""
+    return encode_state(offer.id, "closed", offer.expires_ms, offer.left)
+
+
+def one_of(text: str, choices: Sequence[str], default: str) -> str:
+    """Return the choice that a text names, or the default if it is empty. Raises ApiError."""
+    if text and text.lower() not in choices:
+        raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(choices)))
+    return text.lower() or default
+
+
+def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
+    title, area = (
+        _within(clean_line(text.strip(), LINE_CHARACTERS_MAX + 1), LINE_CHARACTERS_MAX)
+        for text in (request.title, request.area)
+    )
+    if not title:
+        raise ApiError("usage", N_("Say in one line what you have or need."))
+    way, language = one_of(request.way.strip(), WAYS, "give"), request.language
+    quantity_text, price_text = str(request.quantity).strip(), str(request.price).strip()
+    quantity = _amount(quantity_text, language, amounts.parse_amount)
+    price = _amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
+    if price and price.unit == "one":
+        raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
+    image, first_day = request.image.strip(), request.first_day.strip()
+    return Terms(
+        side=one_of(request.side.strip(), SIDES, "have"),
+        title=title,
+        way="sell" if price and way == "give" else way,
+        kind=one_of(request.kind.strip(), KINDS, ""),
+        text=_within(request.text.strip().replace("\r\n", "\n"), TEXT_CHARACTERS_MAX),
+        area=area,
+        image=_picture(peer, image) if image else None,
+        quantity=quantity,
+        price=price,
+        from_ms=_start(first_day, now_ms) if first_day else None,
+        counted=clean_line(amounts.thing_in(quantity_text, language), LINE_CHARACTERS_MAX),
+    )
+
+
+def _within(text: str, most: int) -> str:
+    if len(text) > most:
+        shown = clean_line(text, 30)
+        raise ApiError(
+            "invalid", N_("“{text}” has more than {most} characters.", text=shown, most=most)
+        )
+    return text
+
+
+def _amount(
+    text: str, language: str, parse: Callable[[str, str], amounts.Reading]
+) -> amounts.Amount | None:
+    found = parse(text, language) if text else None
+    if found is None or isinstance(found, amounts.Amount):
+        return found
+    hint = (
+        found.reason
+        if isinstance(found, amounts.Unreadable)
+        else amounts.question_of(found, language)
+    )
+    raise ApiError("usage", N_("Check the amount “{text}”.", text=clean_line(text, 30)), hint)
+
+
+def _picture(peer: Peer, link: str) -> BlobId:
+    facts = facts_of(peer.blobs, link) if is_blob_id(link) else None
+    if facts is None or not facts.type.startswith("image/"):
+        raise ApiError(
+            "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
+        )
+    return BlobId(link)
+
+
+def _start(text: str, now_ms: float) -> int:
+    today = day_of(now_ms)
+    try:
+        day = parse_day(text, today)
+    except ApiError as error:
+        cause = Phrase("{message} {hint}", {"message": error.message, "hint": error.hint})
+        raise ApiError("usage", N_("Check the first day."), cause) from error
+    if not 0 <= (day - today).days <= DAYS_MAX:
+        raise ApiError(
+            "usage", N_("Give a first day within the next year, such as {day}.", day=str(today))
+        )
+    return int(dt.datetime.combine(day, dt.time.min).timestamp() * 1000)
+
+
+def _expiry(terms: Terms, days: str, now_ms: float) -> int:
+    if days and not (re.fullmatch(r"\d{1,3}", days) and 1 <= int(days) <= DAYS_MAX):
+        raise ApiError("usage", N_("Give a number of days from 1 to {most}.", most=DAYS_MAX))
+    return max(int(now_ms), terms.from_ms or 0) + int(days or DAYS) * DAY_MS

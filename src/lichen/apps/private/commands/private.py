@@ -1,0 +1,113 @@
+"""The ``private`` command, which lists and shows conversations."""
+
+from typing import TYPE_CHECKING
+
+import click
+
+from lichen.apps.private import api
+from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.rendering import first_words, indented, local_time
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.terminal import clean_block, short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.message import FeedId
+from lichen.people.rules import believable_ms
+
+if TYPE_CHECKING:
+    from lichen.api.client import Client
+
+
+@command(
+    "private",
+    examples=(
+        "lichen private",
+        "lichen private anna",
+        "lichen private anna bert --limit 100      # the conversation with both",
+        "lichen private --mark-read                # all conversations",
+        "lichen private --json | jq -r .last.text",
+    ),
+    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+)
+@click.argument("people", metavar="[NAME]...", nargs=-1)
+@limit_option(api.LIMIT_DEFAULT)
+@click.option(
+    "--mark-read",
+    "is_marking",
+    is_flag=True,
+    help=_("Count what is new there as read, also in the web app."),
+)
+@since_option
+async def private_command(
+    session: Session, since: Since, people: tuple[str, ...], limit: int, is_marking: bool
+) -> int:
+    """List private conversations, or show the one with these people.
+
+    Unread conversations come first. A conversation is with exactly the people who can read it:
+    "anna" and "anna bert" are two; the one with your own id holds notes to yourself. Write with:
+    lichen post --to NAME TEXT
+
+    With --json there is a line for each conversation, as private.conversations gives it, or for
+    each message, as private.messages does. Code 4: this conversation has no messages.
+    """
+    async with session.client() as client:
+        feeds = [FeedId(await resolve(client, who, FEED)) for who in people]
+        if feeds:
+            found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
+        else:
+            found = await _show_all(session, client, limit, since)
+        if found and is_marking:
+            await api.MarkRead(feeds or None).call(client)
+        await tell_missing(session.out, client)
+    return Exit.DONE if found else Exit.NOT_FOUND
+
+
+async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
+    most = limit if since.ms is None else max(limit, PAGE_MAX)  # old unread ones come first
+    listed = await api.ListConversations(most).call(client)
+    listed = [each for each in listed if since.holds(_written_ms(each.last))][:limit]
+    names = Names(client)
+    await names.learn(ref for each in listed for ref in each.people)
+    for each in listed:
+        session.out.value(each, _summary(each, names))
+    if not listed:
+        session.out.words(since.if_empty(_("You have no private conversations yet.")))
+        session.out.words(_("Next: lichen post --to NAME TEXT"))
+    return True
+
+
+async def _show_one(
+    session: Session, client: "Client", request: api.ReadConversation, since: Since
+) -> bool:
+    out, names, is_empty = session.out, Names(client), True
+    async for message in request.stream(client):
+        is_empty = False
+        if not since.holds(_written_ms(message)):
+            continue
+        await names.learn([message.author])
+        head = (
+            out.style(local_time(_written_ms(message)), "dim"),
+            out.style(names.name(message.author), "bold"),
+            out.style(short_id(message.key), "dim"),
+        )
+        text = indented(clean_block(message.text).strip("\n"))
+        out.value(message, f"{'  '.join(head)}\n{text}\n")
+    if is_empty:
+        out.words(_("This conversation has no messages."))
+    return not is_empty
+
+
+def _summary(conversation: api.ConversationSummary, names: Names) -> str:
+    """Format a conversation: time, people and unread count, then the start of its last message."""
+    people, last = ", ".join(map(names.name, conversation.people)), conversation.last
+    head = f"{local_time(_written_ms(last))}  {people}" if last else people
+    if conversation.unread:
+        head += "  " + _("{count} new").format(count=WORDS.number(conversation.unread))
+    return f"{head}\n{indented(first_words(last.text if last else ''))}\n"
+
+
+def _written_ms(message: api.PrivateMessage | None) -> float:
+    return believable_ms(message.timestamp, message.received) if message else 0

@@ -1,0 +1,252 @@
+"""Queries for the list of conversations and the messages of one.
+
+Messages by blocked people are left out and counted.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from weakref import WeakKeyDictionary
+
+import msgspec
+import orjson
+
+from lichen.apps.private.content import parse_people
+from lichen.apps.private.cutoff import old_until
+from lichen.apps.private.rules import (
+    NETWORK_BEGAN_MS,
+    Placed,
+    conversation_ids,
+    in_order,
+    others_of,
+    place_of_answer,
+)
+from lichen.apps.private.view import ConversationsView
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posts import parse_said
+from lichen.node.peer import Peer
+from lichen.people.circle import Circle, as_marks, circle_of
+from lichen.sdk.posts.private import PrivatePost
+
+CONVERSATIONS_MAX = 2_000
+"""How many of the newest conversations are searched for unread ones."""
+LISTED_MAX = 30
+"""Conversations per page."""
+MESSAGES_MAX = 50
+"""Messages per page."""
+
+NUMBER_MAX = 2**62
+"""Greater than any ``received_no``."""
+
+
+class Message(PrivatePost, frozen=True):
+    """A message of a conversation."""
+
+    @property
+    def placed(self) -> Placed:
+        """Return its position in its thread."""
+        return Placed(self.key, self.said.root, self.said.branch)
+
+
+class Summary(msgspec.Struct, frozen=True):
+    """A conversation in a list. For notes to oneself, ``others`` is the owner alone."""
+
+    others: tuple[FeedId, ...]
+    last_no: int
+    unread: int = 0
+    last: Message | None = None
+
+
+class Conversation(msgspec.Struct, frozen=True):
+    """A page of a conversation, in order. ``roots`` has the roots of its messages' threads.
+
+    ``earlier_before`` is the ``before`` of the previous page, or None.
+    """
+
+    others: tuple[FeedId, ...]
+    messages: tuple[Message, ...] = ()
+    roots: Mapping[MsgId, Message] = {}
+    read_to_no: int = 0
+    newest_no: int = 0
+    hidden_count: int = 0
+    earlier_before: int | None = None
+
+    def answered_by(self, number: int) -> MsgId | None:
+        """Return the root of a message, or None if the previous message is in the same thread."""
+        message = self.messages[number]
+        before = self.messages[number - 1].placed.thread if number else None
+        return None if message.said.root in {None, before} else message.said.root
+
+
+def partners(peer: Peer) -> list[FeedId]:
+    """Return the people with whom the owner has conversations, unread and recent ones first."""
+    return list(dict.fromkeys(feed for each in summaries(peer) for feed in each.others))
+
+
+def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None) -> Message | None:
+    """Decrypt a direct post; None if it is unreadable, not a post, or not for these people."""
+    opened = peer.private.get(key)
+    said = None if opened is None else parse_said(opened.content)
+    if opened is None or said is None or opened.group is not None:
+        return None
+    readers = parse_people(opened.content, opened.stored.feed)
+    if readers is None or (people is not None and readers | {peer.id} != people):
+        return None
+    return Message.of(opened.stored, said)
+
+
+def summaries(peer: Peer) -> list[Summary]:
+    """Return the newest conversations, the unread ones first, without their last messages."""
+    circle = circle_of(peer, peer.id)
+    last: dict[tuple[FeedId, ...], int] = {}
+    for people, last_no in peer.private.views.read(
+        "SELECT people, last_no FROM private_conversations"
+        " WHERE last_no > 0 ORDER BY last_no DESC LIMIT ?",
+        (CONVERSATIONS_MAX,),
+    ):
+        others = others_of(orjson.loads(str(people)), peer.id)
+        if not circle.blocks.issuperset(others):
+            last.setdefault(others, int(str(last_no)))
+    unread = _unread(peer, circle, last)
+    found = [Summary(others, last_no, unread[others]) for others, last_no in last.items()]
+    return sorted(found, key=lambda each: not each.unread)
+
+
+_counted: WeakKeyDictionary[Peer, tuple[object, dict[MsgId, int]]] = WeakKeyDictionary()
+"""The cache of ``count_unread``: its inputs, and the read mark of each unread conversation."""
+
+
+def count_unread(peer: Peer) -> int:
+    """Return the number of unread conversations. Every page needs it, so it is cached."""
+    changes = peer.private.views.changes(ConversationsView.name)
+    basis = (changes, circle_of(peer, peer.id).blocks, old_until(peer)[0])
+    kept_basis, marks = _counted.get(peer, (None, {}))
+    if kept_basis != basis or any(peer.read_to(mark) != no for mark, no in marks.items()):
+        marks = {}
+        for each in summaries(peer):
+            if each.unread:
+                mark = peer.private.mark_of(conversation_ids(each.others, peer.id)[0])
+                # It may have been read during the count.
+                if (read_no := peer.read_to(mark)) < each.last_no:
+                    marks[mark] = read_no
+        _counted[peer] = (basis, marks)
+    return len(marks)
+
+
+def mark_all_read(peer: Peer, newest_no: int) -> None:
+    """Mark all conversations as read up to a ``received_no``. Raises StoreError."""
+    for each in summaries(peer):
+        if each.unread:
+            conversation, *_ = conversation_ids(each.others, peer.id)
+            peer.desk.mark_read(peer.private.mark_of(conversation), min(each.last_no, newest_no))
+
+
+def _unread(
+    peer: Peer, circle: Circle, conversations: Iterable[tuple[FeedId, ...]]
+) -> Counter[tuple[FeedId, ...]]:
+    """Count the unread messages of others in each conversation."""
+    marks: dict[str, tuple[tuple[FeedId, ...], int]] = {}
+    for others in conversations:
+        ids = conversation_ids(others, peer.id)
+        marks |= {
+            each.hex(): (others, peer.desk.read_to(peer.private.mark_of(ids[0]))) for each in ids
+        }
+    old_ms, old_no = old_until(peer)
+    rows = peer.private.views.read(
+        "SELECT s.value ->> 0, count(*) FROM json_each(?) s CROSS JOIN private_said"
+        " ON conversation = unhex(s.value ->> 0) AND received_no > (s.value ->> 1)"
+        " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND (claimed_ms >= ? OR claimed_ms < ? OR received_no > ?) GROUP BY 1",
+        (
+            orjson.dumps([(id_, read_to) for id_, (_others, read_to) in marks.items()]).decode(),
+            as_marks({peer.id, *circle.blocks}),
+            *(old_ms, NETWORK_BEGAN_MS, old_no),
+        ),
+    )
+    found: Counter[tuple[FeedId, ...]] = Counter()
+    for id_, count in rows:
+        found[marks[str(id_)][0]] += int(str(count))
+    return found
+
+
+def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:
+    """Return conversations with their last messages."""
+    stored = peer.log.at_numbers([each.last_no for each in found])
+    blocks = circle_of(peer, peer.id).blocks
+    last = {
+        each.received_no: read_message(peer, each.key) for each in stored if each.feed not in blocks
+    }
+    return [msgspec.structs.replace(each, last=last.get(each.last_no)) for each in found]
+
+
+def read_conversation(
+    peer: Peer, others: Collection[FeedId], *, before: int | None = None, limit: int = MESSAGES_MAX
+) -> Conversation:
+    """Return the newest messages of a conversation, or those before a ``received_no``."""
+    people = frozenset({peer.id, *others})
+    ids = conversation_ids(others, peer.id)
+    numbers = [
+        int(str(number))
+        for (number,) in peer.private.views.read(
+            "SELECT received_no FROM private_said"
+            " WHERE conversation IN (?, ?) AND received_no < ? ORDER BY received_no DESC LIMIT ?",
+            (ids[0], ids[-1], before or NUMBER_MAX, limit + 1),
+        )
+    ]
+    shown = sorted(numbers[:limit])
+    opened = [read_message(peer, stored.key) for stored in peer.log.at_numbers(shown)]
+    blocks = circle_of(peer, peer.id).blocks
+    found = {each.key: each for each in opened if each is not None}
+    seen = {key: each for key, each in found.items() if each.feed not in blocks}
+    order = in_order([each.placed for each in seen.values()])
+    return Conversation(
+        others_of(people, peer.id),
+        tuple(seen[key] for key in order),
+        _roots(peer, people, seen),
+        peer.desk.read_to(peer.private.mark_of(ids[0])),
+        shown[-1] if shown else 0,
+        len(found) - len(seen),
+        shown[0] if len(numbers) > limit else None,
+    )
+
+
+def _roots(
+    peer: Peer, people: frozenset[FeedId], seen: Mapping[MsgId, Message]
+) -> dict[MsgId, Message]:
+    """Return the roots of these messages' threads, if the same people can read them."""
+    keys = {each.said.root for each in seen.values() if each.said.root is not None}
+    found = {key: seen.get(key) or read_message(peer, key, people) for key in keys}
+    return {key: each for key, each in found.items() if each is not None}
+
+
+def place_in(
+    peer: Peer, others: Collection[FeedId], answers: MsgId | None
+) -> tuple[MsgId, tuple[MsgId, ...]] | None:
+    """Return the root and branch of the next message, or None if it starts the conversation.
+
+    Raises LookupError if ``answers`` is not in this conversation.
+    """
+    found = [each.placed for each in read_conversation(peer, others).messages]
+    if answers is None:
+        return place_of_answer(found, found[-1]) if found else None
+    answered = read_message(peer, answers, frozenset({peer.id, *others}))
+    if answered is None:
+        raise LookupError(answers)
+    return place_of_answer(found, answered.placed)
+
+
+def count_after(peer: Peer, others: Collection[FeedId], after: int) -> int:
+    """Count the messages of others in a conversation after a ``received_no``."""
+    ids, blocks = conversation_ids(others, peer.id), circle_of(peer, peer.id).blocks
+    ((count,),) = peer.private.views.read(
+        "SELECT count(*) FROM private_said WHERE conversation IN (?, ?) AND received_no > ?"
+        " AND feed NOT IN (SELECT value FROM json_each(?))",
+        (ids[0], ids[-1], after, as_marks({peer.id, *blocks})),
+    )
+    return int(str(count))
+
+
+def mark_read(peer: Peer, found: Conversation) -> None:
+    """Mark a conversation as read up to its newest visible message. Raises StoreError."""
+    if found.newest_no > found.read_to_no:
+        conversation, *_ = conversation_ids(found.others, peer.id)
+        peer.desk.mark_read(peer.private.mark_of(conversation), found.newest_no)
