@@ -12,7 +12,7 @@ from lichen import library
 from lichen.library import blocking
 
 ROOT = Path(__file__).resolve().parents[2]
-DOCS = (ROOT / "docs" / "library.md").read_text("utf-8")
+DOCS = (ROOT / "docs" / "reference" / "library.md").read_text("utf-8")
 
 
 def test_two_peers(capsys: pytest.CaptureFixture[str]) -> None:

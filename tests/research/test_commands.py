@@ -32,7 +32,7 @@ def test_list_names_everything(lichen: Lichen) -> None:
 
 
 def test_every_experiment_is_explained() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "lab.md").read_text("utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "explanation" / "lab.md").read_text("utf-8")
     for name, experiment in EXPERIMENTS.items():
         assert f"\n## {name}: " in page
         start = page.index(f"\n## {name}: ")

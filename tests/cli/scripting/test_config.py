@@ -120,7 +120,7 @@ def test_the_list_hides_secrets(lichen: Lichen, home: Path) -> None:
 
 
 def test_every_setting_is_documented() -> None:
-    page = (Path(__file__).parents[3] / "docs" / "scripting.md").read_text()
+    page = (Path(__file__).parents[3] / "docs" / "reference" / "settings.md").read_text()
     assert not [each.name for each in settings.START if f"| `{each.name}` |" not in page]
     assert DEFAULTS["web_port"] == PORT_DEFAULT
 

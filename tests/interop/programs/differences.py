@@ -5,7 +5,7 @@ from pathlib import Path
 
 from comparing import all_calls
 
-PAGE = Path(__file__).resolve().parents[3] / "docs" / "compatibility.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "compatibility.md"
 COMPARED = "Different answers"
 NOT_OFFERED = "Methods that are not offered"
 

@@ -1,0 +1,74 @@
+# The manual's site, built with Zensical: make docs.
+site_name: Lichen
+site_description: The manual of Lichen, a Secure Scuttlebutt peer
+site_dir: build/site
+use_directory_urls: false
+
+exclude_docs: |
+  apps.md
+  *.py
+  __pycache__/
+
+theme:
+  font: false # web fonts would come from another host
+  features:
+    - content.code.copy
+    - navigation.footer
+    - navigation.sections
+    - search.highlight
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      primary: green
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      primary: green
+
+# Only syntax that git hosts render too.
+markdown_extensions:
+  - tables
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      toc_depth: 3
+
+nav:
+  - index.md
+  - Tutorials:
+      - tutorials/first-hour.md
+      - tutorials/first-app.md
+  - Guides:
+      - guides/posts.md
+      - guides/reading.md
+      - guides/people.md
+      - guides/moderation.md
+      - guides/private.md
+      - guides/gatherings.md
+      - guides/market.md
+      - guides/git.md
+      - guides/connections.md
+      - guides/offline.md
+      - guides/backup.md
+      - guides/troubleshooting.md
+      - guides/migration.md
+      - guides/servers.md
+      - guides/scripting.md
+  - Reference:
+      - reference/commands.md
+      - reference/settings.md
+      - reference/input.md
+      - reference/api.md
+      - reference/sdk.md
+      - reference/library.md
+      - reference/messages.md
+      - reference/ssb-server.md
+      - reference/compatibility.md
+      - reference/figures.md
+  - Explanation:
+      - explanation/replication.md
+      - explanation/storage.md
+      - explanation/privacy.md
+      - explanation/market.md
+      - explanation/lab.md
+      - explanation/glossary.md
