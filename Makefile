@@ -47,9 +47,9 @@ WHOLE := --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-s
 
 # Two jobs at a time, the longest suite first: one computes while the other waits for a peer or
 # a download.
-test: setup ## everything: rules, unit tests, JavaScript peers, a real browser
+test: setup ## everything: rules, unit tests, the manual, JavaScript peers, a real browser
 	@echo "The tests take some minutes. Each suite prints its result when it ends."
-	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop $(if $(HAS_LOWEST),lowest)
+	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop docs $(if $(HAS_LOWEST),lowest)
 	@echo "All tests passed."
 
 lint: setup ## style, types and the borders between rooms
@@ -102,6 +102,13 @@ interop: setup js ## tests against real JavaScript peers
 
 browser: setup js chromium ## tests of the web app in a real browser
 	$(BIN)/pytest $(PARALLEL) tests/browser
+
+.PHONY: docs docs-generate
+docs: setup ## build the manual into build/site; fails on a dead link or anchor
+	$(BIN)/python -m zensical build --clean --strict
+
+docs-generate: setup ## write the manual's generated reference pages
+	$(BIN)/python docs/generate.py
 
 screenshots: setup chromium ## pictures of every page, into build/screenshots
 	$(BIN)/python tests/browser/screenshots.py
