@@ -1,7 +1,7 @@
 """``make screenshots``: every page of a peer in a made-up village, light and dark, wide and narrow.
 
-They go to ``build/screenshots``; the two in the README go to ``docs/screenshots``, small enough to
-live in the repository.
+They go to ``build/screenshots``; the one in the README also goes to ``docs/screenshots``, small
+enough for the repository.
 """
 
 import sys
@@ -23,7 +23,7 @@ from windows import WebPeer, Window, open_browser  # noqa: E402
 
 TARGET = ROOT / "build" / "screenshots"
 SHOWN = ROOT / "docs" / "screenshots"
-SHOWN_NAMES = ("home-1280-light", "thread-1280-dark")
+SHOWN_NAME = "home-1280-light"
 SHOWN_BYTES_MAX = 150_000
 HEIGHT_MAX = 2400
 SHOWN_HEIGHT = 1100
@@ -32,7 +32,7 @@ THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 
 
 def main() -> int:
-    """Take every picture, and make the README's small."""
+    """Take every screenshot, and write a smaller copy of the README's."""
     TARGET.mkdir(parents=True, exist_ok=True)
     SHOWN.mkdir(parents=True, exist_ok=True)
     started: list[WebPeer] = []
@@ -48,10 +48,9 @@ def main() -> int:
         finally:
             for peer in started:
                 peer.kill()
-    for name in SHOWN_NAMES:
-        data = shrink((TARGET / f"{name}.png").read_bytes())
-        assert len(data) <= SHOWN_BYTES_MAX, f"{name} takes {len(data)} bytes"
-        (SHOWN / f"{name}.png").write_bytes(data)
+    data = shrink((TARGET / f"{SHOWN_NAME}.png").read_bytes())
+    assert len(data) <= SHOWN_BYTES_MAX, f"{SHOWN_NAME} takes {len(data)} bytes"
+    (SHOWN / f"{SHOWN_NAME}.png").write_bytes(data)
     print(f"{len(list(TARGET.glob('*.png')))} pictures in {TARGET}")
     return 0
 
@@ -91,7 +90,7 @@ def _take(window: Window, name: str, path: str, theme: str) -> None:
 
 
 def shrink(data: bytes) -> bytes:
-    """Return a picture with a palette instead of colours, as small as PNG gets."""
+    """Return the top of a picture as a small PNG with a palette."""
     with Image.open(BytesIO(data)) as image:
         top = image.crop((0, 0, image.width, min(image.height, SHOWN_HEIGHT)))
         reduced = top.convert("RGB").quantize(128, dither=Image.Dither.NONE)
