@@ -230,4 +230,4 @@ words: setup ## find new texts in the source and put them into the catalogues
 	$(BIN)/python tests/words/collect.py
 
 clean: ## remove what setup and tests made; never a peer's data
-	rm -rf $(VENV) $(BUILD) .mypy_cache .ruff_cache .pytest_cache .hypothesis
+	rm -rf $(VENV) $(BUILD) .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache

@@ -19,10 +19,8 @@ theme:
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
-      primary: green
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
-      primary: green
 
 # Only syntax that git hosts render too.
 markdown_extensions:
