@@ -47,9 +47,9 @@ WHOLE := --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-s
 
 # Two jobs at a time, the longest suite first: one computes while the other waits for a peer or
 # a download.
-test: setup ## everything: rules, unit tests, JavaScript peers, a real browser
+test: setup ## everything: rules, unit tests, the manual, JavaScript peers, a real browser
 	@echo "The tests take some minutes. Each suite prints its result when it ends."
-	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop $(if $(HAS_LOWEST),lowest)
+	@$(MAKE) $(WHOLE) --jobs 2 lint unit browser interop docs $(if $(HAS_LOWEST),lowest)
 	@echo "All tests passed."
 
 lint: setup ## style, types and the borders between packages
@@ -103,6 +103,13 @@ interop: setup js ## tests against real JavaScript peers
 
 browser: setup js chromium ## tests of the web app in a real browser
 	$(BIN)/pytest $(PARALLEL) tests/browser
+
+.PHONY: docs docs-generate
+docs: setup ## build the manual into build/site; fails on a dead link or anchor
+	$(BIN)/python -m zensical build --clean --strict
+
+docs-generate: setup ## write the manual's generated reference pages
+	$(BIN)/python docs/generate.py
 
 screenshots: setup chromium ## pictures of every page, into build/screenshots
 	$(BIN)/python tests/browser/screenshots.py
@@ -224,4 +231,4 @@ words: setup ## find new texts in the source and put them into the catalogues
 	$(BIN)/python tests/words/collect.py
 
 clean: ## remove what setup and tests made; never a peer's data
-	rm -rf $(VENV) $(BUILD) .mypy_cache .ruff_cache .pytest_cache .hypothesis
+	rm -rf $(VENV) $(BUILD) .mypy_cache .ruff_cache .pytest_cache .hypothesis .cache
