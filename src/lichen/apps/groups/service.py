@@ -1,5 +1,7 @@
 """The methods for private groups; ``api.py`` describes them."""
 
+from lichen.sdk.mentions import describe_names
+
 import asyncio
 from collections.abc import AsyncIterator, Sequence
 
