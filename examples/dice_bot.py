@@ -10,7 +10,7 @@ from lichen import connect
 
 async def main(folder: str) -> None:
     async with connect(folder) as ssb:
-        # The own feed says what was answered before a restart.
+        # The bot's own feed shows which posts it answered before a restart.
         own = ssb.feed(await ssb.whoami())
         answered = {str(message.content.get("branch")) async for message in own}
         async for post in ssb.messages("post", live=True):

@@ -1,1 +1,1 @@
-"""The face in a terminal."""
+"""The command line."""

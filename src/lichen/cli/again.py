@@ -1,8 +1,8 @@
-"""What could not be published is given back, as the command that publishes it.
+"""Print the command to retry when publishing fails, so that no text is lost.
 
-A full disk cannot keep a draft, and what came through a pipe is nowhere else. So all of it stands
-on standard error, as a shell takes it. What holds control characters or direction marks, which must
-not reach the terminal, is written with the escapes of bash and zsh.
+A full disk cannot store a draft, and piped text exists nowhere else. So the whole command goes to
+standard error, quoted for a shell. Control characters and direction marks must not reach the
+terminal, and are written with the escapes of bash and zsh.
 """
 
 import shlex
@@ -20,20 +20,24 @@ from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 
 BATCH_BYTES_MAX = 1_000_000
-"""One call over the local socket carries this much; the whole batch is one call."""
+"""The size limit of one call over the local socket. A batch is sent in one call."""
 TYPED, PIPED = "lichen.typed", "lichen.piped"
 """Keys of Click's ``Context.meta``: the command's arguments, and the input that it has read."""
 WORD = "TEXT"
-"""What ends the text in a shell; longer where it stands in the text itself."""
+"""The delimiter of a here-document. It is extended if the text contains it."""
 _OWN_FAULTS = frozenset({Exit.USAGE.slug, Exit.NOT_FOUND.slug, Exit.INVALID.slug})
-"""Faults that the same command would have again."""
+"""Errors that the same command would raise again."""
 
 
 @contextmanager
 def giving_back(
     session: Session, *words: str, piped: str | None = None, is_dry_run: bool = False
 ) -> Iterator[None]:
-    """Give a command back if nothing comes of it: its words, and what was ``piped`` into it.
+    """Add the command to retry to an ``ApiError`` raised in the block.
+
+    ``words`` are the arguments after ``lichen``, and ``piped`` is the text read from standard
+    input. If the arguments themselves are wrong, the command is printed only if piped text would
+    otherwise be lost.
 
     Where it is the words that are wrong, they are given back only with what was piped: that would
     be lost.
@@ -51,7 +55,7 @@ def giving_back(
 
 @contextmanager
 def giving_input_back(session: Session, context: click.Context) -> Iterator[None]:
-    """Give any command back as it was typed, if it is refused and text was piped into it."""
+    """Add the command as it was typed to an ``ApiError``, if text was piped into it."""
     try:
         yield
     except Unpublished:
@@ -64,7 +68,7 @@ def giving_input_back(session: Session, context: click.Context) -> Iterator[None
 
 
 def _piped_text(context: click.Context) -> str:
-    """Return the input of a refused command; nothing if it is too long or binary."""
+    """Return the input of a refused command, or "" if it is too long or binary."""
     data: bytes = context.meta.get(PIPED, b"")
     given = context.params
     is_piped = "encoding" in given and "-" in (given.get("text"), given.get("description"))
@@ -79,7 +83,7 @@ def _piped_text(context: click.Context) -> str:
 
 
 def _typed_words(context: click.Context) -> list[str]:
-    """Return the command's words without the options that the repeated command replaces."""
+    """Return the command's arguments, without the options that the retry replaces."""
     words = context.command_path.split()[1:]
     typed = iter(context.meta[TYPED])
     for word in typed:
@@ -115,7 +119,7 @@ def _escaped(char: str) -> str:
 
 
 def _is_harmless(text: str) -> bool:
-    """Tell whether a text can stand on this terminal as it is."""
+    """Return whether a text can be printed on this terminal without escaping."""
     encoding = sys.stderr.encoding or "utf-8"
     is_sayable = text.encode(encoding, "replace").decode(encoding) == text
     plain = text.replace("\t", " ")

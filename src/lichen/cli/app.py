@@ -1,7 +1,7 @@
-"""What an app brings to the terminal: its commands, and how its messages read there.
+"""How an app declares its commands, and the rendering of its messages in a terminal.
 
-It stands in ``PACKAGE/commands``, a module or a package, as the value ``COMMANDS``. That module is
-imported for every ``--help``, so it holds texts and names only: what runs is imported when it runs.
+An app defines ``COMMANDS`` in ``PACKAGE/commands``, a module or a package. That module is imported
+for every ``--help``, so it holds only texts and names. A command is imported when it runs.
 """
 
 from collections.abc import Callable, Mapping
@@ -12,35 +12,35 @@ if TYPE_CHECKING:
 
 
 class Commands(NamedTuple):
-    """The commands of an app, and the types of messages that it shows.
+    """The commands of an app, and the message types that it renders.
 
     Modules are named as after ``from .`` in the module that holds this value.
     """
 
     sections: Mapping[str, Mapping[str, tuple[str, str]]] = {}
-    """By the title of a section in the help: each command's name, its module, its line of help.
+    """Maps the title of a help section to ``{command name: (module, line of help)}``.
 
     The module holds the command as ``NAME_command``, with ``_`` for each ``-``.
     """
     lines: Mapping[str, str] = {}
-    """By type of message: the module that holds ``TYPE_line``, a ``Line``."""
+    """Maps a message type to the module that defines ``TYPE_line``, a ``LineRenderer``."""
     first: tuple[str, ...] = ()
-    """Commands that stand before all others of their section."""
+    """Commands that are listed first in their section."""
 
 
 class Naming(Protocol):
-    """Knows what feeds are called."""
+    """Looks up the display names of feeds."""
 
     def name(self, ref: str) -> str:
-        """Return a name with a fragment of the key; the fragment alone where there is no name."""
+        """Return the feed's name and short id, or only the short id if it has no name."""
         ...
 
 
 Content: TypeAlias = "dict[str, JsonValue]"
 Line = Callable[[Content, str, Naming], str]
-"""Tells a message by its content, its author and the names of feeds.
+"""Renders a message, given its content, its author and a name lookup.
 
-The first line says in a few words what the author does; what follows it is shown below, as a text.
-Strangers wrote the content. What would repaint the terminal is taken out afterwards. An empty text:
-the content is not what its type promises.
+The first line says in a few words what the author did. Any further lines are shown below it as the
+body. The content is untrusted, and control characters are removed from the result. Return an empty
+string if the content is malformed.
 """

@@ -1,4 +1,4 @@
-"""Adding the files of ``--attach`` to a text, and the warning before a location is given away."""
+"""Attach the files of ``--attach`` to a text, and warn if one reveals a location."""
 
 import os
 from collections.abc import Sequence
@@ -29,7 +29,11 @@ async def with_files(
     is_private: bool,
     is_dry_run: bool,
 ) -> str:
-    """Return a text that links files below it, each with its description. Raises ApiError."""
+    """Store files as blobs, and return the text with a link to each. Raises ApiError.
+
+    ``descriptions`` belong to the files in order. ``is_private`` encrypts the blobs. If a file
+    reveals where it was recorded, the user is warned and, on a terminal, asked to confirm.
+    """
     from lichen.node.attachments.attaching import with_links  # noqa: PLC0415 (slow, rarely needed)
 
     attached = []
@@ -51,7 +55,7 @@ async def with_files(
 
 
 def _tell_of(out: Output, file: Path, attached: JsonValue) -> None:
-    """Say what the sender may not expect of an attached file."""
+    """Warn if an attached file has a location or was converted to PDF."""
     name = text_member(attached, "name")
     if member(attached, "hasLocation"):
         words = _(
@@ -68,7 +72,7 @@ def _tell_of(out: Output, file: Path, attached: JsonValue) -> None:
 
 
 def _is_declined(out: Output) -> bool:
-    """Ask the person at the terminal, if there is one, also when the text was piped."""
+    """Return whether the user declines. Asks on the terminal even if input was piped."""
     if out.is_json or not out.is_error_tty:
         return False
     yes = _("yes").casefold()

@@ -1,8 +1,4 @@
-"""What all commands share: ``--json``, ``--quiet``, help that begins with examples, exit codes.
-
-``@command`` turns a function into a command. The function gets a ``Session`` and its parameters;
-it may be a coroutine. It returns an exit code, or None for 0, and raises ``ApiError`` for faults.
-"""
+"""The ``@command`` decorator: ``--json``, ``--quiet``, examples in the help, exit codes."""
 
 import asyncio
 import inspect
@@ -23,7 +19,7 @@ ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 OPENS_DATA = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
 
 PAGE_MAX = 200
-"""People or messages of one page: what the local API gives at once."""
+"""The most results that the local API returns in one page."""
 CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 
 
@@ -34,7 +30,7 @@ class LichenCommand(click.Command):
     exits: Sequence[Exit] = ()
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Keep the arguments as typed, to give the command back if it is refused."""
+        """Save the arguments as typed, for the retry hint."""
         ctx.meta[TYPED] = tuple(args)
         return super().parse_args(ctx, args)
 
@@ -45,18 +41,18 @@ class LichenCommand(click.Command):
         super().format_help(ctx, formatter)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the exit codes this command ends with."""
+        """Write the command's exit codes."""
         with formatter.section(_("Exit codes")):
             formatter.write_dl([(str(int(code)), code.words) for code in sorted(self.exits)])
 
 
 class Section(click.Group):
-    """A word that several commands begin with."""
+    """A command with subcommands."""
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command, or say which there are."""
+        """Find the subcommand, or list the available ones."""
         if self.get_command(ctx, args[0]) is None and not args[0].startswith("-"):
             names = ", ".join(self.list_commands(ctx))
             words = _("{path} has no {name}. Available: {names}.")
@@ -75,7 +71,7 @@ class Section(click.Group):
 
 
 def section(name: str, words: str, *commands: click.Command) -> Section:
-    """Return a group of commands under one word."""
+    """Return the command ``lichen NAME`` with these subcommands; ``words`` is its help."""
     return Section(
         name,
         help=words,
@@ -99,7 +95,14 @@ def command(
     exits: Sequence[Exit] = OPENS_DATA,
     sets: Sequence[settings.Setting] = settings.COMMON,
 ) -> Callable[[Callable[..., object]], LichenCommand]:
-    """Return a decorator that makes a command of a function; its docstring is the description."""
+    """Return a decorator that turns a function into a command. Its docstring is the help.
+
+    The function takes a ``Session`` and its Click parameters, and may be a coroutine. It returns an
+    ``Exit``, or None for success, and raises ``ApiError`` on failure.
+
+    The help starts with ``examples``, and lists ``exits`` with the codes that every command has.
+    ``sets`` are the settings that get an option. ``--json`` and ``--quiet`` are always added.
+    """
 
     def decorate(function: Callable[..., object]) -> LichenCommand:
         own = list(reversed(getattr(function, "__click_params__", [])))
@@ -121,7 +124,7 @@ def command(
 
 
 def limit_option(default: int) -> Callable[[Callable[..., object]], Callable[..., object]]:
-    """Return the option that says how long a page is."""
+    """Return the option ``--limit``, which passes a page size of at most ``PAGE_MAX``."""
     return click.option(
         "--limit",
         type=click.IntRange(min=1, max=PAGE_MAX),
@@ -175,12 +178,12 @@ def finish(result: object) -> int:
 
 
 def usage_error(message: str, hint: str = "") -> ApiError:
-    """Return the fault of wrong usage."""
+    """Return an error for wrong usage (exit code 2). ``hint`` says what to do instead."""
     return ApiError(Exit.USAGE.slug, message, hint)
 
 
 def whole_path(file: Path, *, must_exist: bool = False) -> str:
-    """Return the whole path: the running peer works in another directory. Raises ApiError."""
+    """Return the absolute path, since the peer has another working directory. Raises ApiError."""
     if must_exist and not file.is_file():
         raise no_file(file)
     return str(file.absolute())

@@ -1,6 +1,6 @@
 """The config file of a data directory: TOML, with one line for each setting.
 
-A change touches only its own line, so comments stay. The file is replaced whole or not at all.
+A change touches only its own line, so comments are preserved. The file is replaced atomically.
 """
 
 import fcntl
@@ -25,7 +25,7 @@ from lichen.words import phrase_of
 
 CONFIG_FILE = "config.toml"
 BY_NAME = {each.name: each for each in settings.START if each.name != "home"}
-"""What a file can set. The data directory decides which file is read."""
+"""The settings that a file can hold. ``home`` is excluded, since it selects the file."""
 
 _match_line = re.compile(
     r"""(?P<head>\s*["']?(?P<key>[\w-]+)["']?\s*=\s*)"""
@@ -34,18 +34,18 @@ _match_line = re.compile(
 
 
 def config_path(directory: Path) -> Path:
-    """Return the file of a data directory: inside it, unless it is the usual directory."""
+    """Return a data directory's config file: inside it, except for the default directory."""
     is_usual = os.path.realpath(directory) == os.path.realpath(platformdirs.user_data_dir("lichen"))
     return (platformdirs.user_config_path("lichen") if is_usual else directory) / CONFIG_FILE
 
 
 def name_of(key: str) -> str:
-    """Return the name of a setting, also if it is spelt like its flag."""
+    """Return the name of a setting, which may be spelt like its flag."""
     return key.lower().replace("-", "_")
 
 
 def unknown_words(key: str) -> str:
-    """Say that a file cannot set something, and what may be meant."""
+    """Return the message for an unknown setting, with suggestions."""
     import difflib  # noqa: PLC0415 (slow, and only for a slip)
 
     if name_of(key) == "home":
@@ -55,7 +55,7 @@ def unknown_words(key: str) -> str:
 
 
 def read_config(directory: Path, warn: Callable[[str], None]) -> dict[str, object]:
-    """Return what the file sets. Unknown names are told to ``warn``. Raises ApiError."""
+    """Return the settings in the file. Unknown names go to ``warn``. Raises ApiError."""
     path = config_path(directory)
     text = _read(path)
     values = {}
@@ -72,8 +72,11 @@ def read_config(directory: Path, warn: Callable[[str], None]) -> dict[str, objec
 
 
 def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool = True) -> None:
-    """Set values by name; None removes one. Not ``adds``: only if it is there. Raises ApiError."""
-    path = Path(os.path.realpath(config_path(directory)))  # a link to the file stays a link
+    """Set values by name; None removes one. Raises ApiError.
+
+    With ``adds=False``, only settings that are already in the file are changed.
+    """
+    path = Path(os.path.realpath(config_path(directory)))  # preserve a symbolic link
     try:
         there = {name_of(key): value for key, value in _parse(path, _read(path)).items()}
         changes = {
@@ -120,7 +123,7 @@ def _convert(setting: Setting, value: object) -> object:
 
 def _with_value(text: str, name: str, value: Plain) -> str:
     lines = text.removesuffix("\n").split("\n") if text else []
-    # What follows the heading of a table belongs to that table.
+    # Lines after a table header belong to that table.
     end = next((no for no, line in enumerate(lines) if line.lstrip().startswith("[")), len(lines))
     written = "" if value is None else json.dumps(value, ensure_ascii=False)
     kept = []
@@ -137,7 +140,7 @@ def _with_value(text: str, name: str, value: Plain) -> str:
 
 
 def _read(path: Path) -> str:
-    if not os.path.exists(path):  # noqa: PTH110 (a closed folder is reported when it is opened)
+    if not os.path.exists(path):  # noqa: PTH110 (opening the folder reports permission errors)
         return ""
     try:
         return decode_text(path.read_bytes()).replace("\xa0", " ")  # copied from a web page
@@ -179,10 +182,10 @@ def _disk_fault(path: Path, error: OSError) -> ApiError:
 
 @contextmanager
 def _locked(folder: Path) -> Iterator[None]:
-    """Let two changes at the same time follow each other."""
+    """Serialize concurrent changes."""
     descriptor = os.open(folder, os.O_RDONLY)
     try:
-        with suppress(OSError):  # network disks do not lock folders
+        with suppress(OSError):  # network file systems may not lock folders
             fcntl.flock(descriptor, fcntl.LOCK_EX)
         yield
     finally:

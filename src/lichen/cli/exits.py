@@ -1,6 +1,6 @@
-"""The exit codes of every command. They are a promise: codes are added, never given away again.
+"""Exit codes. They are stable: codes may be added, but are never reassigned.
 
-Faults carry a slug; the slug decides the code. A code that a script does not know is a failure.
+An error's slug determines its code. Scripts should treat an unknown code as a failure.
 """
 
 from enum import IntEnum
@@ -9,7 +9,7 @@ from lichen.cli.words import _
 
 
 class Exit(IntEnum):
-    """How a command ended."""
+    """The exit code of a command. Return one, or raise ``ApiError(code.slug, message)``."""
 
     DONE = 0
     FAILED = 1
@@ -30,12 +30,12 @@ class Exit(IntEnum):
 
     @property
     def slug(self) -> str:
-        """Return the stable word for programs, as in the ``error`` member of ``--json``."""
+        """Return the code's stable name, as in the ``error`` member of ``--json``."""
         return self.name.lower().replace("_", "-")
 
     @property
     def words(self) -> str:
-        """Return what the code means, for people."""
+        """Return the code's translated description."""
         return _MEANING[self]
 
 

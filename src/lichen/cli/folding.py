@@ -1,4 +1,4 @@
-"""What is not indexed in the views yet, told on standard error by commands that read from them."""
+"""Warnings about the state of the peer: incomplete views and paused publishing."""
 
 from typing import TYPE_CHECKING
 
@@ -12,14 +12,14 @@ if TYPE_CHECKING:
 
 
 async def tell_missing(out: Output, client: "Client") -> None:
-    """Say what the answer of a command does not hold yet; nothing where it holds all."""
+    """Warn that results may be incomplete if the views are still being indexed."""
     behind = await client.call("lichen.folding")
     if behind is not None:
         out.warning(_("Still indexing: {progress}").format(progress=progress_words(behind)))
 
 
 def progress_words(behind: JsonValue) -> str:
-    """Return how far folding is, by the answer of ``lichen.folding``."""
+    """Format the indexing progress that ``lichen.folding`` returns."""
     total = int(number_member(behind, "total"))
     words = _("{have} of {all} messages").format(
         have=WORDS.number(total - int(number_member(behind, "messages"))), all=WORDS.number(total)

@@ -1,4 +1,4 @@
-"""The command ``lichen`` as Click sees it: its options, its help, its commands by name."""
+"""The top-level Click group: its options, its help and the lookup of commands."""
 
 import sys
 
@@ -37,7 +37,7 @@ class LichenGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command, or suggest the one that was meant."""
+        """Find the command, or suggest a similar name."""
         name = args[0]
         if self.get_command(ctx, name) is None and not name.startswith("-"):
             import difflib  # noqa: PLC0415 (slow, and only for a slip)
@@ -68,7 +68,7 @@ class LichenGroup(click.Group):
             formatter.write_text(fault)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Say where to read on."""
+        """Point to the help topics."""
         formatter.write_paragraph()
         formatter.write_text(
             _("See also: lichen help exit-codes, ids, settings. Lichen sends no usage data.")

@@ -1,7 +1,7 @@
-"""What people type and paste for an id: all of it, its beginning, a name, a link, an address.
+"""Resolve what users type for an id: a full id, a prefix, a name, a link or an address.
 
-A name and the beginning of an id are looked up together, and what fits both a person's name and
-another one's key is ambiguous: nobody can take over an id by naming themselves like it.
+Names and prefixes are looked up together. A text that matches one person's name and another's key
+is ambiguous, so nobody can take over an id by choosing a name that looks like it.
 """
 
 from collections.abc import Iterable
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 CANDIDATES_SHOWN_MAX = 10
 NAMES_AT_ONCE = 500
-"""Names asked for in one call, which gives up to a thousand."""
+"""Names requested per call. The method accepts up to a thousand."""
 FEED = "feed"
 MESSAGE = "msg"
 ANY = "any"
@@ -31,7 +31,11 @@ _KIND_WORDS = {FEED: _("feed"), MESSAGE: _("message"), ANY: _("message or feed")
 
 
 async def resolve(client: "Client", text: str, kind: str) -> str:
-    """Return the one id of this kind that a text means. Raises ApiError: none, or several."""
+    """Return the full id for what a user typed: an id, a prefix, a name, a link or an address.
+
+    ``kind`` is ``FEED``, ``MESSAGE`` or ``ANY``. Raises ApiError if nothing matches, and
+    AmbiguousId if several ids do.
+    """
     typed = clean_pasted(text)
     whole = typed if _is_id(typed) else _id_in(typed)
     if whole is not None:
@@ -65,7 +69,7 @@ async def resolve(client: "Client", text: str, kind: str) -> str:
 
 
 class Names:
-    """Names of feeds, asked for once each."""
+    """A cache of the display names of feeds. Call ``learn`` before ``name``."""
 
     __slots__ = ("_client", "_known")
 
@@ -74,7 +78,7 @@ class Names:
         self._known: dict[str, str | None] = {}
 
     async def learn(self, refs: Iterable[str]) -> None:
-        """Ask for the names that are not known yet, many in one call."""
+        """Fetch the names that are not cached yet, in batches."""
         missing = [ref for ref in dict.fromkeys(refs) if ref not in self._known]
         for first in range(0, len(missing), NAMES_AT_ONCE):
             ids = missing[first : first + NAMES_AT_ONCE]
@@ -82,11 +86,11 @@ class Names:
             self._known |= {ref: text_member(answer, ref) or None for ref in ids}
 
     def forget(self, ref: str) -> None:
-        """Ask again next time: somebody may have been named anew."""
+        """Drop a cached name that may have changed."""
         self._known.pop(ref, None)
 
     def name(self, ref: str) -> str:
-        """Return a name with a fragment of the key; the fragment alone where there is no name."""
+        """Return the feed's name and short id, or only the short id if no name is cached."""
         if not _is_id(ref):
             return short_id(ref)
         return short_name(ref, self._known.get(ref))
@@ -101,7 +105,7 @@ def _is_kind(ref: str, kind: str) -> bool:
 
 
 def _id_in(text: str) -> str | None:
-    """Return the id of the peer whose address this is. Raises ApiError for codes and odd URIs."""
+    """Return the id in an address or URI. Raises ApiError for invites and invalid URIs."""
     if ":" in text:
         from lichen.node.api.people import refuse_invite  # noqa: PLC0415 (slow, rarely needed)
 
@@ -120,7 +124,7 @@ async def _named(client: "Client", text: str) -> dict[str, str]:
 
 
 async def _beginning_with(client: "Client", text: str, kind: str) -> list[str]:
-    """Return the ids that begin like a text, and end like what stands behind an ellipsis in it."""
+    """Return the ids that start with a text. A part after an ellipsis must match their end."""
     beginning, _ellipsis, end = text.partition(ELLIPSIS)
     found = list_member(await client.call("lichen.resolve", beginning, kind))
     return [

@@ -1,6 +1,6 @@
-"""The command ``lichen``: how a run of it begins and ends.
+"""The entry point of ``lichen``.
 
-``lichen --version`` answers at once: everything else is imported after it.
+``lichen --version`` is handled before anything else is imported.
 """
 
 import gc
@@ -16,7 +16,7 @@ sees a hundred times as many in a first sync, where no cycle lives, and looks fo
 
 
 def run(arguments: Sequence[str]) -> int:
-    """Run one command and return its exit code; faults are said in words."""
+    """Run one command, print any error, and return the exit code."""
     if list(arguments) == ["--version"]:
         sys.stdout.write(f"lichen {__version__}\n")
         return 0
@@ -49,7 +49,7 @@ def run(arguments: Sequence[str]) -> int:
         if is_json:
             print_error(ApiError(code.slug, _("Interrupted.")), is_json=True, code=code)
         return code
-    except Exception as error:  # noqa: BLE001 (the last place where a fault can become words)
+    except Exception as error:  # noqa: BLE001 (the last chance to report it)
         if not is_json:
             traceback.print_exc()
         words = _("This is a bug in Lichen: {error}").format(error=repr(error))
@@ -58,8 +58,8 @@ def run(arguments: Sequence[str]) -> int:
 
 
 def main() -> None:
-    """Run the command line and leave with its exit code."""
+    """Run the command line and exit with its code."""
     gc.set_threshold(OBJECTS_NEW_MAX)
     code = run(sys.argv[1:])
-    gc.freeze()  # all is closed; collecting the modules at exit would take a fifth of a command
+    gc.freeze()  # all is closed; collecting at exit would take a fifth of a command's time
     sys.exit(code)

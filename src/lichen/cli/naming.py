@@ -1,6 +1,7 @@
-"""Whom a text mentions: ``@Name`` in a text, and the question who is meant by it.
+"""Resolve ``@Name`` mentions in a text before it is published.
 
-A terminal asks. Elsewhere nothing is published, and the fault lists what ``--mention`` takes.
+If a name is ambiguous, the user is asked on a terminal. Without one, nothing is published, and the
+error lists the possible ``--mention`` options.
 """
 
 import shlex
@@ -38,7 +39,11 @@ mention_option = click.option(
 
 
 class Way(NamedTuple):
-    """A method that says something, its option for who is meant, and where a dry run lists them."""
+    """An API method that publishes a text with mentions.
+
+    ``choices`` is the request member that maps names to ids. ``named`` is the member in which a dry
+    run lists the names that it found.
+    """
 
     method: str = "social.post"
     choices: str = "people"
@@ -57,7 +62,11 @@ async def say(
     is_piped: bool,
     way: Way = PUBLICLY,
 ) -> JsonValue:
-    """Publish a post, or look at it, once it is clear whom it names. Raises ApiError."""
+    """Call a method that publishes ``request["text"]``, and return its result.
+
+    Asks the user who is meant by each ambiguous ``@Name``. Raises AmbiguousId if it cannot ask:
+    without a terminal, with ``--json``, or if the text ``is_piped``.
+    """
     if "@" not in str(request["text"]) or request.get("asWritten"):
         return await client.call(way.method, request)
     look = await client.call(way.method, {**request, "dryRun": True})
@@ -83,7 +92,7 @@ async def say(
 
 
 async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, JsonValue]:
-    """Return who is meant by each name, as ``--mention`` says it. Raises ApiError."""
+    """Parse the values of ``--mention`` into an id or None for each name. Raises ApiError."""
     people: dict[str, JsonValue] = {}
     for each in given:
         name, sign, ref = each.partition("=")
@@ -97,7 +106,7 @@ async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, Js
 
 
 def _several_fit(asked: Sequence[JsonValue], names: Names) -> AmbiguousId:
-    """Return the fault that lists who fits, each as the option that chooses them."""
+    """Return an error that lists each candidate with the option that selects them."""
     lines, refs = [], []
     for each in asked:
         name = clean_line(text_member(each, "name"))
@@ -124,7 +133,7 @@ def _ask(asked: JsonValue, names: Names) -> JsonValue:
 
 
 def _known(one: JsonValue, names: Names) -> str:
-    """Return how the writer knows somebody."""
+    """Describe how the owner knows a candidate."""
     way = text_member(one, "known")
     if way in _KNOWN:
         return _KNOWN[way]

@@ -1,9 +1,8 @@
-"""What a command says: data to standard output, words to standard error.
+"""The output of a command: data on standard output, messages on standard error.
 
-With ``--json`` every value is one line of JSON on standard output, nothing but a fault is said on
-standard error, and the fault's last line there is an object too. Without it the same values are
-tables and sentences. Colour appears on a terminal only and never carries a meaning alone; the
-rules are those of NO_COLOR and of CLICOLOR_FORCE.
+With ``--json``, each value is one line of JSON, and standard error carries only errors, ending with
+a JSON object. Without it, the same values are printed as tables and sentences. Colour is used only
+on a terminal and never carries meaning alone; NO_COLOR and CLICOLOR_FORCE are respected.
 
 Control and direction characters are always escaped in JSON, which keeps its value. In texts and
 documents they are escaped on a terminal only, so that a pipe or file gets the exact bytes.
@@ -29,17 +28,17 @@ from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import phrase_of
 
 PIECE_BYTES = 4096
-"""Written at once to a slow reader: a pipe that has room at all has room for this."""
+"""The size of one write to a slow reader. It fits into any writable pipe."""
 PROGRESS_S_TERMINAL = 0.2
 PROGRESS_S_PLAIN = 5.0
 UNSAID_MAX = 50
-"""The last sentences that ``--quiet`` holds back: they may be the reason for a failure."""
+"""The most messages that ``--quiet`` retains, since they may explain a failure."""
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
 _STYLE = re.compile(f"(\x1b\\[(?:0|{'|'.join(_STYLES.values())})m)")
 
 
-class OutputClosed(Exception):  # noqa: N818 (a state of the world, not a fault)
-    """Whoever read standard output has gone away, or (``fault``) it takes nothing more."""
+class OutputClosed(Exception):  # noqa: N818 (a closed pipe is not an error)
+    """Standard output was closed by its reader, or failed with ``error``."""
 
     def __init__(self, error: OSError) -> None:
         super().__init__()
@@ -55,7 +54,7 @@ class OutputClosed(Exception):  # noqa: N818 (a state of the world, not a fault)
 
 
 class Output:
-    """The two streams of one command. All texts given to it may come from strangers."""
+    """The standard output and standard error of a command. Accepts untrusted text."""
 
     def __init__(self, *, is_json: bool, colour: str = "auto", is_quiet: bool = False) -> None:
         self.is_json = is_json
@@ -65,13 +64,13 @@ class Output:
         self._has_colour = wants_colour(colour, is_tty=self._is_tty)
         self._decoder = codecs.getincrementaldecoder("utf-8")("backslashreplace")
         self.is_error_tty = sys.stderr.isatty()
-        """Whether words go to a terminal, where a line can be drawn anew."""
+        """Whether standard error is a terminal, where a line can be redrawn."""
         self._progress_at = 0.0
         self._progress_width = 0
         self._pouring = asyncio.Lock()
 
     def is_progress_due(self) -> bool:
-        """Tell whether to show progress now: at once, then as often as a person can follow."""
+        """Return whether to show progress: the first time, then at a readable rate."""
         now = time.monotonic()
         if now < self._progress_at:
             return False
@@ -79,7 +78,7 @@ class Output:
         return True
 
     def value(self, value: JsonValue | Struct, text: str) -> None:
-        """Say a result: the value with ``--json``, else its text."""
+        """Print a result: ``value`` with ``--json``, otherwise ``text``."""
         if self.is_json:
             self.line_of_json(value)
         else:
@@ -90,38 +89,38 @@ class Output:
         self._write(json_line(value))
 
     def text(self, text: str) -> None:
-        """Write a text to standard output; a line break is added."""
+        """Write a text and a line break to standard output."""
         self._write(text_line(text))
 
     def document(self, piece: str | bytes) -> None:
-        """Write a file's content, or its next piece: exactly, but escaped on a terminal."""
+        """Write a piece of a file's content unchanged, except for escapes on a terminal."""
         data = piece.encode("utf-8", "replace") if isinstance(piece, str) else piece
         self._write(_encoded(escape_controls(self._decoder.decode(data))) if self._is_tty else data)
 
     def raw(self, data: bytes) -> None:
-        """Write bytes as they are, also to a terminal: never for what other people wrote."""
+        """Write bytes unchanged, even to a terminal. Never use this for untrusted data."""
         self._write(data)
 
     def words(self, text: str) -> None:
-        """Say something to the person who watches; silent with ``--json`` or ``--quiet``."""
+        """Print a message on standard error, unless ``--json`` or ``--quiet`` is given."""
         if self.is_quiet:
             self._unsaid.append(text)
         else:
             self.warning(text)
 
     def end_quiet(self) -> None:
-        """Say what ``--quiet`` has held back, because the command failed."""
+        """Print the messages that ``--quiet`` suppressed. Called when the command fails."""
         while self._unsaid:
             self.warning(self._unsaid.popleft())
 
     def warning(self, text: str) -> None:
-        """Say something that the person must see, also with ``--quiet``."""
+        """Print a message on standard error, even with ``--quiet``, but not with ``--json``."""
         if not self.is_json:
             self.end_progress()
             _say(text)
 
     def progress(self, text: str) -> None:
-        """Draw the progress line anew on a terminal; elsewhere write it as a line of its own."""
+        """Redraw the progress line on a terminal, or print a new line elsewhere."""
         if self.is_json or self.is_quiet:
             return
         if not self.is_error_tty:
@@ -134,13 +133,13 @@ class Output:
         self._progress_width = text_width(line)
 
     def end_progress(self) -> None:
-        """Leave the progress line as it stands and go on below it."""
+        """Finish the progress line, so that output continues below it."""
         if self._progress_width:
             sys.stderr.write("\n")
             self._progress_width = 0
 
     def table(self, header: Sequence[str], rows: Sequence[Sequence[str]]) -> None:
-        """Write rows in columns, the last one as long as it likes."""
+        """Write rows in aligned columns below a header."""
         cells = [[clean_line(cell) for cell in row] for row in rows]
         widths = [
             max(text_width(row[column]) for row in [list(header), *cells])
@@ -151,11 +150,11 @@ class Output:
             self.text(_columns(row, widths))
 
     def style(self, text: str, style: str) -> str:
-        """Return a text in bold, dim, red, green or yellow where colour is wanted."""
+        """Return a text in bold, dim, red, green or yellow, if colour is enabled."""
         return f"\x1b[{_STYLES[style]}m{text}\x1b[0m" if self._has_colour else text
 
     async def pour(self, line: bytes) -> None:
-        """Write a line as the reader takes it: nothing else waits for one that does not."""
+        """Write a line without blocking the event loop if the reader is slow."""
         async with self._pouring:
             for start in range(0, len(line), PIECE_BYTES):
                 await _room()
@@ -163,7 +162,7 @@ class Output:
                 self.flush()
 
     def flush(self) -> None:
-        """Bring everything to the reader now."""
+        """Flush standard output."""
         try:
             sys.stdout.flush()
         except OSError as error:
@@ -179,14 +178,14 @@ class Output:
 
 
 def json_line(value: JsonValue | Struct) -> bytes:
-    """Return one value as JavaScript would write it on one line, but with all controls escaped."""
+    """Encode a value as one line of JSON, as JavaScript would, with all controls escaped."""
     if isinstance(value, Struct):
         return json_line(json.decode(json.encode(value, enc_hook=str)))
     return (escape_controls(encode_compact(value)) + "\n").encode("utf-8", "replace")
 
 
 def text_line(text: str) -> bytes:
-    """Return a text with a line break, as standard output writes it."""
+    """Encode a text and a line break for standard output."""
     if sys.stdout.isatty():
         parts = _STYLE.split(text)
         parts[::2] = map(escape_controls, parts[::2])
@@ -199,12 +198,12 @@ def _encoded(text: str) -> bytes:
 
 
 async def _room() -> None:
-    """Wait until standard output takes something; a file always does."""
+    """Wait until standard output is writable. A regular file always is."""
     loop, has_room = asyncio.get_running_loop(), asyncio.Event()
     try:
         number = sys.stdout.fileno()
         loop.add_writer(number, has_room.set)
-    except (OSError, ValueError):  # nothing that one can wait for
+    except (OSError, ValueError):  # not something that can be polled
         return
     try:
         await has_room.wait()
@@ -213,7 +212,7 @@ async def _room() -> None:
 
 
 def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> None:
-    """Say a fault on standard error: as sentences, and with ``--json`` as an object."""
+    """Print an error on standard error: as text, or as an object with ``--json``."""
     message, hint = error.told(WORDS)
     if not is_json:
         _say(_("Error: {message}").format(message=message))
@@ -237,8 +236,11 @@ def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> N
     _write_error(escape_controls(encode_compact(report)))
 
 
-class AmbiguousId(ApiError):  # noqa: N818 (it says what is the matter)
-    """What was typed fits more than one id; ``candidates`` are some of them."""
+class AmbiguousId(ApiError):  # noqa: N818 (the name states the problem)
+    """The error for a text that matches several ids.
+
+    ``candidates`` are some of the ids, and ``descriptions`` the lines that list them.
+    """
 
     def __init__(self, text: str, candidates: Sequence[str], descriptions: Sequence[str]) -> None:
         super().__init__(
@@ -250,8 +252,8 @@ class AmbiguousId(ApiError):  # noqa: N818 (it says what is the matter)
         self.candidates = tuple(candidates)
 
 
-class Unpublished(ApiError):  # noqa: N818 (it says what is the matter)
-    """A fault that kept something from being published; ``again`` is the command that does it.
+class Unpublished(ApiError):  # noqa: N818 (the name states the problem)
+    """An error that prevented publishing. ``again`` is the command to retry.
 
     Not ``is_certain``: the peer went away before it could say that nothing was published.
     """
@@ -300,7 +302,7 @@ def _write_error(text: str) -> None:
 
 
 def _close_stdout() -> None:
-    # Python flushes standard output once more at exit, which would complain about the broken pipe.
+    # Python flushes standard output again at exit, and would report the broken pipe.
     nowhere = os.open(os.devnull, os.O_WRONLY)
     os.dup2(nowhere, sys.stdout.fileno())
     os.close(nowhere)

@@ -1,4 +1,3 @@
-"""Saying why publishing is paused, as the member ``paused`` of an answer tells it."""
 
 from lichen.cli.output import Output
 from lichen.cli.session import member, text_member
@@ -8,7 +7,7 @@ from lichen.words import parse_phrase
 
 
 def pause_words(answer: JsonValue) -> list[str]:
-    """Return what happened and what to do; nothing while publishing is not paused."""
+    """Return the cause and the remedy if an answer says that publishing is paused."""
     pause = member(answer, "paused")
     return [
         WORDS.tell(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))

@@ -1,4 +1,4 @@
-"""Private groups in the terminal: what people type for one, how it is called, writing to it."""
+"""Private groups in commands: look one up, label it, and write to it."""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -23,18 +23,18 @@ NAME_CELLS = 40
 
 
 async def find_group(client: "Client", text: str) -> JsonValue:
-    """Return the one group that a text means, as ``groups.list`` gives it. Raises ApiError."""
+    """Return the group with this name or id prefix, from ``groups.list``. Raises ApiError."""
     groups = list_member(await client.call("groups.list"))
     named = [(each, text_member(each, "name")) for each in groups]
     return _find(named, text, _("Your groups: lichen group list"))
 
 
 async def find_invitation(client: "Client", text: str) -> JsonValue:
-    """Return the one invitation that a text means: it begins with the group's name."""
+    """Return the invitation to the group with this name or id prefix. Raises ApiError."""
     found = list_member(await client.call("groups.invitations", {"declined": True}))
     named = [(each, text_member(each, "text").partition("\n")[0]) for each in found]
     hint = _("Open invitations: lichen group list")
-    with suppress(ApiError):  # an open one goes before a declined one of the same name
+    with suppress(ApiError):  # prefer an open invitation to a declined one of the same name
         return _find([pair for pair in named if not member(pair[0], "declined")], text, hint)
     return _find(named, text, hint)
 
@@ -62,7 +62,7 @@ def _has_id(group: JsonValue, beginning: str) -> bool:
 
 
 def called(group: JsonValue, names: Names) -> str:
-    """Return what a group is called, with a fragment of its id; else its members."""
+    """Return a group's name and short id, or its short id and first members if it has no name."""
     ref, name = text_member(group, "id"), text_member(group, "name")
     if name:
         return short_name(ref, name)
@@ -84,7 +84,11 @@ async def write_to_group(
     is_as_written: bool = False,
     warning: str | None = None,
 ) -> None:
-    """Publish a text for the members of a group, and say who can read it. Raises ApiError."""
+    """Publish a text in a group, and print who can read it. Raises ApiError.
+
+    ``group`` and ``root`` are resolved from what the user typed. ``mentions``, ``files`` and
+    ``descriptions`` are the values of ``--mention``, ``--attach`` and ``--describe``.
+    """
     async with session.client() as client:
         found = await find_group(client, group)
         body = await with_files(
@@ -105,7 +109,7 @@ async def write_to_group(
 
 
 async def _report(session: Session, client: "Client", group: JsonValue, answer: JsonValue) -> None:
-    """Say what became of a message, and who can read it."""
+    """Print the result of writing to a group, and who can read it."""
     message, people = member(answer, "message"), list_member(answer, "people")
     if message is None:
         session.out.value(answer, encode_compact(member(answer, "content")))
@@ -113,7 +117,7 @@ async def _report(session: Session, client: "Client", group: JsonValue, answer: 
         session.out.value(answer, text_member(message, "key"))
     names = Names(client)
     await names.learn(map(str, people))
-    count = len(people) + 1  # oneself
+    count = len(people) + 1  # with the owner
     readers = WORDS.ngettext("{n} person", "{n} people", count)
     session.out.words(
         _("To everyone in {group}, {people}").format(

@@ -1,4 +1,4 @@
-"""``block --remove``: say what goes with a feed, ask, and remove it."""
+"""``block --remove``: preview what removing a feed affects, confirm, and remove it."""
 
 import sys
 from collections.abc import Iterator
@@ -16,13 +16,16 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 NAMED_MAX = 8
-"""People by whom something without a name is told."""
+"""The most people listed for an affected item that has no name."""
 
 
 async def block_and_remove(
     session: Session, who: str, block: dict[str, JsonValue], *, is_sure: bool, is_dry_run: bool
 ) -> None:
-    """Block somebody with the options of ``moderation.block``, and delete their feed."""
+    """Block somebody and delete their feed, after a preview. Raises ApiError.
+
+    ``block`` holds the options of ``moderation.block``. ``is_sure`` skips the confirmation.
+    """
     out = session.out
     async with session.client() as client:
         feed, names = await resolve(client, who, FEED), Names(client)

@@ -1,4 +1,4 @@
-"""How messages look in a terminal: one line of who, when and what, the text below it."""
+"""Render messages for a terminal: a header with time, author and summary, then the body."""
 
 import datetime as dt
 from collections.abc import Sequence
@@ -24,7 +24,7 @@ _MS_MAX = 253_402_300_799_000.0
 
 
 def local_time(ms: float) -> str:
-    """Return a time of day in the zone of this machine; claimed times may be nonsense."""
+    """Format a timestamp in the local time zone. One that is out of range gives "never"."""
     if not 0 <= ms <= _MS_MAX:
         return _("never")
     moment = dt.datetime.fromtimestamp(ms / 1000, tz=dt.UTC).astimezone()
@@ -32,34 +32,34 @@ def local_time(ms: float) -> str:
 
 
 def failure_words(reason: str) -> str:
-    """Return in words why a connection did not come about or ended; an unknown one stays."""
+    """Translate the reason why a connection failed or ended. An unknown one is returned as is."""
     from lichen.node.api.people import FAILURES  # noqa: PLC0415 (slow, and not for --help)
 
     return WORDS.tell(FAILURES.get(reason, reason))
 
 
 class _Noting:
-    """Notes which feeds are named, before their names are known."""
+    """A name lookup that only records which feeds are asked for."""
 
     def __init__(self) -> None:
         self.refs: list[str] = []
 
     def name(self, ref: str) -> str:
-        """Note a feed."""
+        """Record a feed."""
         if is_feed_id(ref):
             self.refs.append(ref)
         return ref
 
 
 def refs_shown(item: JsonValue) -> list[str]:
-    """Return the feeds whose names a rendered message needs."""
+    """Return the feeds whose names are needed to render a message, for ``Names.learn``."""
     noting = _Noting()
     _tell(item, noting)
     return [text_member(item, "value", "author"), *noting.refs]
 
 
 async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -> None:
-    """Write messages, each a ``{key, value, timestamp}``, and bring them to the reader."""
+    """Print messages, each a ``{key, value, timestamp}``, and flush the output."""
     if out.is_json:
         for item in items:
             out.line_of_json(item)
@@ -84,12 +84,12 @@ def _render_message(item: JsonValue, names: Names, out: Output) -> str:
 
 
 def render_head(item: JsonValue, names: Names, out: Output) -> str:
-    """Return the line above a message: when, who, what, and its id."""
+    """Return the header line of a message: time, author, summary and short id."""
     return _render_head(item, what_words(item, names), names, out)
 
 
 def written_ms(item: JsonValue) -> float:
-    """Return the time that is shown for a ``{key, value, timestamp}``."""
+    """Return the displayed time of a ``{key, value, timestamp}``, never after its receipt."""
     return believable_ms(
         number_member(item, "value", "timestamp"), number_member(item, "timestamp")
     )
@@ -114,22 +114,22 @@ def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
 
 
 def indented(text: str) -> str:
-    """Return a block set in from the left, so that no text can pass for a headline."""
+    """Indent every line, so that untrusted text cannot pass for a header."""
     return "\n".join(INDENT + line for line in text.split("\n"))
 
 
 def first_words(text: str) -> str:
-    """Return the beginning of a Markdown text on one line, without its signs."""
+    """Return the start of a Markdown text on one line, without markup."""
     return clean_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
 
 
 def what_words(item: JsonValue, names: Naming) -> str:
-    """Return what the author of a message does with it, in a few words."""
+    """Return a short summary of what a message does."""
     return clean_line(_tell(item, names).partition("\n")[0])
 
 
 def _tell(item: JsonValue, names: Naming) -> str:
-    """Return what an app says of a message, else its type."""
+    """Render a message with its app's ``LineRenderer``, or else return its type."""
     content = member(item, "value", "content")
     if isinstance(content, str):
         return _("private")
@@ -139,12 +139,12 @@ def _tell(item: JsonValue, names: Naming) -> str:
     if place is not None and isinstance(content, dict):
         try:
             said = cast("Line", place.load())(content, text_member(item, "value", "author"), names)
-        except Exception as error:  # noqa: BLE001 (no stranger's message may hide all others)
+        except Exception as error:  # noqa: BLE001 (one bad message must not hide the others)
             _note_fault(place.app, type(error).__name__)
     return said or clean_line(type_name, 40) or _("message")
 
 
 @cache
 def _note_fault(app: str, error: str) -> None:
-    """Say once that an app fails on messages of its own type."""
+    """Log once that an app's renderer has failed."""
     log.warning("line-failed", app=app, error=error)

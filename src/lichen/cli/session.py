@@ -1,7 +1,7 @@
-"""What a running command holds: its output, its settings, its way to the peer.
+"""The context of a running command: its output, its settings and its access to the peer.
 
-The running peer is called over its local socket; when none runs, the data directory is opened
-without a network. Either way the same methods answer.
+A running peer is called over its local socket. If none is running, the data directory is opened
+offline. The same methods are available in both cases.
 """
 
 import os
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Session:
-    """One run of one command."""
+    """The first argument of every command. ``out`` is its ``Output``."""
 
     __slots__ = ("_files", "_values", "out")
 
@@ -44,19 +44,19 @@ class Session:
 
     @property
     def named_home(self) -> list[str]:
-        """Return the words that choose the same data directory again, none for the usual one."""
+        """Return the arguments that select this data directory, or none for the default one."""
         home = self._values["home"]
         return [] if home is None else ["--home", os.fspath(str(home))]
 
     @property
     def settings(self) -> "Settings":
-        """Return what is set for this run; what is not set is left to the peer."""
+        """Return the settings of this run. The peer chooses those that are unset."""
         return self.settings_in(self.home)
 
     def configured(
         self, home: "Home", warn: Callable[[str], None] | None = None
     ) -> Mapping[str, object]:
-        """Return what the config file of a data directory sets. Raises ApiError."""
+        """Return the settings in a data directory's config file. Raises ApiError."""
         from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
 
         if home not in self._files:
@@ -64,25 +64,25 @@ class Session:
         return self._files[home]
 
     def _warn(self, words: str) -> None:
-        """Warn also with ``--json``: a misspelt proxy must not go unnoticed."""
+        """Warn even with ``--json``: a misspelt proxy must not go unnoticed."""
         if self.out.is_json:
             print(json_line({"warning": words}).decode(), end="", file=sys.stderr)  # noqa: T201
         self.out.warning(words)
 
     def given(self, home: "Home | None" = None) -> dict[str, object]:
-        """Return by name what flags, variables and the config file set. Raises ApiError."""
+        """Return the settings from flags, variables and the config file. Raises ApiError."""
         values = {name: value for name, value in self._values.items() if value is not None}
         return {**self.configured(home or self.home), **values}
 
     def reconfigure(self, name: str, value: Plain) -> None:
-        """Change a setting in the config file if it is there, so that no start undoes a choice."""
+        """Update a setting if it is in the config file, so that a restart does not undo it."""
         from lichen.cli.config import change_config  # noqa: PLC0415 (slow, and not for --help)
 
         if value is not None:
             change_config(self.home.directory, {name: value}, adds=False)
 
     def keep_choice(self, name: str, value: JsonValue) -> None:
-        """Do the same for what a running peer saves, as told by the web app or a program."""
+        """Update the config file when the running peer saves a setting."""
         if any(name == each.name for each in START):
             try:
                 self.reconfigure(name, LAN_WORDS[str(value)] if name == "lan" else plain(value))
@@ -91,7 +91,7 @@ class Session:
                 self._warn(f"{words} {error.told(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
-        """Return what is set for a run in a data directory. Raises ApiError."""
+        """Return the settings for a run in a data directory. Raises ApiError."""
         import msgspec  # noqa: PLC0415 (slow, and not for --help)
 
         from lichen.node.home import Settings  # noqa: PLC0415
@@ -107,7 +107,7 @@ class Session:
 
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
-        """Connect to the peer, or open its data directory."""
+        """Yield a client of the running peer, or else of the opened data directory."""
         from lichen.node.sharing import ClientBeside  # noqa: PLC0415 (slow, and not for --help)
 
         async with connect(self.home, self.settings) as client:
@@ -116,12 +116,12 @@ class Session:
             yield client
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
-        """Connect for one call, and return its answer. Raises ApiError."""
+        """Connect, make one call, and return its result. Raises ApiError."""
         async with self.client() as client:
             return await client.call(method, *args)
 
     def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
-        """Connect to the peer, or keep its data directory without opening it as a peer does."""
+        """Return a client for maintenance methods, which work without opening the stores."""
         from lichen.node.api.keeper import open_keeper  # noqa: PLC0415 (slow, and not for --help)
 
         log_to_stderr("warning")
@@ -130,7 +130,7 @@ class Session:
 
 @asynccontextmanager
 async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]:
-    """Yield a client of the peer that lives in ``home``. Raises ApiError."""
+    """Yield a client of the peer in ``home``. Raises ApiError."""
     from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")
@@ -149,32 +149,32 @@ log_to_stderr = log.to_stderr
 
 
 def member(value: JsonValue, *path: str) -> JsonValue:
-    """Return a member of nested objects, None where there is none."""
+    """Return the value at a path of keys in nested JSON objects, or None if it is absent."""
     for key in path:
         value = value.get(key) if isinstance(value, dict) else None
     return value
 
 
 def text_member(value: JsonValue, *path: str) -> str:
-    """Return a member that is a text, else an empty one."""
+    """Return the string at a path of keys, or "" if there is none."""
     found = member(value, *path)
     return found if isinstance(found, str) else ""
 
 
 def number_member(value: JsonValue, *path: str) -> float:
-    """Return a member that is a number, else 0."""
+    """Return the number at a path of keys, or 0 if there is none."""
     found = member(value, *path)
     return found if isinstance(found, int | float) and not isinstance(found, bool) else 0
 
 
 def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
-    """Return a member that is a list, else an empty one."""
+    """Return the list at a path of keys, or an empty one if there is none."""
     found = member(value, *path)
     return found if isinstance(found, list) else []
 
 
 def count_member(value: JsonValue, *path: str) -> str:
-    """Return a member that is a count, as people read it."""
+    """Return the count at a path of keys, formatted for display."""
     return WORDS.number(int(number_member(value, *path)))
 
 

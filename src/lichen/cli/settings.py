@@ -1,7 +1,7 @@
-"""What can be set for a command, with this precedence: flag, variable, config file, default.
+"""The settings of commands. Precedence: flag, variable, config file, default.
 
-A flag may stand before or after the name of the command. Each setting is described once, in
-``START``; flag, ``LICHEN_`` variable, name in the file and help come from there.
+A flag may come before or after the command's name. Each setting is declared once, in ``START``,
+which yields its flag, its ``LICHEN_`` variable, its name in the file and its help.
 """
 
 import base64
@@ -19,12 +19,12 @@ from lichen.cli.words import WORDS, _
 Plain = str | int | bool | None
 """A value as the config file and ``--json`` write it."""
 LAN_MODES = {"on": "announce", "quiet": "listen", "off": "off"}
-"""What the peer calls each value of the setting ``lan``."""
+"""The peer's name for each value of the setting ``lan``."""
 LAN_WORDS = {mode: word for word, mode in LAN_MODES.items()}
 
 
 def parse_key(text: str) -> bytes:
-    """Read 32 bytes of base64. Raises ``click.BadParameter``."""
+    """Decode a 32-byte key from base64. Raises ``click.BadParameter``."""
     try:
         key = base64.b64decode(text, validate=True)
     except binascii.Error:
@@ -35,7 +35,7 @@ def parse_key(text: str) -> bytes:
 
 
 def plain(value: object) -> Plain:
-    """Return the value of a setting as it is written."""
+    """Convert a setting's value to the form in the config file."""
     if isinstance(value, bytes):
         return base64.b64encode(value).decode()
     return value if value is None or isinstance(value, int) else str(value)
@@ -64,7 +64,7 @@ def _check_proxy(text: str) -> str:
 
 
 class Setting:
-    """One thing that can be set. Without ``metavar``, its flags are --NAME and --no-NAME."""
+    """A setting. Without a ``metavar``, its flags are --NAME and --no-NAME."""
 
     __slots__ = ("help", "metavar", "name", "type")
 
@@ -101,11 +101,11 @@ class Setting:
         )
 
     def parse(self, text: str) -> object:
-        """Return the value that a text stands for. Raises ``click.BadParameter``."""
+        """Parse a value. Raises ``click.BadParameter``."""
         return self.type.convert(text, None, None)
 
     def from_environment(self) -> object:
-        """Return what the variable says; None when it is unset or empty."""
+        """Return the value of the variable, or None if it is unset or empty."""
         text = os.environ.get(self.variable)
         if not text:
             return None
@@ -156,7 +156,7 @@ SERVING: tuple[Setting, ...] = (
     ),
 )
 ALL = COMMON + SERVING
-"""What peers, rooms and pubs have in common."""
+"""The settings that peers, rooms and pubs have in common."""
 START: tuple[Setting, ...] = (
     *ALL,
     Setting(
@@ -215,7 +215,7 @@ def quiet_option(flags: Sequence[str] = QUIET_FLAGS) -> click.Option:
 
 
 def json_option() -> click.Option:
-    """Return the option that every command has."""
+    """Return the option ``--json``."""
     return click.Option(
         ["--json", "is_json"],
         is_flag=True,

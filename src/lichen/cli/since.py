@@ -1,4 +1,4 @@
-"""``--since``: the option of every list that has times."""
+"""The option ``--since``, for lists whose entries have times."""
 
 import datetime as dt
 import time
@@ -20,26 +20,26 @@ Asked = dict[str, JsonValue]
 
 
 class Since(NamedTuple):
-    """The earliest time that a list shows; None: it shows everything."""
+    """The value of ``--since``: the earliest time to show, or None to show everything."""
 
     ms: float | None = None
 
     def holds(self, ms: float) -> bool:
-        """Tell whether an entry of this time is shown."""
+        """Return whether an entry with this timestamp is shown."""
         return self.ms is None or ms >= self.ms
 
     def keep(self, items: Iterable[JsonValue], field: str) -> list[JsonValue]:
-        """Return the items that are shown; ``field`` holds their time."""
+        """Return the items that are shown. ``field`` is the key of their timestamp."""
         return [each for each in items if self.holds(number_member(each, field))]
 
     def if_empty(self, words: str) -> str:
-        """Return what to say of an empty list: ``words``, unless older entries may exist."""
+        """Return the message for an empty list: ``words``, unless older entries may exist."""
         return words if self.ms is None else _("Nothing found.")
 
     async def fill(
         self, read: Callable[[Asked], Awaitable[list[JsonValue]]], asked: Asked, field: str
     ) -> list[JsonValue]:
-        """Return a page of ``asked["limit"]`` items that are shown.
+        """Call ``read`` until ``asked["limit"]`` items that are shown have been found.
 
         Old messages may have been received last, so an old item does not end the search. The list
         continues ``after`` an id if ``asked`` has that member, else ``before`` a ``receivedNo``.
@@ -57,7 +57,7 @@ class Since(NamedTuple):
     async def page(
         self, client: "Client", method: str, asked: Mapping[str, JsonValue], field: str
     ) -> list[JsonValue]:
-        """Return such a page of a source method."""
+        """Return a page of a source method, as ``fill`` does."""
 
         async def read(options: Asked) -> list[JsonValue]:
             return [each async for each in client.source(method, options)]
@@ -66,7 +66,7 @@ class Since(NamedTuple):
 
 
 def parse_since(text: str, now_s: float) -> float:
-    """Return the milliseconds that a span, date or timestamp means. Raises ``BadParameter``."""
+    """Parse a time span, date or timestamp into milliseconds. Raises ``BadParameter``."""
     from lichen.node import times  # noqa: PLC0415 (few commands need it)
 
     examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"

@@ -1,10 +1,10 @@
-"""Other people's text on one's own terminal: made harmless, made short, measured.
+"""Sanitize, shorten and measure untrusted text for a terminal.
 
-A message may hold escape sequences that repaint the screen, and direction marks that make a text
-read otherwise than it is. Nothing of either reaches the terminal. Rules: ECMA-48 control sequences
-and C0/C1 controls are removed; so are Unicode's bidirectional controls, tag characters, invisible
-separators and lone surrogates. Joiners that scripts and emoji need are kept. In JSON and in
-documents, where nothing may be lost, the same characters are escaped instead.
+A message may contain escape sequences that repaint the screen, or direction marks that change how a
+text reads. ECMA-48 control sequences and C0/C1 controls are removed, as are Unicode's bidirectional
+controls, tag characters, invisible separators and lone surrogates. Joiners that scripts and emoji
+need are kept. In JSON and in documents, where nothing may be lost, the same characters are escaped
+instead.
 """
 
 import json
@@ -31,25 +31,25 @@ _SPACES = re.compile(r"\s+")
 
 
 def clean_block(text: str) -> str:
-    """Return a text of several lines that can be printed without harm."""
+    """Make untrusted text safe to print, preserving its line breaks."""
     text = _ESCAPE_SEQUENCE.sub("", text)
     text = _LINE_BREAK.sub("\n", text).replace("\t", "    ")
     return _SURROGATE.sub("\ufffd", _INVISIBLE.sub("", text))
 
 
 def clean_line(text: str, cells_max: int = 0) -> str:
-    """Return a text as one harmless line, cut to ``cells_max`` columns unless that is 0."""
+    """Make untrusted text safe to print on one line, of at most ``cells_max`` columns if set."""
     line = _SPACES.sub(" ", clean_block(text)).strip()
     return cut(line, cells_max) if cells_max else line
 
 
 def escape_controls(text: str) -> str:
-    """Return a text with control characters as JSON escapes; a JSON text keeps its value."""
+    """Replace control characters with JSON escapes. A JSON text keeps its value."""
     return _CONTROL.sub(lambda found: json.dumps(found[0])[1:-1], text)
 
 
 def cut(line: str, cells_max: int) -> str:
-    """Cut a line to so many columns, the last of them an ellipsis if anything was cut."""
+    """Truncate a line to ``cells_max`` columns, ending with an ellipsis if it was longer."""
     used = 0
     kept = 0
     for place, char in enumerate(line):
@@ -74,7 +74,7 @@ def text_width(text: str) -> int:
 
 
 def short_id(ref: str) -> str:
-    """Return an id as people see it: the sigil and a fragment of the key."""
+    """Abbreviate an id to its sigil and the start of its key."""
     clean = clean_line(ref)
     if len(clean) <= KEY_FRAGMENT_CHARS + 2:
         return clean
@@ -82,6 +82,6 @@ def short_id(ref: str) -> str:
 
 
 def short_name(ref: str, name: str | None) -> str:
-    """Return a name with the fragment of the key that it stands for: names can be given twice."""
+    """Return a name followed by the short id, since names are not unique."""
     clean = clean_line(name, 40) if name else ""
     return f"{clean} ({short_id(ref)})" if clean else short_id(ref)

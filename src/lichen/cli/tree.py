@@ -1,7 +1,7 @@
-"""Which commands there are, and which messages can be told: ours, and those of every app.
+"""The registry of commands and message renderers, from the core and from all apps.
 
-What comes with Lichen is looked through first. Only where that is not enough (``--help``, an
-unknown name, an unknown type of message) are the installed packages gone through: that takes time.
+Built-in apps are searched first. Finding installed apps is slow, so it happens only for ``--help``,
+an unknown command or an unknown message type.
 """
 
 import importlib
@@ -19,18 +19,18 @@ OURS = "lichen.cli"
 
 
 class NameTakenError(ValueError):
-    """Two apps bring a command of one name, or tell messages of one type."""
+    """Two apps define the same command, or render the same message type."""
 
 
 class Place(NamedTuple):
-    """Where something stands that an app brings."""
+    """The module and name of an app's command or renderer."""
 
     app: str
     module: str
     name: str
 
     def load(self) -> object:
-        """Import it. Raises ApiError where that is the fault of an installed app."""
+        """Import the object. Raises ApiError if that fails for an installed app."""
         try:
             return getattr(importlib.import_module(self.module), self.name)
         except Exception as error:
@@ -42,7 +42,7 @@ class Place(NamedTuple):
 
 
 class Tree:
-    """Commands by section, each with its line of help; and by type, what tells a message.
+    """Commands with their help by section, and message renderers by type.
 
     ``faults`` says by package why its commands are missing.
     """
@@ -56,7 +56,7 @@ class Tree:
         self.faults: dict[str, str] = {}
 
     def add(self, app: str) -> None:
-        """Take in what the package of an app brings: all of it, or nothing if this raises."""
+        """Register an app's commands and renderers: all of them, or none if this raises."""
         holder = f"{app}.commands"
         try:
             module = importlib.import_module(holder)
@@ -87,7 +87,7 @@ class Tree:
             first = {name: texts[name] for name in brought.first if name in texts}
             self.sections[title] = first | self.sections.get(title, {}) | texts
         if last is not None:
-            # What apps add stands before our last section, which is for what fits nowhere else.
+            # The catch-all section stays last, after those that apps add.
             self.sections[last] = self.sections.pop(last)
 
 
@@ -114,7 +114,7 @@ def _fault_words(app: str, error: Exception) -> str:
 
 @cache
 def built_in_tree() -> Tree:
-    """Return what comes with Lichen, and what ``whole_tree`` has found by now."""
+    """Return the tree of built-in apps. ``whole_tree`` extends it in place."""
     tree = Tree()
     for app in (OURS, *PACKAGES):
         tree.add(app)
@@ -123,7 +123,7 @@ def built_in_tree() -> Tree:
 
 @cache
 def whole_tree() -> Tree:
-    """Return everything, installed apps included."""
+    """Return the tree with installed apps included."""
     from lichen.apps.installed import folder_of  # noqa: PLC0415 (not for every command)
 
     tree = built_in_tree()
@@ -131,16 +131,16 @@ def whole_tree() -> Tree:
         if app in PACKAGES:
             continue
         try:
-            # What an app says of its commands is translated as they are imported.
+            # An app's help texts are translated when they are imported.
             add_locale(folder_of(app) / "locale")
             tree.add(app)
-        except Exception as error:  # noqa: BLE001 (code of others can fail in any way)
+        except Exception as error:  # noqa: BLE001 (third-party code can fail in any way)
             tree.faults[app] = _fault_words(app, error)
     return tree
 
 
 def broken_commands() -> list[str]:
-    """Return what is wrong with the commands of installed apps that run; imports all of them."""
+    """Import all commands of the installed apps that load, and return the errors."""
     from lichen.apps.installed import can_load  # noqa: PLC0415 (not for every command)
     from lichen.node.errors import ApiError  # noqa: PLC0415
 
@@ -159,10 +159,10 @@ def broken_commands() -> list[str]:
 
 
 def find_command(name: str) -> Place | None:
-    """Return where a command stands; None if there is none of this name."""
+    """Return the location of a command, or None if there is none with this name."""
     return built_in_tree().commands.get(name) or whole_tree().commands.get(name)
 
 
 def find_line(type_name: str) -> Place | None:
-    """Return where it stands what tells messages of a type; None if no app does."""
+    """Return the location of a message type's renderer, or None if no app has one."""
     return built_in_tree().lines.get(type_name) or whole_tree().lines.get(type_name)

@@ -1,7 +1,7 @@
-"""The language of the terminal: every text a person reads passes through here.
+"""Translation for the terminal. Every text that a user reads passes through here.
 
-It is chosen once, by ``LICHEN_LANGUAGE`` or the usual variables (``LANGUAGE``, ``LC_ALL``,
-``LC_MESSAGES``, ``LANG``). Click, which reads the arguments, speaks it too.
+The language is chosen once, from ``LICHEN_LANGUAGE`` or the usual variables (``LANGUAGE``,
+``LC_ALL``, ``LC_MESSAGES``, ``LANG``). It also applies to Click's own messages.
 """
 
 import os
@@ -15,7 +15,7 @@ WORDS = words_for(language_of_environment(os.environ))
 _ = WORDS.gettext
 ngettext = WORDS.ngettext
 
-# Click looks for its texts under a name of its own in each module, and brings no translations.
+# Click has no translations, and imports gettext separately in each module.
 for _module in (core, decorators, exceptions, formatting, parser, types):
     for _name, _function in (("_", _), ("ngettext", ngettext)):
         if hasattr(_module, _name):

@@ -1,1 +1,1 @@
-"""A neighbourhood to try Lichen in: eight real peers on loopback, seven of them scripted."""
+"""The demo network: eight real peers on loopback, seven of them scripted."""

@@ -1,4 +1,4 @@
-"""What the neighbours do. Each publishes on its own peer; the rest is ordinary replication."""
+"""Plays the demo's script. Each neighbour publishes on its own peer and replicates as usual."""
 
 import asyncio
 import datetime as dt
@@ -17,9 +17,9 @@ from lichen.node.hub import content_of
 from lichen.store.log import Stored
 
 PACE_S = 20.0
-"""Between two posts: enough to read one."""
+"""The interval between posts: long enough to read one."""
 TRIP_STEPS = 6
-"""The traveller is offline for the last two of so many steps."""
+"""The traveller is offline for the last two of every so many steps."""
 
 
 class Life:
@@ -31,7 +31,7 @@ class Life:
         self._threads: dict[str, list[MsgId]] = {}
 
     async def begin(self) -> None:
-        """Publish what is there at the start, and wait until the visitor has it."""
+        """Publish the opening messages, and wait until the visitor has them."""
         tomorrow = dt.datetime.now().astimezone().date() + dt.timedelta(days=1)
         gathering: JsonValue = {**script.GATHERING, "start": f"{tomorrow} 06:00"}
         await self._call(script.HOST, "gatherings.create", gathering)
@@ -40,14 +40,14 @@ class Life:
             await self._call(name, "market.add", {**offer})
         for line in script.OPENING:
             await self._say(line)
-            # Home is in the order of receipt.
+            # The home page lists posts in the order of receipt.
             for each in self._peers.values():
                 feed = each.keyring.id
                 while self._visitor.store.log.received(feed) < each.store.log.received(feed):
                     await self._visitor.hub.growth().wait()
 
     async def go_on(self, pace_s: float = PACE_S) -> None:
-        """Write, travel and answer until cancelled."""
+        """Post, connect and reply until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             for name in script.NEIGHBOURS:
                 tasks.create_task(self._listen(name))
@@ -81,7 +81,7 @@ class Life:
             await self._peers[line.liked_by].publish([encode_vote(Vote(message.key, 1, ""))])
 
     async def _listen(self, name: str) -> None:
-        """Answer each message of the visitor once it has reached the peer of a neighbour."""
+        """Reply to each of the visitor's messages once it has reached this neighbour."""
         service = self._peers[name]
         for sequence in count(1):
             while (stored := service.store.log.at(self._visitor.keyring.id, sequence)) is None:

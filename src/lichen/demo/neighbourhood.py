@@ -16,7 +16,7 @@ from lichen.people.abouts import encode_follow, encode_profile
 from lichen.web.framing import DEMO_SETTING
 
 FILES_MIN = 1024
-"""Open files that eight peers may need; macOS allows 256 unless a program asks for more."""
+"""File descriptors that eight peers may need. The soft limit on macOS is 256."""
 
 Peers = Mapping[str, Service]
 """By their names in the script."""
@@ -24,7 +24,7 @@ Peers = Mapping[str, Service]
 
 @asynccontextmanager
 async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
-    """Run the peers in an empty folder, friends connected. Raises ApiError."""
+    """Run the peers in an empty folder, and connect the friends. Raises ApiError."""
     _allow_files()
     settings = Settings(port=0, host="127.0.0.1", network_key=os.urandom(32), lan="off")
     apps = all_apps()

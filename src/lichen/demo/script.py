@@ -1,4 +1,4 @@
-"""Who lives in the demo and what they say. The neighbours are named after genera of lichens."""
+"""The demo's characters and texts. The neighbours are named after genera of lichens."""
 
 import msgspec
 
@@ -13,9 +13,9 @@ NEIGHBOURS = {
     "Peltigera": "A dog lichen in the grass.",
 }
 HOST = "Cladonia"
-"""Who answers the visitor."""
+"""The neighbour who replies to the visitor."""
 TRAVELLER = "Lobaria"
-"""Who is offline from time to time."""
+"""The neighbour who goes offline from time to time."""
 FRIENDS = (
     (VISITOR, "Cladonia"),
     (VISITOR, "Usnea"),
@@ -28,11 +28,11 @@ FRIENDS = (
     ("Xanthoria", "Graphis"),
     ("Parmelia", "Peltigera"),
 )
-"""Who follow each other; the first dials the second. Two reach the visitor only through others."""
+"""Mutual follows; the first dials the second. Two peers reach the visitor only through others."""
 
 
 class Line(msgspec.Struct, frozen=True):
-    """A post. The first of a ``topic`` begins its thread; ``{visitor}`` becomes a mention."""
+    """A post. The first of a ``topic`` starts its thread; ``{visitor}`` becomes a mention."""
 
     who: str
     topic: str
@@ -83,7 +83,7 @@ REPORTS = (
     "Day {day}: measured myself again. No change. #growth",
     "Day {day}: two ants and a beetle. #traffic",
 )
-"""What is written once the script is over."""
+"""Posts for after the end of the script."""
 OFFLINE = "Day {day} in the wood. I wrote this while offline; it came when I connected again."
 LETTER = "This message is encrypted for you and me. Our neighbours carry it and cannot read it."
 ANSWER = "Your message number {sequence} has reached my peer. This is a scripted answer."
@@ -104,4 +104,4 @@ DEAL_ANSWERS = {
     "market/handover": ("receipt", "thanks"),
     "market/return": ("returned", "thanks"),
 }
-"""The steps with which a neighbour answers one of the visitor, as far as the deal allows them."""
+"""A neighbour's responses to each step of the visitor, as far as the deal allows them."""

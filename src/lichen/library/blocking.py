@@ -48,7 +48,7 @@ def _iterating(
 
 
 class Client:
-    """A client whose methods wait, and whose streams are generators. Threads can share it."""
+    """A client whose methods block, and whose streams are generators. It is thread-safe."""
 
     def __init__(self, inner: library.Client, loop: asyncio.AbstractEventLoop) -> None:
         self._inner = inner
@@ -74,7 +74,7 @@ class Client:
             raise DisconnectedError("The connection belongs to another process. Connect again.")
         if threading.current_thread() is self._thread:
             raise RuntimeError("Within run(), use the asynchronous client that it gives.")
-        with self._lock:  # work that reaches a stopped loop would be waited for without end
+        with self._lock:  # work sent to a stopped loop would never finish
             if self._is_closed:
                 raise DisconnectedError(_CLOSED)
             future = asyncio.run_coroutine_threadsafe(perform(), self._loop)
@@ -148,6 +148,6 @@ def _run(task: asyncio.Task[None]) -> None:
 
 
 connect = _in_thread(library.connect)
-"""Connect to a server for the time of a ``with`` block; the arguments of ``lichen.connect``."""
+"""Connect to a server for a ``with`` block. Takes the arguments of ``lichen.connect``."""
 open_peer = _in_thread(library.Peer)
-"""Run a peer for the time of a ``with`` block; the arguments of ``lichen.Peer``."""
+"""Run a peer for a ``with`` block. Takes the arguments of ``lichen.Peer``."""

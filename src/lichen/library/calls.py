@@ -31,7 +31,7 @@ class Calls:
     async def call_as(
         self, kind: type[T], name: str, *args: object, timeout_s: float | None = None
     ) -> T:
-        """Do the same, and convert the answer: to a dataclass, ``list[str]`` and the like."""
+        """Call a method and convert its answer to a dataclass, ``list[str]`` or the like."""
         return convert(await self.call(name, *args, timeout_s=timeout_s), kind)
 
     def source(self, name: str, *args: object, timeout_s: float = math.inf) -> Stream[Item]:

@@ -1,7 +1,8 @@
 """The open calls of one connection, and their flow control.
 
-muxrpc can slow down only a whole connection. So reading pauses while a stream has much unread and
-no other call waits for the server. If one does, the stream grows up to ``UNREAD_BYTES_MAX``.
+muxrpc can throttle only a whole connection. So reading pauses while a stream has a large backlog
+and no other call is waiting for the server. If one is, the backlog grows up to
+``UNREAD_BYTES_MAX``.
 """
 
 import asyncio
@@ -36,11 +37,11 @@ from lichen.wire.limits import ARGS_BYTES_MAX
 from lichen.wire.packets import missing_method
 
 UNREAD_BYTES_HIGH = 1 << 20
-"""Unread bytes of one stream at which reading pauses: some reads of the socket."""
+"""The backlog of one stream at which reading pauses: a few socket reads."""
 UNREAD_BYTES_MAX = 256 << 20
 """Unread bytes at which a stream is ended: about 300,000 messages."""
 ITEM_BYTES = 100
-"""The memory of an item beside its body, so that many small ones count too."""
+"""The memory overhead of an item, so that many small items count too."""
 HEARTBEAT_S = 2.0
 """secret-stack without configured timers drops other keys after five silent seconds."""
 
@@ -69,7 +70,7 @@ class Channel(LinkOwner):
         self.settled.set()
 
     def drained(self, link: Link) -> None:
-        """Let senders go on."""
+        """Wake the waiting senders."""
         for call in self._calls.values():
             call._changed.set()
 
@@ -112,7 +113,7 @@ class Channel(LinkOwner):
         return call
 
     def keep_alive(self) -> None:
-        """Send a small call now and then, and ignore its answer."""
+        """Send a small call periodically, and ignore its answer."""
         if self.link.is_open:
             if not self.link.is_full:
                 self.open("whoami", CallKind.ASYNC, ()).close()
@@ -170,7 +171,7 @@ class Call:
         return parse_item(body, kind)
 
     async def send(self, item: object, timeout_s: float) -> bool:
-        """Send an item when there is room; False if the call has ended normally."""
+        """Send an item once the buffer has space. Return False if the call has ended normally."""
         body, kind = encode_item(item)
         await asyncio.sleep(0)  # a fast sender must notice the server's end, and let others run
         await self._wait(lambda: not self._channel.link.is_full, timeout_s)

@@ -21,7 +21,7 @@ BLOB_BYTES_MAX = 5 << 20
 BLOB_PART_BYTES = 64 << 10
 """One frame of a blob, as ssb-blobs sends it."""
 STORED_POLL_S = 0.02
-"""Between two questions whether an uploaded blob is stored."""
+"""The interval for polling whether an uploaded blob is stored."""
 
 
 def _id_of(data: bytes | bytearray) -> BlobId:
@@ -69,7 +69,7 @@ class Client(Calls):
         return parse_message(await self.call("publish", _checked(content)))
 
     async def publish_many(self, contents: Iterable[Mapping[str, object]]) -> list[MsgId]:
-        """Publish in order. Lichen stores all or none; other servers get one after the other."""
+        """Publish in order. Lichen stores all or none; other servers get them one at a time."""
         batch = [_checked(content) for content in contents]
         try:
             made = await self.call_as(list[_Published], "lichen.publishMany", batch)
@@ -90,7 +90,7 @@ class Client(Calls):
             await self.call("gossip.connect", address)
 
     async def get(self, key: str, *, private: bool = False) -> Message:
-        """Return a message; ``private`` opens it if the server can. Raises NotFoundError."""
+        """Return a message, decrypted if ``private`` and possible. Raises NotFoundError."""
         # Without "ooo", ssb-ooo asks other peers for a missing message.
         options = {"id": parse_msg_id(key), "meta": True, "private": private, "ooo": False}
         return parse_message(await self.call("get", options))
@@ -120,7 +120,7 @@ class Client(Calls):
         return self._messages(calls, id=feed, limit=limit, live=live)
 
     def links(self, target: str, *, rel: str | None = None, live: bool = False) -> Stream[Message]:
-        """Stream the messages that link to an id, once for each link; ``rel``: in that member."""
+        """Stream the messages that link to an id, once per link. ``rel`` selects the member."""
         if not target:  # it would mean all links
             raise ValueError("target must not be empty.")
         return self._messages([("links", {"dest": target, "rel": rel, "values": True})], live=live)
@@ -140,7 +140,7 @@ class Client(Calls):
         return blob
 
     async def has_blob(self, blob: str) -> bool:
-        """Tell whether the server has a blob."""
+        """Return whether the server has a blob."""
         try:  # ssb-blobs takes "has" as a request to fetch, but offers other keys nothing else
             return await self.call("blobs.size", parse_blob_id(blob)) is not None
         except MissingMethodError:
@@ -153,7 +153,7 @@ class Client(Calls):
     async def get_blob(self, blob: str, *, bytes_max: int = BLOB_BYTES_MAX) -> bytes:
         """Return the bytes of a blob, checked against its id. Raises NotFoundError."""
         data = bytearray()
-        if parse_blob_id(blob) == _id_of(b""):  # JavaScript servers cannot give it
+        if parse_blob_id(blob) == _id_of(b""):  # JavaScript servers cannot serve it
             return b""
         async with self.source("blobs.get", blob, timeout_s=self.timeout_s) as parts:
             async for part in parts:

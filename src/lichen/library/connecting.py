@@ -1,4 +1,4 @@
-"""Finding a server by its folder, socket or address, and opening a connection to it."""
+"""Find a server by its folder, socket or address, and connect to it."""
 
 import asyncio
 import os
@@ -47,7 +47,7 @@ async def connect(
     proxy: str | None = None,
     timeout_s: float = TIMEOUT_S,
 ) -> AsyncIterator[Client]:
-    """Connect to a running server for the time of an ``async with`` block. Raises ConnectError.
+    """Connect to a running server for an ``async with`` block. Raises ConnectError.
 
     ``where`` is a data folder of Lichen or ssb-server, a Unix socket or a multiserver address; by
     default the folder of the command ``lichen``. For an address, ``secret`` is the file of the key
@@ -79,7 +79,7 @@ async def connect(
 
 
 def parse_key(key: str | bytes | None, name: str) -> bytes | None:
-    """Read a key of a network, given as bytes or in base64. Raises ValueError."""
+    """Parse a network key, given as bytes or in base64. Raises ValueError."""
     if isinstance(key, str):
         with suppress(ValueError):
             return parse_hmac_key(key.strip())
@@ -104,7 +104,7 @@ async def _open_path(where: Location | None, key: bytes | None) -> Channel:
         return await open_socket(folder)
     for path in (home.socket, folder / "socket"):
         with suppress(OSError):
-            if path.stat().st_uid == os.getuid():  # it may lie in /tmp
+            if path.stat().st_uid == os.getuid():  # it may be in /tmp
                 return await open_socket(path)
     return await _open_configured(folder, key)
 
@@ -126,7 +126,7 @@ async def _open_configured(folder: Path, key: bytes | None) -> Channel:
 async def _open_address(
     text: str, identity: Identity | None, key: bytes | None, proxy: str | None
 ) -> Channel:
-    """Try each place of an address in turn."""
+    """Try each alternative of an address in turn."""
     first = parse_net_address(text)
     identity = identity or generate_identity(first.seed or os.urandom(32))
     keyring = Keyring(identity, key or network_key_default())
@@ -151,7 +151,7 @@ async def _open_address(
                 if identity.id != first.key:
                     channel.keep_alive()
                 return channel
-    # Not the whole address: that of an invite holds a secret.
+    # Do not show the whole address: that of an invite contains a secret.
     raise _failed(join_host(first.host, first.port), failure) from failure
 
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Peer(Client):
-    """A peer that runs for the time of an ``async with`` block, and a client of it.
+    """A peer that runs during an ``async with`` block, and a client of it.
 
     A new folder gets a new identity. By default only this machine can reach the peer, on a free
     port. ``discover`` makes it look for peers on the local network and in ``pub`` messages.
@@ -104,7 +104,7 @@ class Peer(Client):
 
     @asynccontextmanager
     async def _serve(self, service: "Service") -> AsyncIterator[None]:
-        """Be the client of a service. After a repair of the folder there is a new one."""
+        """Connect to the service as its client. A repair of the folder creates a new service."""
         channel = await open_socket(self._home.socket)
         self._service, self._channel = service, channel
         self._settled.set()

@@ -28,7 +28,7 @@ class CallTimeoutError(LichenError, TimeoutError):
 
 
 class AnswerError(LichenError):
-    """The server sent something else than the method promises."""
+    """The server sent something other than what the method promises."""
 
 
 class OverrunError(LichenError):

@@ -1,4 +1,4 @@
-"""The run of an embedded peer. This module imports the store and the apps; no other here does."""
+"""Runs an embedded peer. This is the only module here that imports the store and the apps."""
 
 import os
 
@@ -31,7 +31,7 @@ class EmbeddedRun(Run):
 
 def embedded_run(home: Home, face: Face) -> EmbeddedRun:
     """Prepare a run with all apps, as in any other folder. Raises ApiError or StartError."""
-    folder, exists = home.directory, os.path.exists  # False if the folder is closed to us
+    folder, exists = home.directory, os.path.exists  # False without permission
     if exists(home.secret) and not exists(folder / LOG_FILE) and is_ssb_folder(folder):
         raise StartError(
             f"{folder} is the folder of another SSB server. A second log for its key would fork "

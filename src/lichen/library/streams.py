@@ -1,4 +1,4 @@
-"""Streams as a program uses them: with ``async for``, and optionally within ``async with``."""
+"""Streams for ``async for``, optionally within ``async with``."""
 
 from collections.abc import AsyncIterator, Callable
 from typing import Generic, Self

@@ -1,4 +1,4 @@
-"""The commands that belong to no app, by kind."""
+"""The commands that belong to no app, by section of the help."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

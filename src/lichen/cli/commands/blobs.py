@@ -20,7 +20,7 @@ from lichen.feed.refs import is_blob_id
 
 STDIN = "-"
 STDIN_BYTES_MAX = 128 << 20
-"""More is not read from standard input: every blob is smaller."""
+"""The most that is read from standard input. Every blob is smaller."""
 WAIT_S_DEFAULT = 30.0
 
 
@@ -204,7 +204,7 @@ async def room_command(session: Session, quota: float | None) -> None:
 
 
 def _parse_blob(text: str) -> BlobId:
-    """Return the id that a text means: the id, a link with ``?unbox=``, an ``ssb:`` address."""
+    """Parse a blob id, a link with ``?unbox=`` or an ``ssb:`` URI."""
     typed = clean_pasted(text)
     if not is_blob_id(typed):
         raise usage_error(

@@ -1,4 +1,4 @@
-"""``import`` and ``export``: the log as JSON in a file, its public part as a database."""
+"""``import`` and ``export``: the log as a JSON file, or its public part as a database."""
 
 import asyncio
 import contextlib
@@ -94,7 +94,7 @@ async def import_command(
 
 
 async def import_news(session: Session, folder: Path) -> None:
-    """Import what is new in the folder of a JavaScript peer; standard output stays empty."""
+    """Import new data from a JavaScript peer's folder. Writes nothing to standard output."""
     out, total, meter = session.out, _Total(), _Meter(session.out)
     last: JsonValue = None
     asked: JsonValue = {
@@ -116,7 +116,7 @@ async def import_news(session: Session, folder: Path) -> None:
 
 
 def warn_or_log(out: Output, words: str) -> None:
-    """Give a warning that has no record of its own: with ``--json``, in the log output."""
+    """Print a warning; with ``--json``, log it instead."""
     if out.is_json:
         log.warning("moving", words=words)
     else:
@@ -128,7 +128,7 @@ _STDIN = Path("-")
 
 @contextlib.contextmanager
 def _spooled(path: Path) -> Iterator[Path]:
-    """Give standard input a name for as long as it is read: a running peer does the reading."""
+    """Copy standard input to a temporary file, so that a running peer can read it."""
     if path != _STDIN:
         yield path
         return
@@ -139,7 +139,7 @@ def _spooled(path: Path) -> Iterator[Path]:
 
 
 class _Total:
-    """What several files came to."""
+    """The totals of an import over all its files."""
 
     def __init__(self) -> None:
         names = ("read", "accepted", "duplicates", "refused", "cut", "forks")
@@ -151,7 +151,7 @@ class _Total:
 
     @property
     def summary(self) -> str:
-        """Return the counts in words."""
+        """Return the counts as text."""
         words = _("{read} read, {accepted} new, {duplicates} duplicates, {refused} rejected")
         for name, more in {
             "skipped": _("Messages in other formats or without their feed, left out: {skipped}"),
@@ -165,7 +165,7 @@ class _Total:
         return with_counts(words, {**self.counts})
 
     def add(self, last: JsonValue, file: str) -> None:
-        """Add what one file came to; ``file`` names it where there are several."""
+        """Add the last record of a file. ``file`` is its name if there are several."""
         for name in self.counts:
             self.counts[name] += int(number_member(last, name))
         self.unaudited = int(number_member(last, "unaudited"))
@@ -181,7 +181,7 @@ class _Total:
 
 
 class _Meter:
-    """Shows progress as often as a person can follow, as records with ``--json``."""
+    """Shows the progress of an import: a throttled line, or records with ``--json``."""
 
     def __init__(self, out: Output) -> None:
         self._out = out
@@ -189,11 +189,11 @@ class _Meter:
 
     @property
     def elapsed_s(self) -> float:
-        """Return the seconds since the beginning, never 0."""
+        """Return the seconds since the start, never 0."""
         return max(time.monotonic() - self._began, 1e-6)
 
     def show(self, record: JsonValue, file: str, before: int) -> None:
-        """Show one progress record; ``before``: messages of the files before this one."""
+        """Show a progress record. ``before`` counts the messages of earlier files."""
         if self._out.is_json:
             assert isinstance(record, dict), "the method tells records"
             self._out.line_of_json(record | {"file": file})
@@ -336,7 +336,7 @@ async def _write_database(client: "Client", file: BinaryIO) -> int:
 
 
 async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
-    """Yield the whole log, without what is known of it on this machine only."""
+    """Yield the whole log, without the local audit state."""
     async for item in client.source("createLogStream", {"keys": True, "values": True}):
         if isinstance(item, dict):
             item.pop("audited", None)
@@ -345,7 +345,10 @@ async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
 
 @contextlib.contextmanager
 def whole_file(path: Path, *, is_packed: bool = False) -> Iterator[BinaryIO]:
-    """Open a file that takes its name only when all is in it and on disk. Raises ApiError."""
+    """Open a new file that appears at ``path`` only once it is complete and on disk.
+
+    ``is_packed`` compresses it with gzip. Raises ApiError.
+    """
     scratch = path.with_name(f".{path.name}.{os.getpid()}.new")
     try:
         with scratch.open("xb") as file:
@@ -366,7 +369,7 @@ def whole_file(path: Path, *, is_packed: bool = False) -> Iterator[BinaryIO]:
 
 
 def refuse_existing(path: Path, hint: str) -> None:
-    """Raise ApiError if a file is there."""
-    with contextlib.suppress(OSError):  # writing it will say what is the matter
+    """Raise a usage error with this hint if the file exists."""
+    with contextlib.suppress(OSError):  # the write will report the error
         if path.exists():
             raise usage_error(_("The file {path} already exists.").format(path=path), hint)

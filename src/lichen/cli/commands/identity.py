@@ -1,8 +1,8 @@
 """``identity import`` and ``allow-publishing``: a key that has been used elsewhere.
 
-Two programs that publish with one key, or one that forgot what it had published, split the feed for
-good. So an imported key publishes nothing until other peers were asked for its feed, or until the
-person says in words that no newer message exists.
+A feed forks for good if two programs publish with its key, or if one has lost messages that it
+published. So an imported key cannot publish until other peers have been asked for its feed, or
+until the user types a confirmation that no newer message exists.
 """
 
 import shlex
@@ -60,7 +60,7 @@ async def import_command(session: Session, secret_file: Path) -> None:
 
 
 async def take_identity(session: Session, identity: "Identity") -> bool:
-    """Make an identity that of the data directory; tell whether publishing waits."""
+    """Install an identity in the data directory, and return whether publishing must wait."""
     from lichen.node.home import make_private_directory, write_secret  # noqa: PLC0415 (slow)
 
     secret = session.home.secret
@@ -78,12 +78,12 @@ async def take_identity(session: Session, identity: "Identity") -> bool:
 
 
 async def _set_aside(session: Session) -> Path:
-    """Make room for another identity if that here has published nothing; return its secret."""
+    """Move the current secret aside if it has published nothing, and return its new path."""
     from lichen.node.home import set_identity_aside  # noqa: PLC0415 (slow, and not for --help)
 
     status = await session.call("status")
     own = text_member(status, "id")
-    # While publishing waits, nobody knows whether this identity has published elsewhere.
+    # While publishing waits, it is unknown whether this identity has published elsewhere.
     if number_member(status, "ownSequence") or member(status, "isGuarded"):
         raise ApiError(
             Exit.REFUSED.slug,
@@ -139,7 +139,7 @@ async def allow_publishing_command(session: Session, words: str) -> None:
 
 
 def warn_if_exposed(session: Session, secret: Path) -> bool:
-    """Warn if other users can read a secret file that was imported; tell whether they can."""
+    """Warn if other users can read an imported secret file, and return whether they can."""
     with suppress(OSError):
         if secret.stat().st_mode & 0o044:
             session.out.warning(_("{path} can be read by other users.").format(path=secret))

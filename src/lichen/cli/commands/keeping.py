@@ -1,4 +1,4 @@
-"""``fsck``, ``rebuild``, ``backup`` and ``restore``: the data directory is looked after."""
+"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data directory."""
 
 import time
 from collections.abc import AsyncIterator
@@ -26,9 +26,9 @@ from lichen.words import parse_phrase
 ASIDE = "aside"
 """The stage in which a running peer releases its folder."""
 RATE_S_MIN = 1.0
-"""A rate is told once it was measured over so long."""
+"""A rate is shown once it has been measured for this long."""
 SHOWN_MAX = 20
-"""Damages told in a terminal; all of them with --json."""
+"""The most problems listed as text. ``--json`` lists all."""
 
 _STAGES = {
     "structure": _("files"),
@@ -53,16 +53,16 @@ _PLACES = {
 
 
 class Meter:
-    """Shows how far a long work is, with rate and time left; records with ``--json``."""
+    """Shows progress with rate and time left, or records with ``--json``."""
 
     def __init__(self, out: Output) -> None:
         self._out = out
-        out.is_progress_due()  # a short work shows none
+        out.is_progress_due()  # a short job shows none
         self._stage = ""
         self._began = 0.0
 
     async def watch(self, records: AsyncIterator[JsonValue]) -> JsonValue:
-        """Show every record as it comes; return the last one."""
+        """Show each record as it arrives, and return the last."""
         last: JsonValue = None
         async for record in records:
             last = record
@@ -88,7 +88,7 @@ class Meter:
 
 
 def progress_words(stage: str, done: int, total: int, elapsed_s: float) -> str:
-    """Return how far a stage is: count, rate, time left."""
+    """Return the progress of a stage as text: count, rate and time left."""
     said = _("{what}: {done} of {total}").format(
         what=_STAGES.get(stage, stage), done=WORDS.number(done), total=WORDS.number(total)
     )

@@ -1,4 +1,4 @@
-"""``log``: what people have written, as it was received."""
+"""``log``: messages in the order they were received."""
 
 import asyncio
 from typing import TYPE_CHECKING
@@ -93,7 +93,7 @@ async def log_command(
         else:
             if before_ms is not None:
                 selection["lt"] = before_ms
-            # One more than is shown tells whether there are more.
+            # Fetch one extra to find out whether there are more.
             found = await _newest(client, selection, limit + 1, since)
             shown = found[1:] if len(found) > limit else found
             await show_messages(session.out, names, shown)
@@ -113,7 +113,7 @@ async def _follow(
     limit: int,
     since: Since,
 ) -> None:
-    # Listening begins before the log is read, so that nothing falls between the two.
+    # Subscribe before reading the log, so that no message is missed.
     arrivals: asyncio.Queue[JsonValue] = asyncio.Queue(ARRIVALS_WAITING_MAX)
     listening = asyncio.create_task(_listen(client, selection, arrivals))
     try:
@@ -140,7 +140,7 @@ async def _newest(
     """Return the newest messages, oldest first."""
     options = {**selection, "reverse": True, "limit": limit}
     if since.ms is not None and limit:
-        # No message is shown with a time after its receipt.
+        # A message's displayed time is never later than its receipt.
         options = {**selection, "reverse": True, "gte": since.ms}
     found = []
     async for item in client.source("lichen.createLogStream", options):
@@ -161,7 +161,7 @@ async def _listen(
 
 
 async def _next(arrivals: asyncio.Queue[JsonValue], listening: asyncio.Task[None]) -> JsonValue:
-    """Return the next arrival; None when listening has ended."""
+    """Return the next new message, or None when the subscription has ended."""
     getting = asyncio.create_task(arrivals.get())
     await asyncio.wait({getting, listening}, return_when=asyncio.FIRST_COMPLETED)
     if getting.done():

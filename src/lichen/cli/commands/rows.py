@@ -1,4 +1,4 @@
-"""A list that a method returns, as a table or as lines of JSON."""
+"""Print the list that a method returns, as a table or as JSON lines."""
 
 from collections.abc import Callable, Sequence
 
@@ -19,7 +19,7 @@ async def list_rows(
     needs_peer: bool = False,
     is_shown: Callable[[JsonValue], bool] = lambda _row: True,
 ) -> bool:
-    """Print the answer of a method; tell whether it has rows.
+    """Print the result of a method, and return whether it has rows.
 
     ``who`` is the member whose name the rows need. ``needs_peer``: only a running peer has any.
     """

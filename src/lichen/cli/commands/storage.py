@@ -1,4 +1,4 @@
-"""``storage`` and ``compact``: what feeds take on disk, their limit, and giving space back."""
+"""``storage`` and ``compact``: disk use per feed, the limit per feed, and compaction."""
 
 import re
 from decimal import Decimal
@@ -23,7 +23,7 @@ _SIZE = re.compile(r"(\d{1,9}(?:[.,]\d{1,2})?)\s*(?:([mgt])(?:(i)?b)?)?")
 
 
 def _parse_size(text: str) -> int:
-    """Read ``500``, which is megabytes, ``1,5 GB``, ``2GiB`` or ``off``."""
+    """Parse ``500`` (megabytes), ``1,5 GB``, ``2GiB`` or ``off``."""
     typed = text.strip().lower()
     if typed in {"off", "none"}:
         return 0
@@ -98,7 +98,7 @@ async def compact_command(session: Session) -> None:
 
 
 def report_space(out: Output, answer: JsonValue) -> None:
-    """Say what log and views took before, and what they take."""
+    """Print the size of the log and the views before and after."""
     out.end_progress()
     before, after = size_member(answer, "bytesBefore"), size_member(answer, "bytesAfter")
     words = _("Log and indexes took {before}, and take {after} now.")
@@ -114,7 +114,7 @@ def _tell_unused(out: Output, answer: JsonValue) -> None:
 
 
 def limited_words(answer: JsonValue) -> str:
-    """Say how many feeds the limit stops; empty for none."""
+    """Return a sentence on how many feeds have reached the limit, or "" if none has."""
     count = len(list_member(answer, "limitedFeeds"))
     words = ngettext(
         "{n} feed has reached the limit per feed; see: lichen storage",
@@ -125,5 +125,5 @@ def limited_words(answer: JsonValue) -> str:
 
 
 def size_member(value: JsonValue, *path: str) -> str:
-    """Return a member that is a number of bytes, for people."""
+    """Return a byte count in a JSON value, formatted for display."""
     return WORDS.size(int(number_member(value, *path)))

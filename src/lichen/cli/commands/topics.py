@@ -1,4 +1,4 @@
-"""``help``: commands, and the topics that belong to all of them."""
+"""``help``: help on commands and on general topics."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""``publish``: saying anything, as JSON. What is published can never be taken back."""
+"""``publish``: publish any JSON content. Publishing cannot be undone."""
 
 import click
 
@@ -109,7 +109,7 @@ def _parse_contents(data: bytes) -> list[JsonValue]:
 
 
 def _check(number: int, content: JsonValue, own: FeedId | None) -> None:
-    """Refuse what publishing would refuse, with the same words."""
+    """Raise the error that publishing this content would raise."""
     try:
         check_publishable(content, own)
     except ContentError as error:

@@ -1,4 +1,4 @@
-"""``bundle``: messages and blobs for a friend, carried in a file."""
+"""``bundle``: offline exchange of messages and blobs in a file."""
 
 from pathlib import Path
 

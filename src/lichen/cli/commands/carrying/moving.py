@@ -1,7 +1,7 @@
-"""What ``import FOLDER`` and ``start --as-ssb-server`` do before they open the data directory.
+"""Migration from ssb-server: the first steps of ``import FOLDER`` and ``start --as-ssb-server``.
 
-One key must have one log. So a folder in which Lichen already keeps data is used where it is, and
-is never imported into a second data directory.
+One key must have one log. So a folder in which Lichen already stores data is used in place, and is
+never imported into a second data directory.
 """
 
 import os
@@ -49,17 +49,17 @@ async def move_in(session: Session, as_ssb_server: bool) -> tuple[Session, str |
         except ApiError as error:
             if as_ssb_server or error.slug == Exit.LOCKED.slug:
                 raise
-            # Nobody asked for this import, and publishing has its own check.
+            # The user did not ask for this import, and publishing has its own check.
             words = _("{path} was not imported: {reason}")
             warn_or_log(session.out, words.format(path=folder, reason=WORDS.tell(error.words)))
     return session, str(folder) if as_ssb_server else None
 
 
 def warn_at_start(out: Output, service: Service) -> None:
-    """Say what somebody who comes from ssb-server has to know."""
+    """Print the warnings for a user who migrates from ssb-server."""
     served, home = service.settings.ssb_folder, service.home
     first = fork_warning(service)
-    # A served folder has the secret, also if ssb-server never ran there.
+    # A served folder holds the secret even if ssb-server never ran there.
     if warning := first or (served and never_again(served)):
         warn_or_log(out, WORDS.tell(warning))
     if service.shell.is_guarded:
@@ -91,7 +91,7 @@ def _find_folder(session: Session) -> tuple[Session, Path]:
 
 
 def _has_log(folder: Path) -> bool:
-    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False if it is closed to us)
+    return os.path.exists(folder / LOG_FILE)  # noqa: PTH110 (False without permission)
 
 
 def _start_in(home: Path) -> str:
@@ -118,7 +118,7 @@ def _all(session: Session) -> dict[str, object]:
 
 
 async def _prepare(session: Session, folder: Path) -> Session:
-    """Take the secret of a folder, and return a session in its network. Raises ApiError."""
+    """Import a folder's secret, and return a session with its network keys. Raises ApiError."""
     _refuse_second_log(session.home.directory, folder)
     caps, secret = read_config(folder).caps, Home(folder).secret
     session = Session(session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _all(session))
@@ -128,7 +128,7 @@ async def _prepare(session: Session, folder: Path) -> Session:
             if ours is None or ours.id != theirs.id:
                 if ours or _has_log(session.home.directory):
                     await take_identity(session, theirs)
-                else:  # nothing can refuse it, so the folder need not be opened twice
+                else:  # nothing can conflict, so avoid opening the folder twice
                     make_private_directory(session.home.directory)
                     write_secret(session.home, theirs)
                 session.out.words(f"{_('You are')} {theirs.id}")
@@ -137,7 +137,7 @@ async def _prepare(session: Session, folder: Path) -> Session:
 
 
 async def prepare_import(session: Session, folder: Path) -> Session:
-    """Take the secret of a folder, and save where its server listened. Raises ApiError."""
+    """Import a folder's secret, and save its server's host and port. Raises ApiError."""
     if not can_import(folder):
         named = read_config(folder).path
         raise usage_error(

@@ -1,4 +1,4 @@
-"""``sync``: exchange messages once, and say who has the own ones."""
+"""``sync``: exchange messages once, and report which peers have the owner's."""
 
 import time
 from typing import TYPE_CHECKING
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from lichen.node.client import Client
 
 TIMEOUT_S_MAX = 86_400
-"""A day: for longer, a peer is started."""
+"""One day. To stay connected for longer, start a peer."""
 _STATES = {
     "has-all": _("has all your messages"),
     "behind": _("has not confirmed your newest message"),
@@ -117,7 +117,7 @@ async def sync_command(
 
 
 async def _peer(client: "Client", text: str) -> str:
-    """Return an address as it is, and the id for anything else."""
+    """Return an address unchanged, and resolve anything else to an id."""
     typed = clean_pasted(text)
     return typed if feed_in(typed) else await resolve(client, text, FEED)
 
@@ -153,7 +153,7 @@ def _unreached(reason: str) -> str:
 
 
 def _shortfall(report: JsonValue, names: Names) -> tuple[str, str]:
-    """Return what was not achieved, and the next step."""
+    """Return the message and the hint for an incomplete sync."""
     if member(report, "isTimedOut"):
         hint = _("Run it again, with a longer --timeout if you can: it continues where it ended.")
     else:

@@ -1,4 +1,4 @@
-"""``lab``: experiments, published tables, and made-up messages."""
+"""``lab``: experiments, published tables and generated messages."""
 
 from lichen.cli.command import section
 from lichen.cli.commands.laboratory.corpus import corpus_command

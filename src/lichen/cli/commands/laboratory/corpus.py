@@ -1,4 +1,4 @@
-"""``lab corpus``: realistic messages from a seed, for measuring and for trying things out."""
+"""``lab corpus``: realistic messages from a seed, for benchmarks and trials."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""``lab replay``: lives of worlds in which things go wrong, lived again from their seeds."""
+"""``lab replay``: run simulations with injected faults from their seeds."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -72,7 +72,7 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
 
 
 def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
-    """Return the lives that are meant. Raises ApiError."""
+    """Return the plans that a file or the seeds select. Raises ApiError."""
     from lichen.lab.faults.draw import draw_plan  # noqa: PLC0415 (slow, and not for --help)
     from lichen.lab.faults.plan import read_plan  # noqa: PLC0415 (see above)
     from lichen.research.seeds import parse_seeds  # noqa: PLC0415
@@ -128,7 +128,7 @@ def _show(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: bool) -> No
 
 
 def _plain(value: msgspec.Struct) -> "dict[str, JsonValue]":
-    """Return a value as JSON holds it: no tuples, and names for numbers."""
+    """Convert a struct to plain JSON: lists for tuples, and strings for numeric keys."""
     made: dict[str, JsonValue] = msgspec.json.decode(msgspec.json.encode(value))
     return made
 
@@ -142,7 +142,7 @@ def _show_small(out: Output, plan: "Plan") -> None:
 
 
 def _judge(out: Output, tally: "Tally", idle: list[str], count: int) -> int:
-    """Say what was looked at; several lives that never met a case prove nothing about it."""
+    """Report what was checked. A check that had no case in several runs proves nothing."""
     if out.is_json:
         out.line_of_json({"looks": dict(sorted(tally.counts.items())), "idle": [*idle]})
     looks = ", ".join(f"{name} {number}" for name, number in sorted(tally.counts.items()))

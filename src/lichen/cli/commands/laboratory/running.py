@@ -1,6 +1,6 @@
-"""``lab list`` and ``lab run``: experiments, once and by name.
+"""``lab list`` and ``lab run``: list the experiments, and run one by name.
 
-An experiment's options come from its parameters: a new one in the catalogue is a new command.
+The commands and their options are generated from the catalogue of experiments.
 """
 
 import math
@@ -40,7 +40,7 @@ jobs_option = click.option(
 
 
 def need_libraries() -> None:
-    """Refuse in words to compute without the libraries of the lab."""
+    """Raise ApiError if the lab's optional libraries are not installed."""
     gone = missing()
     if gone:
         raise ApiError(
@@ -72,7 +72,7 @@ def list_command(session: Session) -> None:
 
 
 def _described(experiment: Experiment) -> dict[str, JsonValue]:
-    """Return an experiment as JSON, which has no infinity: a bound that is none is left out."""
+    """Return an experiment as JSON. Infinite bounds are omitted, since JSON has no infinity."""
     parameters: list[JsonValue] = []
     for one in experiment.parameters:
         value = msgspec.to_builtins(one)
@@ -131,7 +131,7 @@ def _run_command(experiment: Experiment) -> LichenCommand:
 
 
 def parameter_option(one: Parameter, more: str) -> click.Option:
-    """Return the option of a parameter; ``more`` is said at the end of its help."""
+    """Return the option for a parameter. ``more`` is appended to its help."""
     words = _(one.words)
     value = f"[{'|'.join(one.choices)}]" if one.choices else "VALUE"
     return click.Option(
@@ -158,7 +158,7 @@ def _show_run(out: Output, run: "Run") -> None:
 
 
 def _show_pace(out: Output, run: "Run", lasted_s: float) -> None:
-    """Say how fast cores were, where a run has any; it is no result, for it never is the same."""
+    """Report the event rate, if the run has events. It varies, so it is not in the result."""
     told = [row.get("events") for row in run.results]
     count = sum(events for events in told if isinstance(events, int))
     if count:
@@ -174,7 +174,7 @@ def _show_pace(out: Output, run: "Run", lasted_s: float) -> None:
 
 
 def write_report_of(out: Output, path: Path, runs: "Sequence[Run]") -> None:
-    """Write the page with pictures and say where. Raises ApiError."""
+    """Write the HTML report and print its path. Raises ApiError."""
     from lichen.research.report.page import write_report  # noqa: PLC0415 (slow, and not for --help)
 
     try:
@@ -186,7 +186,7 @@ def write_report_of(out: Output, path: Path, runs: "Sequence[Run]") -> None:
 
 @contextmanager
 def words_for_impossible() -> Iterator[None]:
-    """Turn parameters that cannot be into a fault of usage."""
+    """Turn impossible parameters into a usage error."""
     try:
         yield
     except Impossible as error:

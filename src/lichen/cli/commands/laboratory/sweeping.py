@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 BAR_CELLS = 24
 QUIET_S = 5.0
-"""How often progress is told where no terminal can draw a bar."""
+"""The interval between progress lines when standard error is not a terminal."""
 
 
 def _sweep_command(experiment: Experiment) -> LichenCommand:
@@ -148,7 +148,7 @@ def _sweep(
 
 
 class _Bar:
-    """A progress bar on a terminal, a line now and then elsewhere."""
+    """A progress bar on a terminal, and an occasional line elsewhere."""
 
     __slots__ = ("_all", "_began", "_done", "_first", "_out", "_told")
 
@@ -165,7 +165,7 @@ class _Bar:
             )
 
     def step(self) -> None:
-        """Count one more run, and say so."""
+        """Count a finished run and show the progress."""
         self._done += 1
         now = time.monotonic()
         if not self._out.is_error_tty and now - self._told < QUIET_S and self._done < self._all:

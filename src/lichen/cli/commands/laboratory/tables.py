@@ -58,7 +58,7 @@ def reproduce_command(
     try:
         for name, rows in reproduce(names, Effort(seed), jobs):
             found[name] = rows
-            # Tables come as they are done and are told in their order.
+            # Tables finish in any order, and are printed in the order requested.
             while shown < len(names) and names[shown] in found:
                 _show_table(session.out, load(names[shown]), found[names[shown]])
                 session.out.flush()

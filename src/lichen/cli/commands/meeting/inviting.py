@@ -1,4 +1,4 @@
-"""``invite``: make, list and revoke friend links."""
+"""``join`` and ``invite``: use invites, and create, list and revoke friend links."""
 
 import shutil
 import sys

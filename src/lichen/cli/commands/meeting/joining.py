@@ -1,4 +1,3 @@
-"""``join``: use whatever somebody has sent."""
 
 from pathlib import Path
 

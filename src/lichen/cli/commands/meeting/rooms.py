@@ -1,4 +1,4 @@
-"""``rooms``: the rooms that this peer has joined. Running one is ``room``."""
+"""``rooms``: the rooms that this peer has joined. To run a room, see ``servers``."""
 
 import click
 

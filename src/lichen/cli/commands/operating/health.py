@@ -12,7 +12,7 @@ from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
 ANSWER_S_MAX = 20
-"""A peer that is silent for this long hangs. Docker ends a health check after 30 seconds."""
+"""A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
 _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNREACHABLE}
 
 

@@ -1,4 +1,4 @@
-"""What systemd and launchd need to run a peer for this user: one file, and their commands."""
+"""Service files and control commands for systemd and launchd."""
 
 import hashlib
 import json
@@ -14,7 +14,7 @@ import platformdirs
 from lichen.cli.exits import Exit
 
 VARIABLES = ("PATH", "LANG", "LANGUAGE", "XDG_CONFIG_HOME", "XDG_DATA_HOME")
-"""The service gets these from the shell, so that it finds the same files and programs."""
+"""Copied from the shell, so that the service finds the same files and programs."""
 
 # No ProtectSystem or PrivateTmp: backups and imports name any path, and the socket may be in /tmp.
 _UNIT = """\
@@ -48,7 +48,7 @@ Program = tuple[str, ...]
 
 
 class Unit(NamedTuple):
-    """A service: its file, and the programs that act on it."""
+    """A service: its file, and the commands that control it."""
 
     name: str
     path: Path
@@ -100,7 +100,7 @@ def systemd(name: str, command: Program, variables: Mapping[str, str]) -> Unit:
 
 
 def _quoted(word: str) -> str:
-    """Write one word of a unit file, whose escapes include those of JSON."""
+    """Quote a word for a unit file, whose escapes include those of JSON."""
     return json.dumps(word, ensure_ascii=False).replace("%", "%%")
 
 

@@ -1,4 +1,4 @@
-"""``service``: let the system start the peer, and start it again after a failure."""
+"""``service``: let the system start the peer, and restart it after a failure."""
 
 import asyncio
 import os
@@ -43,7 +43,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
     restart the service.
     """
     unit = unit_for(session.home.directory)
-    with suppress(OSError):  # a restart must not take the server away from its programs
+    with suppress(OSError):  # a restart must keep serving the programs that use ssb-server
         as_ssb_server |= b"--as-ssb-server" in unit.path.read_bytes()
     if as_ssb_server:
         unit = unit_for(session.home.directory, ["--as-ssb-server"])

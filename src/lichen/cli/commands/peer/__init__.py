@@ -1,1 +1,1 @@
-"""Being a peer: running it, showing what it hears, whom it meets, its pages."""
+"""Commands that run the peer and show or change its connections."""

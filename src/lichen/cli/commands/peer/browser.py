@@ -1,4 +1,4 @@
-"""Showing a page in the person's browser, where there is one to show it in."""
+"""``open``: sign a browser in to the web app of the running peer."""
 
 import os
 import sys
@@ -6,14 +6,14 @@ from pathlib import Path
 
 
 def has_screen() -> bool:
-    """Tell whether a browser would get a window; one in the terminal would take it over."""
+    """Return whether there is a display. A text browser would take over the terminal."""
     if sys.platform in {"darwin", "win32"}:
         return True
     return bool(os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY"))
 
 
 def open_file(file: Path) -> bool:
-    """Open a file in the browser; tell whether one was found. May take a while."""
+    """Open a file in the browser, and return whether one was found. May block."""
     if not has_screen():
         return False
     import webbrowser  # noqa: PLC0415 (most starts open none)

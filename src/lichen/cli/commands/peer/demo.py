@@ -1,4 +1,4 @@
-"""``demo``: a neighbourhood of eight peers, apart from the person's data and the real network."""
+"""``demo``: eight local peers, separate from the user's data and the real network."""
 
 import asyncio
 import shlex
@@ -76,7 +76,7 @@ def _empty_folder(chosen: Path | None) -> Iterator[Path]:
 
 
 async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
-    """Play the script beside the visitor's web app, until the visitor's peer is told to stop."""
+    """Run the script and the visitor's web app until the visitor's peer is stopped."""
     from lichen.demo.life import Life  # noqa: PLC0415 (slow, and not for --help)
     from lichen.demo.script import VISITOR  # noqa: PLC0415
     from lichen.web.server import open_web  # noqa: PLC0415

@@ -1,4 +1,4 @@
-"""What a running peer hears, told calmly: a line for each event, a sum a second in a flood."""
+"""Print the events of a running peer: one line each, or one summary a second under load."""
 
 import asyncio
 import time
@@ -32,11 +32,11 @@ WARNINGS = {
     "limited",
     "paused",
 }
-"""The topics that are told with ``--quiet``."""
+"""The topics that are printed even with ``--quiet``."""
 
 
 class Hearing:
-    """Takes notices as they come and tells them at the speed of the terminal."""
+    """Queues the peer's notices and prints them as fast as the terminal accepts them."""
 
     __slots__ = ("_dropped", "_flood", "_is_closed", "_out", "_waiting")
 
@@ -48,7 +48,7 @@ class Hearing:
         self._is_closed = False
 
     def announce(self, notice: "Notice") -> None:
-        """Take a notice. Never waits: what a slow terminal cannot take is only counted."""
+        """Queue a notice without blocking. If the queue is full, drop and count it."""
         if self._is_closed or (self._out.is_quiet and notice.topic not in WARNINGS):
             return
         try:
@@ -57,11 +57,11 @@ class Hearing:
             self._dropped += 1
 
     def close(self) -> None:
-        """Take no more notices."""
+        """Ignore further notices."""
         self._is_closed = True
 
     async def tell(self, client: "Client") -> None:
-        """Tell everything, for ever."""
+        """Print the queued notices until cancelled."""
         names = Names(client)
         while True:
             try:
@@ -112,7 +112,7 @@ class Hearing:
 
 
 class _Flood:
-    """Adds up messages that come too fast to be told one by one."""
+    """Sums up messages that arrive too fast to print one by one."""
 
     __slots__ = ("_began", "_last", "_peer", "count")
 
@@ -130,7 +130,7 @@ class _Flood:
         self._peer = text_member(notice, "peer")
 
     def sum(self, now: float) -> tuple[str, int, float] | None:
-        """Return peer, number and rate once a second has passed, and begin again."""
+        """Return peer, count and rate once a second has passed, and reset the count."""
         elapsed_s = now - self._began
         if not self.count or elapsed_s < SUM_S:
             return None
@@ -174,7 +174,7 @@ def _named_in(notice: JsonValue) -> tuple[str, str]:
 
 
 async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
-    """Return who did what: the beginning of a text, else what kind of message it is."""
+    """Return the author with the start of the text, or else the kind of message."""
     feed, text = text_member(notice, "feed"), first_words(text_member(notice, "text"))
     if text:
         await names.learn([feed])

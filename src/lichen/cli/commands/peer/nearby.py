@@ -1,4 +1,4 @@
-"""Commands about finding peers and letting go of them."""
+"""Commands that find, list and configure connections to other peers."""
 
 import click
 

@@ -1,4 +1,3 @@
-"""``peers --why`` and ``metered``: why the peer has these neighbours, and how many it dials."""
 
 import click
 
@@ -14,7 +13,7 @@ from lichen.words import parse_phrase
 
 
 async def explain_peers(session: Session) -> None:
-    """Print each link and each candidate with its reason."""
+    """Print each connection and each candidate with its reason."""
     out = session.out
     async with session.client() as client:
         answer = await client.call("lichen.why")

@@ -1,4 +1,3 @@
-"""``open``: let a browser in to the web app of the running peer."""
 
 import asyncio
 from pathlib import Path

@@ -1,8 +1,8 @@
-"""Standard error of a program that nothing may hold up: it says what there is room for.
+"""A standard error stream that drops output instead of blocking.
 
-A peer that another program has started writes to a pipe, and one in a terminal to a screen that can
-be halted (Ctrl-S). If nobody reads, the pipe is full one day, and the next line would stop the peer
-for ever. So what has no room is left out, and that is told when there is room again.
+A peer may write to a pipe that nobody reads, or to a terminal that is paused with Ctrl-S. Once the
+buffer is full, an ordinary write would block the peer forever. So lines that do not fit are
+dropped, and their number is reported when the stream is writable again.
 """
 
 import io
@@ -16,37 +16,37 @@ from lichen.cli.words import ngettext
 
 
 class Unhurried(io.TextIOBase):
-    """Takes the place of ``sys.stderr``. From any thread; a write never waits."""
+    """A thread-safe replacement for ``sys.stderr`` whose writes never block."""
 
     def __init__(self, stream: TextIO) -> None:
         self._stream = stream
         self._lock = threading.RLock()
         self._left_out = 0
         self._poll: select.poll | None = None
-        with suppress(OSError, ValueError):  # nothing that one could ask, as in a test
+        with suppress(OSError, ValueError):  # no file descriptor, as in a test
             number = stream.fileno()
             self._poll = select.poll()
             self._poll.register(number, select.POLLOUT)
 
     @property
     def encoding(self) -> str:  # type: ignore[override]
-        """Return how texts are encoded."""
+        """Return the encoding of the stream."""
         return self._stream.encoding
 
     def fileno(self) -> int:
-        """Return the number of the stream."""
+        """Return the file descriptor of the stream."""
         return self._stream.fileno()
 
     def isatty(self) -> bool:
-        """Return whether a terminal is at the other end."""
+        """Return whether the stream is a terminal."""
         return self._stream.isatty()
 
     def writable(self) -> bool:
-        """Texts can be written."""
+        """Return True."""
         return True
 
     def write(self, text: str, /) -> int:
-        """Write a text as far as there is room."""
+        """Write as much of a text as fits without blocking."""
         with self._lock:
             if self._left_out and self._has_room():
                 words = ngettext(
@@ -56,21 +56,21 @@ class Unhurried(io.TextIOBase):
                 )
                 self._put("\n" + words.format(count=self._left_out) + "\n")
                 self._left_out = 0
-            # So many characters that their bytes have room in a pipe that has any.
+            # At four bytes per character, a piece still fits into any writable pipe.
             pieces = range(0, len(text), PIECE_BYTES // 4)
             is_whole = all(self._put(text[at : at + PIECE_BYTES // 4]) for at in pieces)
-            # A line and its end may come as two texts.
+            # A line and its line break may be written separately.
             self._left_out += not is_whole and not text.isspace()
         return len(text)
 
     def flush(self) -> None:
-        """Nothing waits: each write is done when it returns."""
+        """Do nothing, since writes are not buffered."""
 
     def _has_room(self) -> bool:
         return self._poll is None or bool(self._poll.poll(0))
 
     def _put(self, piece: str) -> bool:
-        """Write a piece if there is room for it; whoever has hung up needs none."""
+        """Write a piece unless it would block. A closed stream counts as written."""
         if not self._has_room():
             return False
         with suppress(OSError):

@@ -1,4 +1,3 @@
-"""``proxy``: show or set the SOCKS proxy."""
 
 import click
 

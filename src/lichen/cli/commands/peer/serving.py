@@ -1,4 +1,4 @@
-"""``start``: be a peer, and show in the terminal what it hears."""
+"""``start``: run the peer and print its events."""
 
 import asyncio
 import importlib
@@ -85,7 +85,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
 
 
 class _Run:
-    """One run of the command; its peer may step aside in between, and be another one afterwards."""
+    """One run of ``start``. A repair replaces the service in the course of a run."""
 
     def __init__(self, session: Session, web_port: int | None, *, is_opened: bool) -> None:
         self.hearing = Hearing(session.out)
@@ -96,7 +96,7 @@ class _Run:
         self._telling: list[asyncio.Task[None]] = []
 
     def ready(self, service: "Service") -> None:
-        """Begin to tell what the peer hears, and to keep the config file up to date."""
+        """Start printing events, and keep the config file in step with saved settings."""
         service.store.local.on_setting = self._keep_choice
         for task in self._telling:
             task.cancel()
@@ -109,17 +109,17 @@ class _Run:
             await _introduce(self._out, service)
             await self.hearing.tell(OfflineClient(service))
         except OutputClosed:
-            # Nobody reads any more; the peer itself goes on being one.
+            # The reader has gone, but the peer keeps running.
             self.hearing.close()
 
     @asynccontextmanager
     async def face(self, service: "Service") -> AsyncIterator[None]:
-        """Run the web app beside the peer, and say where it is."""
+        """Run the web app alongside the peer, and print its address."""
         loop, out = asyncio.get_running_loop(), self._out
-        # Imported in a thread: the peer is serving already, and others shall not wait for us.
+        # Import in a thread, so that the peer goes on serving meanwhile.
         web = await asyncio.to_thread(importlib.import_module, "lichen.web.server")
         async with web.open_web(service, self._web_port) as server:
-            self._web_port = server.port  # pages find it there again
+            self._web_port = server.port  # open pages reconnect to the same port
             told = {"topic": "web", "origin": server.origin}
             text = f"{_('Web app'):<14} {server.origin}"
             line = json_line(told) if out.is_json else text_line(text)

@@ -1,4 +1,4 @@
-"""Commands about the peer itself: who it is, how it does, whom it talks to."""
+"""``whoami``, ``status`` and ``doctor``: the identity and state of the peer."""
 
 import click
 
@@ -28,7 +28,7 @@ from lichen.node.errors import ApiError
 from lichen.words import parse_phrase, phrase_of
 
 NAME_CELLS_MIN = 10
-"""Columns of what stands first in a line of the status, where no language needs more."""
+"""The minimum width of the label column of ``status``."""
 _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 
 

@@ -1,1 +1,1 @@
-"""What scripts, shells and packages expect: places, settings, completion, manual pages."""
+"""Commands for scripts, shells and packagers: paths, settings, completion, man pages."""

@@ -1,4 +1,4 @@
-"""What may come next on a command line: commands, options, choices, and names from the log."""
+"""Completion candidates: commands, options, choices, and names from the log."""
 
 import asyncio
 import os
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from lichen.node.client import Client
 
 WAIT_S_MAX = 3.0
-"""For names: the shell takes no key meanwhile."""
+"""The timeout for looking up names. The shell ignores keys meanwhile."""
 CHANNEL_PAGES_MAX = 20
-"""Of the channels with the newest posts."""
+"""The most pages of channels that are read, most recently active first."""
 KINDS = {
     "person": {"WHO", "PERSON", "who", "people", "peer", "what"}
     | {"--author", "--of", "--to", "--for", "--invite", "--peer"},
@@ -32,18 +32,18 @@ KINDS = {
     "group": {"GROUP"},
     "repo": {"REPO", "repo"},
 }
-"""What a parameter takes, by its metavar, its flag, or its name as an argument."""
+"""The kind of name that a parameter takes, by its metavar, flag or argument name."""
 
 
 class Position:
-    """Where some words lead. No value is converted, so no file is opened."""
+    """The parser state after some words. No value is converted, so no file is opened."""
 
     def __init__(self, words: Sequence[str]) -> None:
         self.context = click.get_current_context().find_root()
         self.arguments: list[str] = []
         self.home: str | None = None
         self.option: click.Option | None = None
-        """The option that waits for its value."""
+        """The option whose value comes next."""
         for word in words:
             self.take(word)
 
@@ -56,13 +56,13 @@ class Position:
 
     @property
     def parameter(self) -> click.Parameter | None:
-        """Return what the next word is a value of."""
+        """Return the parameter that the next word belongs to."""
         params = (each for each in self.context.command.params if isinstance(each, click.Argument))
         due = (p for no, p in enumerate(params) if no == len(self.arguments) or p.nargs < 0)
         return self.option or next(due, None)
 
     def take(self, word: str) -> None:
-        """Go one word further."""
+        """Consume one word."""
         here = self.context.command
         flag, sign, value = word.partition("=")
         if self.option is not None:
@@ -80,7 +80,7 @@ class Position:
 
 
 async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
-    """Return the words that begin like ``typed``, each with a description."""
+    """Return the candidates that start with ``typed``, each with a description."""
     position = Position(before)
     flag, sign, value = typed.partition("=")
     if position.option is None and typed.startswith("-"):
@@ -102,7 +102,7 @@ async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
 
 
 def summaries(context: click.Context) -> dict[str, str]:
-    """Return the commands below one, each with its line of help."""
+    """Return the subcommands of a command, each with its line of help."""
     if context.parent is None:
         return {name: part[name] for part in whole_tree().sections.values() for name in part}
     group = context.command
@@ -133,7 +133,7 @@ async def _names(param: click.Parameter, directory: str | None, typed: str) -> l
     sigil = typed[:1] if typed.startswith(("@", "#")) else ""
     with suppress(ApiError, OSError):
         home = find_home(directory)
-        if kind is not None and (home.directory / LOG_FILE).exists():  # a tab makes no identity
+        if kind is not None and (home.directory / LOG_FILE).exists():  # create no identity
             async with connect(home, Settings()) as client, asyncio.timeout(WAIT_S_MAX):
                 found = await _ask(client, "channel" if sigil == "#" else kind, typed[len(sigil) :])
             names = {clean_line(text_member(each, "name")) for each in found}

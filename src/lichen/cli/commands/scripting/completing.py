@@ -1,7 +1,7 @@
-"""``completion``: a script for each shell, which asks this command what may come next.
+"""``completion``: shell scripts that call this command for candidates.
 
-The script passes the line up to the cursor. The answer has one word on each line, with a tab and a
-description behind it. Names are written by strangers, so every shell inserts them quoted.
+A script passes the line up to the cursor, and gets one candidate per line, followed by a tab and a
+description. Names are untrusted, so every script inserts them quoted.
 """
 
 import re
@@ -104,7 +104,7 @@ def _split(line: str) -> tuple[list[str], str]:
 
 
 def _for_bash(value: str, typed: str, word: str | None, quote: str) -> str:
-    """Return what replaces ``word``, which bash begins anew after ``=``, ``:`` or a quote."""
+    """Return the replacement for ``word``. Bash starts a word after ``=``, ``:`` or a quote."""
     if word is not None:
         value = value[len(typed) - len(_split(quote + word)[0][-1]) :]
     if quote:

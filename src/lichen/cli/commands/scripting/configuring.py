@@ -156,7 +156,7 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
 
 
 def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
-    """Return for each setting the value of the next start, the kind of its origin, and its name."""
+    """Return each setting's value at the next start, the kind of its origin, and the origin."""
     context, directory = click.get_current_context(), session.home.directory
     with store_faults():
         saved, bound = read_saved(directory), read_binding(directory)

@@ -1,4 +1,4 @@
-"""``man``: manual pages in roff (man(7)), made of the same texts as ``--help``."""
+"""``man``: manual pages in roff (man(7)), generated from the texts of ``--help``."""
 
 import inspect
 import os
@@ -19,7 +19,7 @@ from lichen.store.errors import DISK_FULL, reason_of
 from lichen.words import phrase_of
 
 HELPER = "git-remote-ssb"
-# Roff would make typographic signs of these, and an example could not be copied.
+# Roff would turn these into typographic characters, and examples could not be copied.
 _ESCAPES = {
     "\\": r"\e",
     "-": r"\-",

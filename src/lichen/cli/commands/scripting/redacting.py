@@ -1,4 +1,4 @@
-"""``doctor --redact``: a report without what identifies a person or a machine."""
+"""``doctor --redact``: remove what identifies a person or a machine from a report."""
 
 import re
 import shlex
@@ -23,7 +23,7 @@ def redact(value: JsonValue, directory: Path) -> JsonValue:
         return [redact(each, directory) for each in value]
     if not isinstance(value, str):
         return value
-    # Known paths first: they may hold spaces, so no pattern finds their ends.
+    # Replace known paths first: they may contain spaces, so no pattern can find their ends.
     known = {directory: "<data>", directory.resolve(): "<data>", config_path(directory): "<config>"}
     for path, label in (*known.items(), *((above, "<path>") for above in directory.parents)):
         spellings = "|".join(map(re.escape, (str(path), shlex.quote(str(path)).strip("'"))))

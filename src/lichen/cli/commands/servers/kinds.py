@@ -1,4 +1,4 @@
-"""Rooms and pubs have the same commands. Each is written once, and asks which kind is meant."""
+"""Helpers for the commands that rooms and pubs have in common."""
 
 import copy
 from collections.abc import Callable, Collection, Sequence
@@ -27,7 +27,7 @@ _Row = TypeVar("_Row", bound=msgspec.Struct)
 def server_section(
     kind: str, words: str, commands: Sequence[LichenCommand], without: Collection[str]
 ) -> Section:
-    """Return the commands for one kind, without the options that mean nothing to it."""
+    """Return the command group for one kind of server, omitting the options in ``without``."""
     copies = [copy.copy(each) for each in commands]
     for each in copies:
         assert each.callback is not None, "a command has a function"
@@ -39,7 +39,7 @@ def server_section(
 
 
 def kind_meant() -> str:
-    """Return ``room`` or ``pub``."""
+    """Return ``room`` or ``pub``, whichever the user typed."""
     parent = click.get_current_context().parent
     assert parent is not None, "these commands are in a section"
     return str(parent.command.name)
@@ -53,7 +53,7 @@ def home_of(session: Session) -> "Home":
 
 
 def book_of(session: Session) -> "closing[Book]":
-    """Open the book of the server, whether it runs or not."""
+    """Open the server's database, whether or not the server is running."""
     from lichen.rooms.book import open_book  # noqa: PLC0415 (slow, and not for --help)
 
     return closing(open_book(home_of(session), kind_meant()))
@@ -65,7 +65,7 @@ def show_rows(
     header: Sequence[str],
     cells: Callable[[_Row], Sequence[str]],
 ) -> None:
-    """Print a table, or one object a line."""
+    """Print a table, or one JSON object per line."""
     if session.out.is_json:
         for row in rows:
             session.out.line_of_json(msgspec.to_builtins(row))

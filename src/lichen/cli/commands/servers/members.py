@@ -1,4 +1,4 @@
-"""Invites, members, bans and aliases of a server. A running server follows within a second."""
+"""A server's invites, members, bans and aliases. Changes take effect within a second."""
 
 import click
 

@@ -1,4 +1,3 @@
-"""``pub``: a server that stores the messages of its members."""
 
 from lichen.cli.commands.servers.kinds import server_section
 from lichen.cli.commands.servers.members import MEMBER_COMMANDS

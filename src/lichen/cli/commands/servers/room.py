@@ -1,4 +1,3 @@
-"""``room``: a server through which peers meet."""
 
 from lichen.cli.commands.servers.kinds import server_section
 from lichen.cli.commands.servers.members import MEMBER_COMMANDS, aliases_command

@@ -1,4 +1,4 @@
-"""Starting a server, its settings and notices, and the way to its admin page."""
+"""Commands that start a server, change its settings and notices, and link to its admin page."""
 
 import shlex
 import sys
