@@ -38,9 +38,6 @@ def giving_back(
     ``words`` are the arguments after ``lichen``, and ``piped`` is the text read from standard
     input. If the arguments themselves are wrong, the command is printed only if piped text would
     otherwise be lost.
-
-    Where it is the words that are wrong, they are given back only with what was piped: that would
-    be lost.
     """
     try:
         yield

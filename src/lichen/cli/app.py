@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 class Commands(NamedTuple):
     """The commands of an app, and the message types that it renders.
 
-    Modules are named as after ``from .`` in the module that holds this value.
+    Module names are relative to the package that holds this value, as after ``from .``.
     """
 
     sections: Mapping[str, Mapping[str, tuple[str, str]]] = {}
     """Maps the title of a help section to ``{command name: (module, line of help)}``.
 
-    The module holds the command as ``NAME_command``, with ``_`` for each ``-``.
+    The module defines the command as ``NAME_command``, with ``_`` for each ``-``.
     """
     lines: Mapping[str, str] = {}
     """Maps a message type to the module that defines ``TYPE_line``, a ``LineRenderer``."""

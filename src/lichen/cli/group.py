@@ -58,7 +58,7 @@ class LichenGroup(click.Group):
         super().format_help(ctx, formatter)
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the commands by section, without importing any, and whose are missing."""
+        """List the commands by section without importing them, then the apps that failed."""
         tree = whole_tree()
         for title, section in tree.sections.items():
             with formatter.section(title):

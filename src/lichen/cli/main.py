@@ -11,8 +11,10 @@ from collections.abc import Sequence
 from lichen import __version__
 
 OBJECTS_NEW_MAX = 20_000
-"""So many new objects before Python looks for cycles among them, some 4 MB: of its usual 700 it
-sees a hundred times as many in a first sync, where no cycle lives, and looks for a tenth of it."""
+"""The garbage collector's threshold: about 4 MB of new objects.
+
+With the default of 700, collection takes a tenth of a first sync, which creates no cycles.
+"""
 
 
 def run(arguments: Sequence[str]) -> int:

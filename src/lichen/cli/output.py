@@ -255,7 +255,7 @@ class AmbiguousId(ApiError):  # noqa: N818 (the name states the problem)
 class Unpublished(ApiError):  # noqa: N818 (the name states the problem)
     """An error that prevented publishing. ``again`` is the command to retry.
 
-    Not ``is_certain``: the peer went away before it could say that nothing was published.
+    ``is_certain`` is False if the connection to the peer was lost, so that the outcome is unknown.
     """
 
     def __init__(self, error: ApiError, again: str, *, is_certain: bool) -> None:

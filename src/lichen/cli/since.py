@@ -41,8 +41,9 @@ class Since(NamedTuple):
     ) -> list[JsonValue]:
         """Call ``read`` until ``asked["limit"]`` items that are shown have been found.
 
-        Old messages may have been received last, so an old item does not end the search. The list
-        continues ``after`` an id if ``asked`` has that member, else ``before`` a ``receivedNo``.
+        Old messages may have been received last, so an old item does not end the search. Paging
+        uses ``after`` with an id if ``asked`` has that member, and otherwise ``before`` with a
+        ``receivedNo``.
         """
         if self.ms is None:
             return await read(asked)

@@ -44,7 +44,7 @@ class Place(NamedTuple):
 class Tree:
     """Commands with their help by section, and message renderers by type.
 
-    ``faults`` says by package why its commands are missing.
+    ``errors`` says by package why its commands are missing.
     """
 
     __slots__ = ("commands", "faults", "lines", "sections")

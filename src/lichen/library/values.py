@@ -31,11 +31,11 @@ class Message(msgspec.Struct, frozen=True):
     sequence: int
     previous: MsgId | None
     claimed_ms: float
-    """The time that the author gives; it can be wrong, and is 0 if it is no number."""
+    """The time claimed by the author. It can be wrong, and is 0 if it is not a number."""
     received_ms: float | None
     """When the server stored it; None if the server does not say."""
     content: Mapping[str, JsonValue]
-    """Empty for a private message that was not opened."""
+    """Empty for a private message that was not decrypted."""
     is_private: bool
     value: Mapping[str, JsonValue]
     """The whole value, with the signature."""
@@ -70,8 +70,8 @@ class _Value(msgspec.Struct):
 
 
 def parse_message(item: Item) -> Message:
-    """Read ``{key, value, timestamp}``, or a value alone. Raises AnswerError."""
-    if isinstance(item, dict) and "signature" in item:  # ssb-replicate sends live messages so
+    """Parse ``{key, value, timestamp}`` or a bare value. Raises AnswerError."""
+    if isinstance(item, dict) and "signature" in item:  # ssb-replicate's live messages are bare
         _, digest = measure(encode_indented(item).encode())
         item = {"key": msg_id_from_bytes(digest), "value": item}
     envelope = convert(item, _Envelope)
@@ -91,7 +91,7 @@ def parse_message(item: Item) -> Message:
 
 
 def convert(item: object, kind: type[T]) -> T:
-    """Return an item as a value of a type. Raises AnswerError."""
+    """Convert an item to a type. Raises AnswerError."""
     try:
         return msgspec.convert(item, kind)
     except msgspec.ValidationError as error:
@@ -99,7 +99,7 @@ def convert(item: object, kind: type[T]) -> T:
 
 
 def parse_item(body: bytes, kind: BodyType) -> Item:
-    """Read the body of a frame. Raises AnswerError."""
+    """Parse the body of a frame. Raises AnswerError."""
     try:
         return body if kind is BodyType.BINARY else decode_item(body, kind)
     except JsonError as error:
@@ -107,7 +107,7 @@ def parse_item(body: bytes, kind: BodyType) -> Item:
 
 
 def encode_json(value: object) -> bytes:
-    """Write JSON. What it cannot express is refused, because a published mistake stays."""
+    """Encode JSON, and reject what it cannot represent: a published mistake is permanent."""
     text = json.dumps(
         value, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain
     )
@@ -128,7 +128,7 @@ def _plain(value: object) -> object:
 
 
 def encode_item(item: object) -> tuple[bytes, BodyType]:
-    """Write the body of a frame: bytes as they are, everything else as JSON."""
+    """Encode the body of a frame: bytes unchanged, everything else as JSON."""
     if isinstance(item, bytes | bytearray | memoryview):
         body, kind = bytes(item), BodyType.BINARY
     else:

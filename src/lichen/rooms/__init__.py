@@ -1,1 +1,1 @@
-"""A server through which peers meet: rooms, and what rooms and pubs share."""
+"""The room and pub servers, with their database and website."""

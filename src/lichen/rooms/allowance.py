@@ -1,8 +1,8 @@
-"""How much somebody may do in a while: a token bucket. The clock is an argument."""
+"""A token bucket for rate limits. The caller supplies the time."""
 
 
 class Allowance:
-    """Grows by ``per_s`` each second, up to ``burst``."""
+    """Refills at ``per_s`` tokens a second, up to ``burst``."""
 
     __slots__ = ("_at", "_burst", "_left", "per_s")
 
@@ -12,13 +12,13 @@ class Allowance:
         self._at = now
 
     def spend(self, amount: float, now: float) -> float:
-        """Spend, even on credit; return the seconds until the debt is paid."""
+        """Spend tokens, going into debt if needed, and return the seconds until it is repaid."""
         self._left = min(self._burst, self._left + (now - self._at) * self.per_s) - amount
         self._at = now
         return max(0.0, -self._left / self.per_s)
 
     def take(self, now: float, amount: float = 1) -> bool:
-        """Spend without credit; tell whether there was enough."""
+        """Spend tokens if there are enough, and return whether there were."""
         if self.spend(amount, now):
             self._left += amount
             return False

@@ -1,56 +1,56 @@
-"""Limits of a server: name, unit, value, and why. Those that an admin sets are in ``policy``."""
+"""A server's fixed limits, each with its reason. Those that admins set are in ``policy``."""
 
 DAY_S = 86_400
-TICK_S = 0.5  # between two looks at the database and the connections: a ban counts this soon
-BUSY_MS_MAX = 5000  # a command and the server wait so long for each other's transaction
+TICK_S = 0.5  # between checks of the database and the connections; a ban takes this long
+BUSY_MS_MAX = 5000  # a command and the server wait this long for each other's transaction
 
-NOTICES_S = 0.1  # arrivals and departures are collected so long, and sent in one write
+NOTICES_S = 0.1  # arrivals and departures are batched this long, and sent in one write
 LISTS_S = 10.0  # between two full lists: 1,000 lists of 1,000 ids are 56 MB
-LISTENERS_AT_ONCE = 32  # notified before tunnels have their turn again: a few milliseconds
+LISTENERS_AT_ONCE = 32  # notified before yielding to tunnels: a few milliseconds
 HANDSHAKES_MAX = 1024  # after a restart all members come back at once
-FILES_MAX = 65_536  # sockets asked of the system, whose usual 1,024 are too few
-SILENT_S = 120.0  # a peer that said nothing for so long is asked for a sign of life
-SILENT_S_MAX = 180.0  # and is disconnected after so long
-OTHER_CALLS_MAX = 32  # open calls of a peer beside its tunnels
+FILES_MAX = 65_536  # file descriptors requested; the usual 1,024 are too few
+SILENT_S = 120.0  # a peer that is silent this long is probed
+SILENT_S_MAX = 180.0  # and is disconnected after this long
+OTHER_CALLS_MAX = 32  # open calls of a peer besides its tunnels
 FRAMES_PER_S = 2000.0  # outside of tunnels; a faster peer is read more slowly
 FRAMES_BURST = 4000.0  # a legacy peer asks for thousands of feeds when it connects
 COSTLY_PER_S = 2.0  # calls that write, send a list or disturb another peer
 COSTLY_BURST = 200.0  # a peer opens a tunnel to each friend when it connects
 BULK_BYTES_PER_S = 1_000_000  # a peer that sends faster is in a bulk transfer
 BULK_BYTES_BURST = 64_000  # unless it sends no more than this: a few messages
-BULK_S = 0.02  # a bulk transfer is over after so long at a lower rate
+BULK_S = 0.02  # a bulk transfer ends after this long at a lower rate
 GATHER_S = 0.005  # between reads in bulk: waking up costs more than passing on a few kilobytes
 GATHER_BYTES = 100_000  # after a larger read the next follows at once, so speed is not limited
 
 PAIR_TUNNELS_MAX = 8  # from one peer to another: one is usual, a friend link needs a second
 STRANGER_TUNNELS_MAX = 32  # of non-members to one member, so that members still get through
-JOINED_BYTES_MAX = 64 << 10  # frames that came together go on as one, up to this size
+JOINED_BYTES_MAX = 64 << 10  # frames that arrived together are forwarded as one, up to this size
 UNENDED_MAX = 1024  # tunnels that were ended here and whose target has not confirmed it
-QUEUE_BYTES_HIGH = 6 << 20  # wait for a slow peer before its senders are paused: a whole blob
-QUEUE_BYTES_LOW = 5 << 20  # they are read again from here down
+QUEUE_BYTES_HIGH = 6 << 20  # queued for a slow peer before its senders pause: a whole blob
+QUEUE_BYTES_LOW = 5 << 20  # the senders resume below this
 QUEUE_BYTES_MAX = 12 << 20  # a tunnel that would queue more ends at once
 TRICKLE_BYTES_MAX = 32 << 10  # a tunnel that adds less to a full queue is not what filled it
-STALL_S_MAX = 2.0  # a sender's other tunnels wait so long; then the slow tunnel ends
+STALL_S_MAX = 2.0  # a sender's other tunnels wait this long; then the slow tunnel ends
 STALL_ALONE_S_MAX = 60.0  # the same for a sender without other tunnels
 BUFFERED_BYTES_MAX = 48 << 20  # in all connections; beyond it the largest holders are closed
-WEIGH_BYTES = 4 << 20  # received between two sums of the buffers
+WEIGH_BYTES = 4 << 20  # received between two checks of the buffer total
 
-INVITE_DAYS = 30  # an invite is valid so long unless its maker says otherwise
+INVITE_DAYS = 30  # the default lifetime of an invite
 INVITE_USES_MAX = 10_000  # of one invite: as many as a server has members
-PUBLIC_INVITES_MAX = 1000  # open invites of anonymous visitors; the oldest gives way
-ENDED_INVITES_KEPT = 200  # for each maker, so that a late visitor is told why it does not work
+PUBLIC_INVITES_MAX = 1000  # open invites of anonymous visitors; the oldest is evicted
+ENDED_INVITES_KEPT = 200  # per maker, so that a late visitor learns why an invite has ended
 LINE_CHARACTERS_MAX = 500  # a name, description, note or comment
 NOTICE_CHARACTERS_MAX = 8000  # as long as a post
-SIGN_IN_S_MAX = 600.0  # a challenge or an admin link is valid so long
+SIGN_IN_S_MAX = 600.0  # the lifetime of a challenge or an admin link
 SOLUTION_S_MAX = 10.0  # an app signs a challenge without asking its user
-CHALLENGES_MAX = 4096  # kept at once; the oldest gives way
+CHALLENGES_MAX = 4096  # open at once; the oldest is evicted
 SESSION_S_MAX = 7 * DAY_S  # then a browser signs in again
-SESSIONS_MAX = 16  # browsers of one member; the oldest gives way
+SESSIONS_MAX = 16  # browsers of one member; the oldest is evicted
 
 WEB_CONNECTIONS_MAX = 192  # each takes 300 KB with TLS; more wait in the system's backlog
 WEB_CROWDED_S_MAX = 3.0  # while others wait, an older connection is closed
 BODY_BYTES_MAX = 128 << 10  # a notice in any script, percent-encoded
 PAGES_PER_S = 2.0  # pages and new invites for one IP address: a QR code takes 20 ms
 PAGES_BURST = 200.0  # a whole class behind one router opens its invites
-CLIENTS_MAX = 4096  # IP addresses whose pace is remembered
+CLIENTS_MAX = 4096  # IP addresses whose request rate is tracked
 ROWS_PER_PAGE = 50  # of a list on the admin page

@@ -1,4 +1,4 @@
-"""What an admin decides, and what follows from it. Rules: Rooms 2, "privacy modes"."""
+"""A server's policy: privacy mode, roles and quotas. Spec: Rooms 2, "privacy modes"."""
 
 from collections.abc import Mapping
 from enum import StrEnum
@@ -40,7 +40,7 @@ QUOTAS = {
     "kilobytes": N_("Kilobytes a second from one peer (0: no limit)"),
 }
 ROOM_QUOTAS = ("aliases", "tunnels", "kilobytes")
-"""Those that mean nothing to a pub."""
+"""The quotas that do not apply to a pub."""
 QUOTA_MAX = 1_000_000
 _Quota = Annotated[int, msgspec.Meta(ge=0, le=QUOTA_MAX)]
 
@@ -59,15 +59,15 @@ class Policy(msgspec.Struct, frozen=True):
     kilobytes: _Quota = 0
 
     def is_member(self, role: Role | None) -> bool:
-        """Tell whether somebody counts as a member: in an open room everybody does."""
+        """Return whether a role counts as a member. In an open room, everybody does."""
         return role is not None or self.mode is Mode.OPEN
 
     def may_invite(self, role: Role | None) -> bool:
-        """Tell whether somebody may make invites."""
+        """Return whether a role may create invites."""
         return moderates(role) if self.mode is Mode.RESTRICTED else self.is_member(role)
 
     def changed(self, changes: Mapping[str, object]) -> "Policy":
-        """Return the policy with other values; numbers may be texts. Raises ApiError."""
+        """Return a copy with changed values. Numbers may be strings. Raises ApiError."""
         values = msgspec.structs.asdict(self) | dict(changes)
         values |= {key: parse_line(values[key]) for key in ("name", "description")}
         try:
@@ -78,12 +78,12 @@ class Policy(msgspec.Struct, frozen=True):
 
 
 def moderates(role: Role | None) -> bool:
-    """Tell whether a role manages members, bans, aliases and notices."""
+    """Return whether a role manages members, bans, aliases and notices."""
     return role in {Role.MODERATOR, Role.ADMIN}
 
 
 def parse_text(text: str, characters_max: int) -> str:
-    """Return a text as it is stored. Raises ApiError if it is too long."""
+    """Normalize a text for storage. Raises ApiError if it is too long."""
     text = text.replace("\r\n", "\n").strip().encode("utf-8", "replace").decode()
     if len(text) > characters_max:
         raise ApiError("limit", N_("Shorten the text to {n} characters.", n=characters_max))
@@ -96,7 +96,7 @@ def parse_line(text: str) -> str:
 
 
 def parse_feed(text: str) -> FeedId:
-    """Read a feed id as it was pasted. Raises ApiError."""
+    """Parse a pasted feed id. Raises ApiError."""
     feed = clean_pasted(text[: limits.LINE_CHARACTERS_MAX])
     if not is_feed_id(feed):
         raise ApiError("usage", N_("This is not a feed id. Copy all of it, from @ to .ed25519."))

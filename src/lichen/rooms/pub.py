@@ -1,7 +1,7 @@
 """A running pub: a peer that follows its members, blocks the banned, and serves ``invite.use``.
 
-The book decides, and the pub's feed is brought in line with it. So a claim that was stored just
-before a crash is followed at the next start.
+The database is authoritative, and the pub's feed is updated to match it. So a claim that was stored
+just before a crash is followed at the next start.
 """
 
 from collections.abc import Mapping
@@ -17,12 +17,12 @@ from lichen.rooms.book import Book
 from lichen.rooms.server import Server
 
 HOPS_DEFAULT = 1
-"""A pub stores the feeds of its members; more takes --hops."""
+"""By default, a pub stores only the feeds of its members."""
 _FOLLOWED, _BLOCKED, _NEITHER = 1, -1, -2
 
 
 class Pub(Server):
-    """The host of the guests of a service."""
+    """A server on top of a peer's ``Service``."""
 
     def __init__(self, book: Book, service: Service) -> None:
         super().__init__(book)
@@ -36,12 +36,12 @@ class Pub(Server):
 
     @property
     def is_healthy(self) -> bool:
-        """Tell whether the book is applied and messages can be stored and published."""
+        """Return whether the database is applied and messages can be stored and published."""
         store = self._service.store
         return super().is_healthy and store.trouble is None and store.pause is None
 
     def figures(self) -> dict[str, int]:
-        """Return what is going on, by the names of the metrics."""
+        """Return the current metrics by name."""
         return {"connections": self._shell.link_count, "messages": self._service.store.log.count()}
 
     def close_reasons(self) -> Mapping[str, int]:
@@ -49,7 +49,7 @@ class Pub(Server):
         return self._shell.close_reasons
 
     def expects(self, key: FeedId) -> bool:
-        """Tell whether a key is kept from the core: it is an invite's, or is not let in."""
+        """Return whether a key bypasses the core: it is an invite's, or may not connect."""
         return self.book.invites.is_known(key) or not self.book.members.may_connect(key)
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
@@ -57,7 +57,7 @@ class Pub(Server):
         await self.use(key, feed)
 
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
-        """Follow a feed for an invite; return the message that says so, or true if it is old."""
+        """Follow a feed for an invite. Return the contact message, or ``true`` if none is new."""
         async with self._service.lock("pub"):
             await self.book.write(self.book.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})
@@ -68,7 +68,7 @@ class Pub(Server):
         return b'{"key":"%b","value":%b,"timestamp":%d}' % parts
 
     async def apply_book(self) -> None:
-        """Disconnect whom the book keeps out, and publish what has changed."""
+        """Disconnect peers that may not connect, and publish what has changed."""
         shell, members, policy = self._shell, self.book.members, self.book.settings.policy
         shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
@@ -107,7 +107,7 @@ class Pub(Server):
 
 
 class _Door(Guests):
-    """Of the keys that are kept from the core, lets in those of invites."""
+    """Accepts only those keys bypassing the core that belong to invites."""
 
     def __init__(self, pub: Pub) -> None:
         super().__init__(pub)

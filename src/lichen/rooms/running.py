@@ -1,4 +1,4 @@
-"""Running a room or a pub with its website, until it is asked to end."""
+"""Start a room or a pub with its website, and run it until a signal."""
 
 import asyncio
 import os
@@ -32,7 +32,7 @@ WEB_PORT_DEFAULT = 8991
 
 
 class Options(msgspec.Struct, frozen=True):
-    """What was given for this run. ``url`` and ``address`` are remembered together."""
+    """The options of this run. ``url`` and ``address`` are saved together."""
 
     url: str | None = None
     address: str | None = None
@@ -44,7 +44,7 @@ class Options(msgspec.Struct, frozen=True):
 
 
 OnReady = Callable[[Book, str], None]
-"""Is told the book, and where the website listens."""
+"""Called with the database and the origin at which the website listens."""
 
 
 def run_server(
@@ -55,7 +55,7 @@ def run_server(
     changes: Mapping[str, object],
     on_ready: OnReady,
 ) -> None:
-    """Serve until SIGINT or SIGTERM; ``changes`` are to the policy. Raises ApiError."""
+    """Serve until SIGINT or SIGTERM. ``changes`` update the policy. Raises ApiError."""
     os.umask(0o077)
     _allow_many_sockets()
     url = options.url and parse_url(options.url)
@@ -69,7 +69,7 @@ def run_server(
 
 
 class _Run:
-    """The steps that both kinds take once they hold their folder and listen to peers."""
+    """The startup steps that rooms and pubs share, once they hold their folder and listen."""
 
     def __init__(
         self, kind: str, book: Book, options: Options, changes: Mapping[str, object], ready: OnReady
@@ -90,7 +90,7 @@ class _Run:
         )
 
     def settle(self, own: FeedId, port: int) -> None:
-        """Write down where the server is found."""
+        """Save the policy changes and the server's public addresses."""
         host, public_port = urlsplit(self._url).hostname or "", None
         if self._address:
             host, public_port = parse_place(self._address)
@@ -171,5 +171,5 @@ def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
 def _allow_many_sockets() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = limits.FILES_MAX if hard == resource.RLIM_INFINITY else min(hard, limits.FILES_MAX)
-    with suppress(ValueError, OSError):  # the system may allow fewer than it says
+    with suppress(ValueError, OSError):  # the system may allow fewer than it reports
         resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, wanted), hard))

@@ -1,4 +1,4 @@
-"""What a running room and a running pub share, and all that the website knows of them."""
+"""The base class of a running room or pub, and the website's interface to both."""
 
 import asyncio
 from abc import ABC, abstractmethod
@@ -13,7 +13,7 @@ from lichen.rooms.book import Book
 
 
 class Server(ABC):
-    """A server that follows its book, whichever thread or process changes it."""
+    """A server that applies changes to its database, made by any thread or process."""
 
     def __init__(self, book: Book) -> None:
         self.book = book
@@ -28,33 +28,33 @@ class Server(ABC):
 
     @abstractmethod
     async def apply_book(self) -> None:
-        """Do what a change of the book calls for. Raises ApiError; it is then tried again."""
+        """Apply a change of the database. If this raises ApiError, it is retried."""
 
     @abstractmethod
     def figures(self) -> dict[str, int]:
-        """Return what is going on, by the names of the metrics."""
+        """Return the current metrics by name."""
 
     @abstractmethod
     def close_reasons(self) -> Mapping[str, int]:
         """Return how often connections ended for each reason."""
 
     def tick(self, now: float) -> None:  # noqa: B027 (a pub has the timers of a peer)
-        """Do what is due."""
+        """Run periodic work."""
 
     @property
     def is_healthy(self) -> bool:
-        """Tell whether the book can be read and is applied."""
+        """Return whether the database is readable and has been applied."""
         return not self._trouble and not self._watching.done()
 
     def spawn(self, work: Coroutine[object, object, None]) -> asyncio.Task[None]:
-        """Run something until it ends or the server closes."""
+        """Run a coroutine as a task that is cancelled when the server closes."""
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
     async def aclose(self) -> None:
-        """End all tasks."""
+        """Cancel all tasks."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)

@@ -1,4 +1,4 @@
-"""Where the world finds a server, and the links that lead there."""
+"""A server's public addresses and invite links."""
 
 from base64 import b64encode
 from urllib.parse import urlsplit
@@ -17,7 +17,7 @@ _LOOPBACK = {"localhost", "127.0.0.1", "::1"}
 
 
 class Site(msgspec.Struct, frozen=True):
-    """A server from outside: ``url`` is its website, ``host`` and ``port`` are for peers."""
+    """A server's addresses: ``url`` is its website, ``host`` and ``port`` are for peers."""
 
     kind: str
     id: FeedId
@@ -33,11 +33,11 @@ class Site(msgspec.Struct, frozen=True):
 
     @property
     def open_code(self) -> str:
-        """Return the invite of an open room, as clients of version 1 know it."""
+        """Return the invite code of an open room for Rooms 1 clients."""
         return f"{self.address}:{_OPEN_SEED}"
 
     def invite_link(self, code: str) -> str:
-        """Return the page of an invite."""
+        """Return the URL of an invite's page."""
         return f"{self.url}/join?invite={code}"
 
     def invite(self, code: str) -> str:
@@ -48,7 +48,7 @@ class Site(msgspec.Struct, frozen=True):
 
 
 def parse_url(text: str) -> str:
-    """Return the origin that a domain or URL means, as browsers write it. Raises ApiError."""
+    """Parse a domain or URL into an origin, as browsers write it. Raises ApiError."""
     scheme, _, place = text.strip().lower().rpartition("://")
     scheme = scheme or "https"
     host, port = parse_place(place.removesuffix("/"))
@@ -62,7 +62,7 @@ def parse_url(text: str) -> str:
 
 
 def parse_place(text: str) -> tuple[str, int | None]:
-    """Read ``HOST`` or ``HOST:PORT``. Raises ApiError."""
+    """Parse ``HOST`` or ``HOST:PORT``. Raises ApiError."""
     fault = ApiError(
         "usage",
         N_("{text} is not the name of a server.", text=text),

@@ -1,10 +1,10 @@
-"""Who may come in: one-time links become sessions, and sessions are cookies.
+"""One-time login links, and the session cookies that they are exchanged for.
 
-A link is made by a program of the same user (``lichen open``), works once and for a minute. It
-stands in a file that only this user can read, which sends the browser on to it: the list of
-processes shows the file's name and no secret. The file lies where a browser from a snap may read
-it, too. The browser gets a cookie; its name holds the peer's short id, since cookies ignore ports
-and several peers may live on one machine. Of a cookie only the digest is kept.
+A program of the same user (``lichen open``) requests a link, which works once, for a minute. The
+link is written to a file that only this user can read and that redirects the browser, so the
+process list shows a file name and no secret. The file is placed where a browser installed as a snap
+can read it. The cookie's name contains the peer's short id, since cookies ignore ports and several
+peers may run on one machine. Only a digest of the cookie is stored.
 """
 
 import hashlib
@@ -27,7 +27,7 @@ SESSIONS_SETTING = "web_sessions"
 
 
 class Link(msgspec.Struct, frozen=True):
-    """A way in, once. ``file`` sends a browser there."""
+    """A one-time login link. ``file`` redirects a browser to it."""
 
     url: str
     file: Path
@@ -50,7 +50,7 @@ class Access:
         self._remove_files()
 
     def make_link(self, origin: str) -> Link:
-        """Make a link to this peer's origin that works once."""
+        """Create a one-time link to this peer's origin."""
         self.drop_old_links()
         while len(self._links) >= limits.LINKS_MAX:
             self._drop_link(next(iter(self._links)))
@@ -62,7 +62,7 @@ class Access:
         return Link(url, file)
 
     def use_link(self, token: str) -> str | None:
-        """Return the cookie for a link that is good; never twice. None: used, too old, unknown."""
+        """Consume a link and return a session cookie, or None if the link is not valid."""
         self.drop_old_links()
         if self._drop_link(_digest(token)) is None:
             return None
@@ -74,7 +74,7 @@ class Access:
         return value
 
     def is_session(self, value: str | None) -> bool:
-        """Tell whether a cookie is of a session, and count it as used today."""
+        """Return whether a cookie belongs to a session, and mark it as used today."""
         if not value:
             return False
         session = _digest(value).hex()
@@ -88,12 +88,12 @@ class Access:
         return True
 
     def end_session(self, value: str | None) -> None:
-        """Let a browser in no more."""
+        """Sign out one browser."""
         if value and self._sessions.pop(_digest(value).hex(), None) is not None:
             self._save()
 
     def end_others(self, value: str | None) -> int:
-        """Let no other browser in any more; return how many there were."""
+        """Sign out all other browsers, and return their number."""
         kept = _digest(value or "").hex()
         ended = [session for session in self._sessions if session != kept]
         for session in ended:
@@ -102,16 +102,16 @@ class Access:
         return len(ended)
 
     def session_count(self) -> int:
-        """Return how many browsers are let in."""
+        """Return the number of sessions."""
         return len(self._sessions)
 
     def close(self) -> None:
-        """Let no unused link lie about."""
+        """Delete the unused links and their files."""
         self._links.clear()
         self._remove_files()
 
     def drop_old_links(self) -> None:
-        """Take away links, and their files, that nobody has used in time."""
+        """Delete the expired links and their files."""
         now = self._clock_s()
         for digest in [each for each, (until, _) in self._links.items() if until <= now]:
             self._drop_link(digest)
@@ -132,17 +132,16 @@ class Access:
         return link[1]
 
     def _remove_files(self) -> None:
-        # Several peers may put theirs into one folder.
+        # Several peers may share the folder.
         for file in self._directory.glob(f"{self.cookie}-open-*.html"):
             file.unlink(missing_ok=True)
 
 
 def folder_for_browsers(private: Path) -> Path:
-    """Return where link files lie: in a private folder if every browser may read it there.
+    """Return the folder for link files: ``private`` if every browser can read it.
 
-    A browser from a snap may read what is in the home folder, but nothing whose path has a hidden
-    part, and it has a /tmp of its own. So the file lies in the home folder itself where the private
-    one is out of its reach.
+    A browser installed as a snap can read the home folder, but no path with a hidden component, and
+    it has its own /tmp. So the home folder itself is used if ``private`` is out of its reach.
     """
     try:
         home, place = Path.home().resolve(), private.resolve()
@@ -155,7 +154,7 @@ def folder_for_browsers(private: Path) -> Path:
 
 
 def _digest(secret: str) -> bytes:
-    # Looked up by digest: the time a look-up takes tells nothing about the secret.
+    # Looking up by digest leaks nothing about the secret through timing.
     return hashlib.sha256(secret.encode("utf-8", "replace")).digest()
 
 

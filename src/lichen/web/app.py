@@ -1,4 +1,4 @@
-"""This room as an app like the others: its pages, watches and places."""
+"""The web app's own pages, watches and places, declared like those of any app."""
 
 from lichen.node.app import App, Place
 from lichen.node.apps import METHOD, PAGE
@@ -30,4 +30,4 @@ TAKEN = (
     (PAGE, "GET /api/v1/{}"),
     (PAGE, "POST /api/v1/{}"),
 )
-"""What this room answers beside its pages."""
+"""The method and routes that the web app serves besides its pages."""

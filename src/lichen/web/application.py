@@ -1,8 +1,8 @@
-"""The pages of all apps and of this room as one ASGI application.
+"""The ASGI application that serves the pages of all apps and the web app's own.
 
-A request that the guard lets pass needs a session; without one a page answers with the closed door,
-and a form comes back with everything that was typed in it, to be sent again once the door is open.
-Feeds and the JSON twins of pages take a token instead.
+A request that passes the guard needs a session. Without one it gets the signed-out page, which
+retains a form's input so that it can be sent again after signing in. Atom feeds and the JSON twins
+of pages take a token instead.
 """
 
 import asyncio
@@ -56,7 +56,7 @@ Handler = Callable[[Request], Awaitable[Response]]
 
 
 class Application:
-    """What answers requests. ``asgi`` is the whole of it, with the guard in front."""
+    """The routes and their handlers. ``asgi`` is the entry point, wrapped in the guard."""
 
     def __init__(
         self,
@@ -89,7 +89,7 @@ class Application:
             for page, app in pages
             if has_twin(page)
         ]
-        # Twins first, or the last part of a page's path would take their ending.
+        # Twins come first, or a page's last path parameter would match their suffix.
         routes += sorted(found, key=lambda route: not route.path.endswith(".json"))
         routes.append(Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))))
         self.starlette = Starlette(
@@ -100,25 +100,25 @@ class Application:
                 Exception: self._show_own_fault,
             },
         )
-        # No hint at which pages there are for whoever is not let in.
+        # Redirects would reveal which pages exist to a client without a session.
         self.starlette.router.redirect_slashes = False
-        # Around everything: starlette answers its own faults outside of its middleware.
+        # The guard is outermost, because Starlette handles errors outside of its middleware.
         self.asgi: ASGIApp = Guard(self.starlette, port)
 
-    # Ways in and out
+    # Signing in and out
 
     async def _enter(self, request: Request) -> Response:
-        """Take a one-time link and give a cookie for it."""
+        """Exchange a one-time link for a session cookie."""
         visit = self._framing.visit(request)
         if request.method == "HEAD":
-            return Response(media_type="text/html")  # whoever looks ahead does not come in
+            return Response(media_type="text/html")  # a prefetch must not use up the link
         value = self._access.use_link(request.path_params["token"])
         if value is None and self._is_let_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
         if value is None:
             return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
-        # Not a redirect: a browser would follow it on behalf of the page that the link was on,
-        # and keep back the cookie that is for this site's own pages only.
+        # Not a redirect: the browser would treat it as coming from the page that held the link, and
+        # withhold the SameSite cookie.
         response = await self._show(Shown("web/enter.html"), visit)
         self._set_cookie(response, value)
         return response
@@ -129,7 +129,7 @@ class Application:
         )
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
-        """Let the cookie of a session age from now on, the day of its last use."""
+        """Restart the lifetime of the session cookie."""
         self._set_cookie(response, request.cookies[self._access.cookie])
 
     async def _leave(self, request: Request) -> Response:
@@ -156,7 +156,7 @@ class Application:
         return self._access.is_session(request.cookies.get(self._access.cookie))
 
     async def _closed(self, request: Request) -> Response:
-        """Show the closed door; a form keeps what was typed."""
+        """Show the signed-out page, retaining a form's input."""
         typed: Mapping[str, str] = {}
         if request.method == "POST":
             typed, _ = await read_form(request)
@@ -203,7 +203,7 @@ class Application:
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
                 if app.is_private(page):
-                    # Else whoever uses this browser next could go back to it.
+                    # Otherwise the browser's next user could go back to it.
                     response.headers["cache-control"] = "no-store"
             return response
 
@@ -216,7 +216,7 @@ class Application:
         return answer if isinstance(answer, Response) else await self._show(answer, visit)
 
     async def _feed(self, page: Page, app: App, request: Request) -> Response:
-        """Answer a feed reader. It never gets a page: the frame tells of private things."""
+        """Answer a feed reader. It never gets a page, since the frame shows private data."""
         visit = self._framing.visit(request)
         if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
             refusal = visit.words.gettext("The token is missing, wrong or revoked.")
@@ -263,7 +263,7 @@ class Application:
         return Response(html, answer.status, media_type="text/html")
 
     async def _show_http_fault(self, request: Request, error: Exception) -> Response:
-        """Answer in words where the library has only a number."""
+        """Show an error page for an HTTP status."""
         assert isinstance(error, HTTPException), "it is registered for these"
         visit = self._framing.visit(request)
         words = visit.words
@@ -287,7 +287,7 @@ class Application:
             words.gettext("Go back and send it again."),
         )
         if not self._is_let_in(request):
-            # Nothing is said about which pages there are.
+            # Do not reveal which pages exist.
             return await self._show(
                 Shown("web/closed.html", {"is_stale": False}, HTTPStatus.UNAUTHORIZED), visit
             )
@@ -295,7 +295,7 @@ class Application:
         return await self._show(Shown("web/fault.html", data, error.status_code), visit, request)
 
     async def _show_own_fault(self, request: Request, error: Exception) -> Response:
-        """Answer for a mistake of ours; the log of the process says which."""
+        """Show an error page for a bug. The details are in the process's log."""
         visit = self._framing.visit(request)
         if not self._is_let_in(request):
             return await self._show(Shown("web/closed.html", {"is_stale": False}, 500), visit)
@@ -305,12 +305,12 @@ class Application:
         }
         return await self._show(Shown("web/fault.html", data, 500), visit)
 
-    # Files and lines
+    # Static files and live updates
 
     async def _static(self, request: Request) -> Response:
-        """Send a static file; its path holds its digest, so it may be kept for ever."""
+        """Send a static file. Its path contains a digest, so it may be cached forever."""
         file = self._renderer.assets.find(**request.path_params)
-        # Which apps there are is said to nobody outside.
+        # Do not reveal which apps are installed to a client without a session.
         is_open = "/" not in request.path_params["file"] or self._is_let_in(request)
         if file is None or not is_open:
             raise HTTPException(404)
@@ -319,7 +319,7 @@ class Application:
         return Response(body, media_type=kind, headers={"cache-control": f"public, {FOREVER}"})
 
     async def _listen(self, request: Request) -> Response:
-        """Open a line over which an open page hears of what is new."""
+        """Open the stream of server-sent events for a page."""
         if not self._is_let_in(request):
             return Response("closed\n", HTTPStatus.UNAUTHORIZED, media_type="text/plain")
         if request.method == "HEAD":
@@ -348,7 +348,7 @@ MEDIA_TYPES = {
 
 
 def _sent(answer: Sent, request: Request | None) -> Response:
-    """Return bytes, or the part of them that is asked for: players need parts to move about."""
+    """Return bytes, or the requested range of them, which media players need for seeking."""
     headers = {**answer.headers, "accept-ranges": "bytes"}
     if answer.is_immutable:
         headers["cache-control"] = f"private, {FOREVER}"
@@ -361,7 +361,7 @@ def _sent(answer: Sent, request: Request | None) -> Response:
 
 
 def find_part(asked: str, size: int) -> range | None:
-    """Return which bytes a ``Range`` asks for (RFC 9110); None: all, also for several parts."""
+    """Parse a ``Range`` header (RFC 9110). None means all bytes, also for multiple ranges."""
     found = _match_part(asked)
     if found is None or found[1] == found[2] == "":
         return None
@@ -391,9 +391,9 @@ def _advice_on_size(request: Request, words: Words) -> str:
 
 
 async def _take_form(page: Page, visit: Visit) -> Answer:
-    """Do what a form asks. Unless it is shown again, wait until what it changed is saved.
+    """Handle a form and, unless it is shown again, wait until its changes are saved.
 
-    A draft counts where it is all that is sent: the browser keeps it if the peer cannot.
+    A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
     """
     with saving() as writes:
         answer = await page.function(visit)
@@ -403,7 +403,7 @@ async def _take_form(page: Page, visit: Visit) -> Answer:
 
 
 def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
-    """Return the fault of a page; the store remembers one of its own."""
+    """Convert an error to ApiError. A store error is also recorded by the store."""
     if isinstance(error, ApiError):
         return error
     visit.service.store.faults.note_fault(error)
@@ -418,12 +418,12 @@ def _fault_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
 
 
 async def _answer_nobody(_request: Request, _error: Exception) -> Response:
-    """End a request whose sender hung up in the middle of a form: nobody reads what is answered."""
+    """End a request whose client disconnected while sending a form."""
     return Response(status_code=HTTPStatus.BAD_REQUEST)
 
 
 def _path_of(request: Request) -> str:
-    """Return path and query as they were asked for: decoded, a ``?`` in a name would end it."""
+    """Return the raw path and query. If decoded, a ``?`` in a name would end the path."""
     path: str = request.scope["raw_path"].decode("latin-1")
     query = request.url.query
     return f"{path}?{query}" if query else path

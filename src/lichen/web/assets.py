@@ -1,6 +1,6 @@
-"""Static files: those of this room and of each app, under paths that change when any of them does.
+"""The static files of the web app and of all apps, under content-addressed paths.
 
-They refer to each other, so one digest is in all paths; browsers may keep what they found for ever.
+The files refer to each other, so all paths share one digest. Browsers may cache them forever.
 """
 
 import hashlib
@@ -11,13 +11,13 @@ from pathlib import Path
 from markupsafe import Markup
 
 STYLES = "styles.css"
-"""An app's style sheet; every page links it, for messages of its types are on any."""
+"""An app's style sheet. Every page links it, since the app's messages can appear anywhere."""
 DIRECTED = frozenset({"back", "reply", "thread", "undo"})
-"""Icons that always point along the direction of reading."""
+"""Icons that are mirrored in right-to-left languages."""
 
 
 class Assets:
-    """All static files of one peer, by name: ``FILE`` is this room's, ``APP/FILE`` an app's."""
+    """All static files by name: ``FILE`` is the web app's own, ``APP/FILE`` an app's."""
 
     def __init__(self, folders: Mapping[str, Path]) -> None:
         self._files = {
@@ -40,13 +40,13 @@ class Assets:
         return f"/static/{self._digest}/{name}"
 
     def find(self, digest: str, file: str) -> Path | None:
-        """Return the file that such a path means; None if there is none, or it is another now."""
+        """Return the file at a path, or None if it is unknown or the digest is stale."""
         return self._files.get(file) if digest == self._digest else None
 
     def _icon(self, name: str, *, flip: bool = False) -> Markup:
-        """Return an icon, ``NAME`` or an app's ``APP:NAME``; the words beside it say what it means.
+        """Return a decorative icon: ``NAME``, or an app's ``APP:NAME``.
 
-        ``flip``: it points the other way where one reads from right to left.
+        ``flip`` mirrors it in right-to-left languages.
         """
         app, _, picture = name.rpartition(":")
         file = self.path(f"{app}/icons.svg" if app else "icons.svg")

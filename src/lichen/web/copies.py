@@ -1,15 +1,14 @@
-"""Under each own message: how many peers have it."""
 
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Visit
 
 ASKED_MAX = 500
-"""Own messages of which one open page asks: more than any shows."""
+"""The most messages that one page can watch: more than any page shows."""
 _DIGITS_MAX = 16
 
 
 def copies_words(visit: Visit, sequence: int) -> str:
-    """Return how many peers have the own message with this sequence."""
+    """Return a text on how many peers have the owner's message with this sequence."""
     count, words = visit.peer.copies(sequence), visit.words
     if not count:
         return words.gettext("No peer has confirmed it yet")
@@ -17,7 +16,7 @@ def copies_words(visit: Visit, sequence: int) -> str:
 
 
 async def watch_copies(visit: Visit) -> JsonValue:
-    """Tell the same of each sequence that a page names."""
+    """Return the text on copies for each sequence that a page lists."""
     return {
         asked: {"text": copies_words(visit, int(asked)), "mayChange": True}
         for asked in visit.query.get("of", "").split(",")[:ASKED_MAX]

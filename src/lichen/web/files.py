@@ -1,7 +1,7 @@
-"""The files that pages show: what they are, and which of them peers are asked for.
+"""The files that pages show: their types, and which missing ones are requested from peers.
 
-Only what somebody wrote whose feed is kept makes this peer ask others; and of one message no more
-than a few files, however many it links.
+Only messages of replicated feeds cause requests, and each for at most a few files, however many it
+links.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from lichen.web.text.files import read_mark
 
 
 class Shelf:
-    """The files of one peer, as its pages see them. For any thread."""
+    """The peer's files as its pages see them. Thread-safe."""
 
     def __init__(self, service: Service) -> None:
         self._service = service
@@ -31,7 +31,7 @@ class Shelf:
         return self._service.settings.blob_limit
 
     def find(self, blob: BlobId, unbox: str) -> Facts | None:
-        """Return what a file is, None if it is not here."""
+        """Return a file's type and size, or None if it is not stored."""
         blobs = self._service.blobs
         if blobs.size(blob) is None:
             return None
@@ -43,7 +43,7 @@ class Shelf:
         return facts
 
     def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
-        """Have peers asked for files that a message shows; return for which. None: a draft."""
+        """Request a message's files from peers, and return which. A draft has no key."""
         if key is not None:
             stored = self._service.store.log.get(key)
             if stored is None or not self._service.peer_for("").is_kept(stored.feed):
@@ -58,7 +58,7 @@ class Shelf:
 
 
 async def watch_files(visit: OwnVisit) -> JsonValue:
-    """Tell of files that a page waits for, ``of``, what they are if they have come: ``{type}``."""
+    """Return ``{type}`` for each of the files in ``of`` that has arrived."""
     told: dict[str, JsonValue] = {}
     for mark in visit.query.get("of", "").split(",")[: limits.FILES_WATCHED_MAX]:
         try:

@@ -1,9 +1,9 @@
-"""Forms: what a person sent, within limits, and each form counted once however often it is sent.
+"""Forms: reading them within limits, handling duplicates, and confirming private links.
 
-A form carries a word that was drawn for it (``once``). Sent twice (a double click, a reload, an
-impatient person), the second time gets the answer of the first. That holds for what is the same:
-going back and writing something else in the form is something else. One without a word counts once
-while it is being answered.
+A form carries a random token (``once``). If it is sent twice, by a double click or a reload, the
+second request gets the first one's response. This applies only to identical content: going back and
+changing a field makes a new form. A form without a token is deduplicated only while it is being
+handled.
 """
 
 import asyncio
@@ -27,12 +27,12 @@ NO_ROOM = 507
 
 
 def draw_once() -> str:
-    """Return a word for a new form."""
+    """Return a token for a new form."""
     return secrets.token_urlsafe(12)
 
 
 class Sending:
-    """The forms that were sent in this run, by a digest of all that is in them."""
+    """The responses to the forms of this run, by a digest of their content."""
 
     __slots__ = ("_answers",)
 
@@ -46,12 +46,11 @@ class Sending:
         uploads: Mapping[str, Upload],
         handle: Callable[[], Awaitable[Answer]],
     ) -> Answer:
-        """Handle a form, or return what it came to when it was sent before.
+        """Handle a form, or return the earlier response if it is a duplicate.
 
-        Only a form that was accepted is remembered; one that came back with a fault may be sent
-        again.
+        Only accepted forms are remembered. One that came back with an error may be sent again.
         """
-        # A photograph takes longer to hash than others on this thread may wait.
+        # Hashing a photograph would block the event loop for too long.
         form = (
             await asyncio.to_thread(_digest, path, fields, uploads)
             if uploads
@@ -67,7 +66,7 @@ class Sending:
         except BaseException as error:
             self._answers.pop(form, None)
             future.set_exception(error)
-            future.exception()  # told to whoever waits; if nobody does, it is not an oversight
+            future.exception()  # mark the exception as retrieved
             raise
         future.set_result(answer)
         if not isinstance(answer, Moved) or not fields.get(ONCE_FIELD):
@@ -78,11 +77,11 @@ class Sending:
 
 
 async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]]:
-    """Return the fields and the files of a form; of a field that comes twice, the last.
+    """Return a form's fields and files. If a field is repeated, the last value wins.
 
-    Of a field with several files the second is at ``NAME 2``, the third at ``NAME 3``, and so on.
-    Raises starlette's HTTPException when it is no form, or too large, or the disk is full: files
-    lie there while they come in.
+    If a field has several files, the second is at ``NAME 2``, the third at ``NAME 3``, and so on.
+    Raises Starlette's HTTPException if the body is not a form or is too large, or if the disk is
+    full, since uploads are spooled to it.
     """
     fields: dict[str, str] = {}
     uploads: dict[str, Upload] = {}
@@ -90,7 +89,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     bytes_max = limits.BODY_BYTES_MAX if has_files else limits.TYPED_BYTES_MAX
     told = request.headers.get("content-length", "")
     if told.isdecimal() and int(told) > bytes_max:
-        raise HTTPException(TOO_LARGE)  # before any of it is taken in
+        raise HTTPException(TOO_LARGE)  # before reading any of it
     body = Request(request.scope, _limited(request.receive, bytes_max))
     try:
         async with body.form(
@@ -102,7 +101,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
                 if not isinstance(value, UploadFile):
                     # A browser sends line breaks as CR LF; messages have LF.
                     fields[name] = value.replace("\r\n", "\n")
-                elif value.size or value.filename:  # else none was chosen
+                elif value.size or value.filename:  # else no file was chosen
                     place, number = name, 1
                     while place in uploads:
                         number += 1
@@ -113,7 +112,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     except HTTPException as error:
         if "maximum size" not in error.detail:
             raise
-        # Of a field that is too large the library tells in its own words only.
+        # Starlette reports an oversized field only in its message.
         raise HTTPException(TOO_LARGE) from error
     if sum(map(len, fields.values())) > limits.FORM_BYTES_MAX:
         raise HTTPException(TOO_LARGE)
@@ -123,12 +122,12 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
 async def _read_upload(file: UploadFile, size: int) -> Upload:
     if size > limits.UPLOAD_BYTES_MAX:
         raise HTTPException(TOO_LARGE)
-    # Of its very size: to read "all" may hold it twice for a moment.
+    # Read the exact size: reading to the end may briefly hold two copies.
     return Upload(file.filename or "", await file.read(size))
 
 
 def _digest(path: str, fields: Mapping[str, str], uploads: Mapping[str, Upload]) -> bytes:
-    """Return a hash of all that is in a form, without another copy of its files."""
+    """Return a hash of a form's content, without copying its files."""
     form = hashlib.sha256(msgspec.msgpack.encode((path, fields)))
     for name, upload in uploads.items():
         form.update(msgspec.msgpack.encode((name, upload.name, len(upload.data))))
@@ -137,7 +136,7 @@ def _digest(path: str, fields: Mapping[str, str], uploads: Mapping[str, Upload])
 
 
 def _limited(receive: Receive, bytes_max: int) -> Receive:
-    """Return what receives a body, and raises HTTPException when it is too large."""
+    """Wrap ``receive`` so that it raises HTTPException when the body is too large."""
     size = 0
 
     async def receive_some() -> Message:
@@ -145,7 +144,7 @@ def _limited(receive: Receive, bytes_max: int) -> Receive:
         message = await receive()
         size += len(message.get("body", b""))
         if size > bytes_max:
-            # uvicorn lets the rest pass by, so that a browser gets to see the answer.
+            # uvicorn discards the rest, so that the browser gets to see the response.
             raise HTTPException(TOO_LARGE)
         return message
 

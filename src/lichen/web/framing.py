@@ -1,6 +1,6 @@
-"""From a request to a visit, and from a visit to the frame around its page: language, look, state.
+"""Build the visit for a request, and the frame around its page: language, theme, status.
 
-Language and look are settings of this machine; a browser's wish counts where nothing is set.
+Language and appearance are settings of this machine. If unset, the browser's preference applies.
 """
 
 import time
@@ -38,13 +38,13 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
     TEXT_SIZE_SETTING: ("normal", "large", "larger"),
     SHORTCUTS_SETTING: ("on", "off"),
 }
-"""What can be chosen of each look; the first is the default."""
+"""The choices for each appearance setting. The first is the default."""
 PEERS_ASKED_MIN = 2
-"""So many peers are asked for the own feed before anything is published, as the core has it."""
+"""The peers that are asked for the owner's feed before publishing, as in the core."""
 
 
 class Framing:
-    """Knows the peer's settings and state for every page."""
+    """Builds visits and frames from the peer's settings and state."""
 
     __slots__ = ("_places", "_service", "_shelf")
 
@@ -75,9 +75,9 @@ class Framing:
         )
 
     async def frame(self, visit: OwnVisit, path: str, known: object = None) -> Frame:
-        """Return what stands around a page; without a path, around one for whoever is outside.
+        """Return the frame of a page. An empty path gives that for a signed-out client.
 
-        ``known``: the faces that the page has read.
+        ``known`` holds the faces that the page has already read.
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = fork_warning(self._service) if path else None
@@ -115,7 +115,7 @@ class Framing:
         try:
             face = faces(self._service.store, own, [own])[own]
         except StoreError:
-            return NOBODY  # a page that says what is wrong with the store can be shown all the same
+            return NOBODY  # the page that reports the store's error must still render
         if face.image is not None and self._service.blobs.size(face.image) is None:
             return msgspec.structs.replace(face, image=None)
         return face
@@ -132,9 +132,9 @@ class Framing:
 
 
 def line_state(service: Service, words: Words) -> dict[str, JsonValue]:
-    """Return in words, and as a mood for the eye, how this peer is connected.
+    """Return the connection status as a text and a ``mood`` that selects its colour.
 
-    ``mood`` is ``on``, ``wait`` (catching up) or ``off`` (nobody near, or the disk is at fault).
+    ``mood`` is ``on``, ``wait`` (catching up) or ``off`` (no peers, a disk error or a pause).
     """
     trouble = service.store.trouble
     if trouble is not None:
@@ -168,14 +168,14 @@ def message_parts(service: Service, stored: Stored) -> list[Shown]:
 
 
 async def watch_state(visit: OwnVisit) -> JsonValue:
-    """Tell how this peer is connected."""
+    """Return the connection status."""
     return line_state(visit.service, visit.words)
 
 
 def folding_state(service: Service, words: Words, *views: str) -> JsonValue:
-    """Return in words, and as value and max, what pages do not show yet; None if all is in.
+    """Return the indexing progress as text, value and max, or None if indexing is complete.
 
-    ``views``: those that the page is read from; by default all.
+    ``views`` are those that the page reads; by default all.
     """
     behind = service.store.views.behind(*views)
     if behind is None or behind.messages < limits.BEHIND_TOLD_MIN:
@@ -191,13 +191,13 @@ def folding_state(service: Service, words: Words, *views: str) -> JsonValue:
 
 
 async def watch_folding(visit: OwnVisit) -> JsonValue:
-    """Tell what pages do not show yet, by ``views`` if they are named; null if all is in."""
+    """Return the indexing progress of the named ``views`` or of all, or null if complete."""
     views = filter(None, visit.query.get("views", "").split(","))
     return folding_state(visit.service, visit.words, *views)
 
 
 def waiting_state(service: Service, words: Words) -> JsonValue:
-    """Return in words how far it is until one can publish; None where one can."""
+    """Return a text on what publishing is waiting for, or None if it is allowed."""
     if not service.shell.is_guarded:
         return None
     status = service.shell.core.snapshot()
@@ -214,7 +214,7 @@ def waiting_state(service: Service, words: Words) -> JsonValue:
 
 
 async def watch_publishing(visit: OwnVisit) -> JsonValue:
-    """Tell how far it is until one can publish; null where one can."""
+    """Return what publishing is waiting for, or null if it is allowed."""
     return waiting_state(visit.service, visit.words)
 
 

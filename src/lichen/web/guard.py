@@ -1,8 +1,8 @@
-"""What every request has to pass before anybody looks at it: the right host, the right origin.
+"""The Host and Origin checks that every request must pass first.
 
-A page elsewhere may point its own name at 127.0.0.1 (DNS rebinding): the ``Host`` gives it away. It
-may send forms and load things from here: ``Origin`` and ``Sec-Fetch-Site`` give it away. What goes
-out carries a policy that lets no script, style, picture or frame come from anywhere else.
+Another site may point its own name at 127.0.0.1 (DNS rebinding), which ``Host`` reveals. It may
+submit forms or load resources from here, which ``Origin`` and ``Sec-Fetch-Site`` reveal. Every
+response carries a policy that forbids scripts, styles, images and frames from other origins.
 """
 
 from collections.abc import Iterable
@@ -14,7 +14,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 HTTP_PORT = 80
 SAFE_METHODS = frozenset({"GET", "HEAD"})
 OWN_SITES = frozenset({"same-origin", "none"})
-"""``Sec-Fetch-Site`` of what this peer's own pages, or the person, asked for."""
+"""``Sec-Fetch-Site`` of requests from this peer's own pages or from the user."""
 
 HEADERS = {
     "content-security-policy": "default-src 'self'; script-src 'self'; style-src 'self'; "
@@ -32,7 +32,7 @@ HEADERS = {
 
 
 class Guard:
-    """ASGI middleware: turns away whatever does not come from this peer's own pages."""
+    """ASGI middleware that rejects requests that do not come from this peer's own pages."""
 
     __slots__ = ("_app", "_hosts")
 
@@ -41,7 +41,7 @@ class Guard:
         self._hosts = hosts_of(port)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass a request on, or answer it with the reason why not."""
+        """Pass a request on, or reject it with the reason."""
         if scope["type"] == "lifespan":
             await self._app(scope, receive, send)
             return
@@ -66,14 +66,14 @@ class Guard:
 
 
 def hosts_of(port: int) -> frozenset[str]:
-    """Return how browsers name this peer in ``Host``: the usual port of HTTP is left out."""
+    """Return the accepted values of ``Host``. Browsers omit the default HTTP port."""
     names = ("127.0.0.1", "localhost")
     hosts = {f"{name}:{port}" for name in names}
     return frozenset(hosts.union(names) if port == HTTP_PORT else hosts)
 
 
 def _is_from_program(method: str, headers: Headers) -> bool:
-    """Tell whether git or a script asks. It has no cookie, so no form takes it."""
+    """Return whether a request comes from git or a script. It has no cookie, so no session."""
     is_git = headers.get("content-type") == "application/x-git-upload-pack-request"
     return (
         method == "POST"
@@ -83,7 +83,7 @@ def _is_from_program(method: str, headers: Headers) -> bool:
 
 
 def find_objection(method: str, headers: Headers, hosts: Iterable[str]) -> str:
-    """Return why a request is turned away, nothing if it is not."""
+    """Return why a request is rejected, or "" if it is accepted."""
     host = headers.get("host", "")
     if host not in hosts:
         return "This peer's pages are served under its own address only."
@@ -97,7 +97,7 @@ def find_objection(method: str, headers: Headers, hosts: Iterable[str]) -> str:
         return "" if site in {None, "same-origin"} else "A page elsewhere sent this form."
     if site is None or site in OWN_SITES:
         return ""
-    # From elsewhere a person may come here by a link, in a window of its own; nothing else may.
+    # The only cross-site request allowed is a top-level navigation.
     is_link = (
         headers.get("sec-fetch-mode") == "navigate"
         and headers.get("sec-fetch-dest") == "document"

@@ -1,7 +1,7 @@
-"""How messages of the apps' types are shown, wherever messages are.
+"""Render messages with the ``Kind`` that an app has registered for their type.
 
-The functions of apps, and their templates, read what strangers wrote. One that fails for a message
-breaks no page: the fault is logged, and the message is shown as one of an unknown type.
+Apps' functions and templates read untrusted content. If one fails on a message, the error is logged
+and the message is shown as one of an unknown type, so the page still renders.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -21,13 +21,13 @@ from lichen.text.lines import clean_line
 TITLE_CHARACTERS_MAX = 200
 """Characters of a title: a line."""
 SHARED = ("frame", "faces", "now")
-"""What a template about a message gets from the page around it."""
+"""The variables that a message's template inherits from the page."""
 
 Got = TypeVar("Got")
 
 
 class Kinds:
-    """The kinds of all apps. Where a type has none, or that fails, everything here is empty."""
+    """The kinds of all apps. Results are empty if a type has no kind, or if it fails."""
 
     def __init__(self, apps: Sequence[App]) -> None:
         self._kinds: Mapping[str | None, Kind] = {
@@ -39,14 +39,14 @@ class Kinds:
         return self._kinds.get(type_)
 
     def title(self, type_: str | None, content: Mapping[str, JsonValue]) -> str:
-        """Return the line that stands for a content."""
+        """Return the one-line title of a content."""
         kind = self._kinds.get(type_)
         if kind is None:
             return ""
         return clean_line(_tried(kind, lambda: kind.title(content)) or "", TITLE_CHARACTERS_MAX)
 
     def path(self, type_: str | None, key: MsgId) -> str:
-        """Return the path of the page that an app has about a message."""
+        """Return the path of an app's page for a message."""
         kind = self._kinds.get(type_)
         if kind is None or kind.path is None:
             return ""
@@ -55,7 +55,7 @@ class Kinds:
 
     @jinja2.pass_context
     def body(self, context: Context, entry: Entry) -> Markup:
-        """Return what a message says, as its app shows it; its title alone has no template."""
+        """Render a message with its kind's template, or as its title if there is none."""
         kind = self._kinds.get(entry.type)
         if kind is None:
             return Markup()

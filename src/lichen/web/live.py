@@ -1,11 +1,9 @@
-"""Open pages hear of what is new: server-sent events, by asking the page's questions again.
+"""Live updates for open pages, as server-sent events.
 
-A page names its questions (``watch=NAME?ARGUMENTS``). They are asked when it opens the line and
-again whenever the log has grown or something happened to the peer; an answer is sent when it is
-another one than before. In a flood, and while views are being folded or signatures audited, that is
-once a second. They
-are asked once the views hold what came last: else an answer would be old, and nothing would be left
-to say so.
+A page names its watches (``watch=NAME?ARGUMENTS``). They run when the stream opens, and again
+whenever the log grows or the peer's state changes. A result is sent if it differs from the previous
+one. Under load, and while views are indexed or signatures audited, they run once a second. They
+wait for the views to include the newest message; otherwise a stale result would never be corrected.
 """
 
 import asyncio
@@ -26,11 +24,11 @@ from lichen.web import limits
 
 PING = b": so far\n\n"
 FLOOD = "messages"
-"""The topic of a notice that tells of more messages than one by one."""
+"""The topic of the notice for a large batch of messages."""
 
 
 class Live:
-    """The open lines of one peer's pages."""
+    """The event streams of a peer's open pages."""
 
     def __init__(self, service: Service, apps: Sequence[App]) -> None:
         self._service = service
@@ -44,16 +42,16 @@ class Live:
 
     @property
     def is_full(self) -> bool:
-        """Tell whether no further page can listen."""
+        """Return whether the limit on streams is reached."""
         return self._open_count >= limits.PAGES_LIVE_MAX
 
     def close(self) -> None:
-        """End every line."""
+        """End all streams."""
         self._is_closed = True
         self._change()
 
     def questions(self, asked: Sequence[str], visit: OwnVisit) -> dict[str, tuple[Watch, Visit]]:
-        """Return the questions of a page by the text that it asked with; unknown ones are left out.
+        """Return a page's watches by the text that requested each, omitting unknown ones.
 
         The text is ``NAME?ARGUMENTS``, as in a link.
         """
@@ -69,7 +67,7 @@ class Live:
     async def events(
         self, questions: Mapping[str, tuple[Watch, Visit]], is_let_in: Callable[[], bool]
     ) -> AsyncIterator[bytes]:
-        """Yield the events of one line until it is closed, or the page's session is over."""
+        """Yield the events of one stream until it is closed or its session ends."""
         told: dict[str, bytes] = {}
         loop = asyncio.get_running_loop()
         is_polled = any(watch.is_polled for watch, _visit in questions.values())
@@ -77,7 +75,7 @@ class Live:
         try:
             while not self._is_closed:
                 changed, asked_at = self._changed, loop.time()
-                # Before it asks: what settles then is told.
+                # Checked first, so that work that finishes during this round is reported.
                 is_unsettled = is_polled or self._is_unsettled()
                 await self._folded()
                 for text, (watch, visit) in questions.items():
@@ -91,17 +89,17 @@ class Live:
                     if not is_let_in():
                         return
                     if is_unsettled:
-                        break  # also when it has just settled: that is the last thing to say
+                        break  # even if it has just settled: send the final state
                     yield PING
                     is_unsettled = self._is_unsettled()
-                # Counted from when it last asked: after a quiet moment an answer is not kept back.
+                # Measured from the last round, so that a change after a pause is sent at once.
                 calm_s = asked_at + limits.LIVE_CALM_S_MIN - loop.time()
                 await asyncio.sleep(limits.LIVE_FLOOD_S_MIN if self._is_flood else calm_s)
         finally:
             self._open_count -= 1
 
     def _is_unsettled(self) -> bool:
-        """Tell whether answers change by themselves: views are folded, signatures audited."""
+        """Return whether results can change without a notice: during indexing or an audit."""
         store = self._service.store
         return store.views.behind() is not None or store.log.unaudited_count() > 0
 
@@ -120,9 +118,9 @@ class Live:
 
 
 async def ask(watch: Watch, visit: Visit) -> bytes | None:
-    """Return the answer to a question as JSON; None where it cannot be answered now.
+    """Run a watch and return its result as JSON, or None if it fails.
 
-    An app's mistake costs its own answer, not those of others on the same page.
+    A bug in one watch does not affect the others on the same page.
     """
     try:
         return msgspec.json.encode(await watch.function(visit))
@@ -134,12 +132,12 @@ async def ask(watch: Watch, visit: Visit) -> bytes | None:
 
 
 def _patience_s(is_unsettled: bool) -> float:
-    """Return after how long something is said although nothing has happened."""
+    """Return how long to wait for a change before polling or pinging."""
     return limits.LIVE_FLOOD_S_MIN if is_unsettled else limits.PING_S
 
 
 async def _is_set_soon(event: asyncio.Event, patience_s: float) -> bool:
-    """Wait for an event, but not for ever."""
+    """Wait for an event until a timeout, and return whether it is set."""
     with suppress(TimeoutError):
         async with asyncio.timeout(patience_s):
             await event.wait()
@@ -147,5 +145,5 @@ async def _is_set_soon(event: asyncio.Event, patience_s: float) -> bool:
 
 
 def encode_event(text: str, answer: bytes) -> bytes:
-    """Return an event as it goes over the line (HTML standard, server-sent events)."""
+    """Encode a server-sent event, as the HTML standard defines it."""
     return b"data: %s\n\n" % msgspec.json.encode({"watch": text, "answer": msgspec.Raw(answer)})

@@ -1,13 +1,12 @@
-"""The map of the network page: you in the middle, a vein to each neighbour, drawn from real links.
+"""Layout of the map on the Network page: the owner in the middle, with a vein to each peer.
 
-A slime mould feeds the tubes that bring it most. So a vein is as wide as its conductance: what came
-in over it, relative to the busiest link. An address that is known and not connected is a dotted
-line to somebody asleep, and who is heard at the door is a spore. Nothing is drawn that is not so.
+As in a slime mould, a vein's width shows its conductance: the messages received over it, relative
+to the busiest link. A known address that is not connected ("asleep") gets a dotted line, and a peer
+seen on the local network is a small "spore". Only real links and addresses are drawn.
 
-Places follow from keys: the same people stand in the same places however often the page is loaded,
-and whoever comes or goes moves at most those who wanted the same place. Only coordinates and path
-data come out; a template draws them, so that names and addresses of strangers pass through its
-escaping.
+Positions are derived from keys, so they are stable across reloads, and a peer that comes or goes
+moves only those that compete for its position. This module returns only coordinates and path data.
+A template draws them, so that untrusted names and addresses are escaped.
 """
 
 import hashlib
@@ -30,22 +29,22 @@ MIDDLE: Point = (500.0, 330.0)
 OWN_RADIUS = 54.0
 RADIUS = 30.0
 LABEL_WIDTH, LABEL_HEIGHT = 112.0, 36.0
-"""The room that a name and the line below it take."""
+"""The space that a name and the line below it take."""
 LABEL_ABOVE_FROM = 70.0
-"""Who stands higher above the middle than this has the name above the face."""
+"""A node that is further above the middle than this has its name above its face."""
 JITTER = 3.0
-"""Each stands so far beside its place that a ring does not look like a clock."""
+"""The offset of a node from its position, so that a ring does not look like a clock face."""
 
 WIDTH_MIN, WIDTH_GROWTH = 3.0, 16.0
 """A vein is ``WIDTH_MIN + WIDTH_GROWTH * conductance`` units wide."""
 _LOOSE = " .,:;-"
-"""What does not stand well before an ellipsis."""
+"""Characters that are stripped before an ellipsis."""
 _STEPS = 14
 """Points on each side of a vein."""
 
 
 class _Ring(msgspec.Struct, frozen=True):
-    """An ellipse with places on it. ``stride`` is how far on the next place is tried."""
+    """An ellipse with positions on it. ``stride`` is the step to the next one to try."""
 
     places: int
     width: float
@@ -63,14 +62,14 @@ class _Ring(msgspec.Struct, frozen=True):
         )
 
 
-# Strides have no divisor in common with the number of places, so every place is tried in the end.
+# Each stride is coprime to the number of positions, so every position is eventually tried.
 INNER = _Ring(places=9, width=224.0, height=172.0, turn=-1.75, stride=4)
 OUTER = _Ring(places=15, width=432.0, height=287.0, turn=-1.57, stride=4)
 _SPORES = _Ring(places=9, width=286.0, height=230.0, turn=-1.75 + math.pi / 9, stride=4)
 
 
 class Neighbour(msgspec.Struct, frozen=True):
-    """A link to draw. ``way`` is how we met, as the veins' colours say it, and ``met`` in words."""
+    """A link to draw. How the peers met is ``way`` for the colour, and ``met`` as text."""
 
     feed: FeedId
     way: str
@@ -79,7 +78,7 @@ class Neighbour(msgspec.Struct, frozen=True):
 
 
 class Node(msgspec.Struct, frozen=True):
-    """Somebody on the map: where, and the vein from the middle; asleep it is a dotted line."""
+    """A peer on the map, with its position and its vein, or a dotted line if it is asleep."""
 
     who: Neighbour
     x: float
@@ -87,16 +86,16 @@ class Node(msgspec.Struct, frozen=True):
     is_asleep: bool
     vein: str
     flow: str
-    """The way that news takes to the middle; empty where none came."""
+    """The path of incoming messages to the middle. Empty if none have arrived."""
 
     @property
     def is_label_above(self) -> bool:
-        """Tell whether the name stands above the face, where no vein crosses it."""
+        """Return whether the name goes above the face, where no vein crosses it."""
         return self.y < MIDDLE[1] - LABEL_ABOVE_FROM
 
 
 class Spore(msgspec.Struct, frozen=True):
-    """Somebody at the door."""
+    """A peer seen on the local network."""
 
     feed: FeedId
     x: float
@@ -109,9 +108,9 @@ class Plan(msgspec.Struct, frozen=True):
     nodes: tuple[Node, ...]
     spores: tuple[Spore, ...]
     more: int
-    """How many there are beside those that are drawn."""
+    """The number of peers that are not drawn."""
     hops: tuple[str, ...]
-    """Growth rings: around those who are heard directly, and the edge of the map."""
+    """Growth rings: one around the direct neighbours, and the edge of the map."""
     is_wide: bool
     """Whether the outer ring is in use."""
 
@@ -127,9 +126,9 @@ def draw_map(
     asleep: Sequence[Neighbour],
     door: Sequence[FeedId],
 ) -> Plan | None:
-    """Return the map of these links, of addresses not connected, of peers at the door; None: empty.
+    """Lay out the links, the unconnected addresses and the nearby peers. None if all are empty.
 
-    Each peer is drawn once, as the first of link, address and door that it has.
+    Each peer is drawn once, as the first of the three that applies.
     """
     linked = _by_feed(links, {own})
     absent = _by_feed(asleep, {own, *linked})
@@ -159,7 +158,7 @@ def draw_map(
 
 
 def label_of(name: str) -> str:
-    """Return a name short enough to stand under a face, kept apart from texts of its direction."""
+    """Shorten a name to fit under a face, and isolate its text direction."""
     columns, kept = 0, ""
     for character in name:
         columns += _columns(character)
@@ -198,7 +197,7 @@ def _in_order(rows: dict[FeedId, Neighbour]) -> list[Neighbour]:
 
 
 def _places(drawn: Sequence[Neighbour]) -> list[Point]:
-    """Return a place for each: the one its key asks for, or the next that is free."""
+    """Assign each peer the position that its key selects, or the next free one."""
     free = {ring.width: set(range(ring.places)) for ring in (INNER, OUTER)}
     found: list[Point] = []
     for each in drawn:
@@ -244,7 +243,7 @@ def _draw(who: Neighbour, place: Point, busiest: int, *, is_asleep: bool) -> Nod
 
 
 def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
-    """Return the four points of a curve from under the own face to under another one.
+    """Return the four points of a curve from the owner's face to another one.
 
     The way to the outer ring leads through the nearest gap of the inner one.
     """

@@ -1,9 +1,9 @@
-"""Whose program is at the other end of a loopback connection.
+"""Find the user who owns the other end of a loopback connection.
 
-Everybody on a machine can connect to 127.0.0.1, and a cookie, once stolen, works for anyone. Where
-the system tells who owns a socket (Linux: /proc/net/tcp, and tcp6 for programs that write the
-address as one of IPv6), connections of other users are cut off whatever they bring, and so are
-those that no program holds any more. Elsewhere the session alone is the guard.
+Every user of a machine can connect to 127.0.0.1, and a stolen cookie works for anyone. Where the
+system reports who owns a socket (Linux: /proc/net/tcp, and tcp6 for IPv4-mapped addresses),
+connections of other users are closed whatever their credentials, as are those that no process holds
+any more. Elsewhere, the session is the only protection.
 """
 
 import os
@@ -22,9 +22,9 @@ End = tuple[str, int]
 
 
 def is_own(client: End, server: End, tables: Path = TABLES) -> bool:
-    """Tell whether a connection comes from this user, or from the machine's own administrator.
+    """Return whether a connection comes from this user or from root.
 
-    True where the system does not tell.
+    Returns True if the system does not report the owner.
     """
     try:
         return any(find_owner(client, server, tables) in {os.getuid(), ROOT} for _ in range(LOOKS))
@@ -33,9 +33,9 @@ def is_own(client: End, server: End, tables: Path = TABLES) -> bool:
 
 
 def find_owner(client: End, server: End, tables: Path) -> int | None:
-    """Return the user id of the program at the client's end; None: no program has it.
+    """Return the user id that owns the client's socket, or None if no process holds it.
 
-    Raises OSError where the system does not tell.
+    Raises OSError if the system does not report it.
     """
     for lines, ends in (
         (_read_lines(tables / "tcp"), [_encode_end(client), _encode_end(server)]),
@@ -43,7 +43,7 @@ def find_owner(client: End, server: End, tables: Path) -> int | None:
     ):
         for line in lines:
             columns = line.split()
-            # A socket that was closed before all was sent has no inode, and seems to be root's.
+            # A closed socket with unsent data has no inode, and appears to belong to root.
             if columns[1:3] == ends and columns[9] != "0":
                 return int(columns[7])
     return None
@@ -59,12 +59,12 @@ def _read_lines_if_any(table: Path) -> Iterator[str]:
 
 
 def _encode_end(end: End) -> str:
-    """Write an IPv4 address and port as /proc/net/tcp does: the address as a native integer."""
+    """Format an IPv4 address and port as /proc/net/tcp does: as a native integer."""
     (number,) = struct.unpack("=I", socket.inet_aton(end[0]))
     return f"{number:08X}:{end[1]:04X}"
 
 
 def _encode_mapped(end: End) -> str:
-    """Write the same as an address of IPv6, as /proc/net/tcp6 does: four native integers."""
+    """Format an IPv4-mapped address as /proc/net/tcp6 does: as four native integers."""
     numbers = struct.unpack("=4I", socket.inet_pton(socket.AF_INET6, f"::ffff:{end[0]}"))
     return "".join(f"{number:08X}" for number in numbers) + f":{end[1]:04X}"

@@ -1,4 +1,4 @@
-"""The navigation: the places of this room and of all apps, with numbers from watches."""
+"""The navigation: the places of all apps, their counters, and their keyboard shortcuts."""
 
 import asyncio
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ from lichen.web.live import Live, ask
 
 
 class Tab(msgspec.Struct, frozen=True):
-    """A place as a page shows it. ``number`` stands beside the label unless it is 0."""
+    """A place in the navigation. ``number`` is shown next to the label unless it is 0."""
 
     path: str
     label: str
@@ -33,7 +33,7 @@ class Places:
         self._live = live
 
     async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
-        """Return the places as the page at a path shows them."""
+        """Return the tabs for the page at a path."""
         watched = {place.watch: place for place in self._places if place.watch}
         found = await asyncio.gather(*(self._number(place, visit) for place in watched.values()))
         numbers = dict(zip(watched, found, strict=True))
@@ -51,7 +51,7 @@ class Places:
         ]
 
     async def _number(self, place: Place, visit: OwnVisit) -> int:
-        """Return the number beside a place; 0 if it takes longer than a page can wait."""
+        """Return a place's counter, or 0 if it takes too long."""
         for watch, asking in self._live.questions([place.watch], visit).values():
             with suppress(TimeoutError):
                 async with asyncio.timeout(limits.NUMBER_S_MAX):

@@ -1,7 +1,7 @@
-"""From a template and its data to a page: Jinja2, always escaping, one environment a language.
+"""Render pages with Jinja2: always escaped, with one environment per language.
 
-Templates of an app lie in its own folder and are named ``APP/FILE``; this room is an app like the
-others, ``web``. What every page has around its own matter is its ``Frame``.
+An app's templates are in its own folder and are named ``APP/FILE``. The web app's own are
+``web/FILE``. Every page also gets a ``Frame``.
 """
 
 import sys
@@ -48,12 +48,13 @@ SHORT_ID_CHARACTERS = 7
 
 
 class Frame(msgspec.Struct, frozen=True):
-    """What every page shows around its own matter.
+    """The data for the layout around every page.
 
-    ``state`` is the line's, for the bar; ``folding`` tells what is not indexed in the views of
-    these names yet, or into any, None if everything is. ``waiting`` tells how far it is until one
-    can publish, None if one can. ``is_checked`` tells of a message in the log whether its signature
-    was, ``copies`` how many peers have an own one. ``files`` knows the files that texts link.
+    ``state`` is the connection status. ``folding`` returns the indexing progress of the named views
+    or of all, or None if it is complete. ``waiting`` says what publishing is waiting for, or is
+    None. ``is_checked`` returns whether a message's signature has been verified, and ``copies`` a
+    text on how many peers have one of the owner's. ``files`` gives access to the files that texts
+    link.
     """
 
     words: Words
@@ -73,13 +74,13 @@ class Frame(msgspec.Struct, frozen=True):
     files: Files
     has_shortcuts: bool = True
     message_parts: Callable[[Stored], Sequence[Shown]] = lambda _stored: ()
-    """Give what apps add to the page of a message."""
+    """Returns what apps add to the page of a message."""
     find_message: Callable[[MsgId], Stored | None] = lambda _key: None
-    """Give a message of the log, so that a card can name what it links."""
+    """Returns a message of the log, so that a card can name what it links to."""
 
 
 class _Compiled(jinja2.BytecodeCache):
-    """The code of templates: it is the same in every language, so a process compiles it once."""
+    """A bytecode cache shared by all languages, so that a template is compiled once."""
 
     def __init__(self) -> None:
         self._code: dict[tuple[str, str], CodeType | None] = {}
@@ -95,7 +96,7 @@ _COMPILED = _Compiled()
 
 
 class Renderer:
-    """Turns templates into HTML. From any thread."""
+    """Renders templates to HTML. Thread-safe."""
 
     def __init__(self, apps: Sequence[App]) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
@@ -157,7 +158,7 @@ class Renderer:
         }
         made.tests["message_id"] = is_msg_id
         made.filters |= {
-            # A text of a stranger that stands in a sentence or a title of ours.
+            # For untrusted text inside a sentence or a title.
             "line": clean_line,
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
@@ -171,7 +172,7 @@ class Renderer:
 
     @jinja2.pass_context
     def _voice(self, context: Context, text: str, key: MsgId) -> Markup:
-        """Render a post: Markdown, sanitised, kept for the next time; its files as they are now."""
+        """Render a post's Markdown, sanitised and cached, with the current state of its files."""
         return _with_files(context, self._posts.html(key, text), key)
 
     @jinja2.pass_context
@@ -198,31 +199,31 @@ def render_post(text: str) -> str:
 
 
 def offered_languages(words: Words) -> dict[str, str]:
-    """Return the languages to choose from; the test language in development mode, or if in use."""
+    """Return the selectable languages. The pseudo-locale appears in dev mode or if in use."""
     is_developer = sys.flags.dev_mode or words.language == PSEUDO
     return {code: called for code, called in LANGUAGES.items() if code != PSEUDO or is_developer}
 
 
 def json_units(text: str) -> int:
-    """Return how much of a message's room a text takes: UTF-16 code units of its JSON string."""
+    """Return the size of a text in a message: the UTF-16 code units of its JSON string."""
     return len(encode_string(text).encode("utf-16-le", "surrogatepass")) // 2 - 2
 
 
 @jinja2.pass_context
 def face(context: Context, feed: FeedId, size: str = "", *, is_bare: bool = False) -> Markup:
-    """Return somebody's picture, or the face that grew from the key. Decorative: names label it.
+    """Return a feed's picture or generated avatar. It is decorative, since a name labels it.
 
-    ``is_bare``: what is around it gives it its size.
+    With ``is_bare``, the surrounding element sets its size.
     """
     kind = "" if is_bare else f"ava {size}".strip()
     path = face_path(context, feed)
-    # Nothing of a stranger's: the size is a template's, the path is of URL-safe base64.
+    # Nothing here is untrusted: the size comes from a template, and the path is URL-safe base64.
     return Markup(f'<img class="{kind}" src="{path}" alt="" loading="lazy">')  # noqa: S704
 
 
 @jinja2.pass_context
 def face_path(context: Context, feed: FeedId) -> str:
-    """Return the path of somebody's picture, or of the face that grew from the key."""
+    """Return the path of a feed's picture or generated avatar."""
     known = _known(context, feed)
     if known is not None and known.image is not None:
         return f"/blob/{segment_of(known.image)}"
@@ -231,7 +232,7 @@ def face_path(context: Context, feed: FeedId) -> str:
 
 @jinja2.pass_context
 def name(context: Context, feed: FeedId) -> str:
-    """Return what somebody is called here; the beginning of the key where nobody has said."""
+    """Return a feed's display name, or its short id if it has none."""
     known = _known(context, feed)
     return short_id(feed) if known is None or known.name is None else known.name
 
@@ -243,5 +244,5 @@ def _known(context: Context, feed: FeedId) -> Face | None:
 
 
 def short_id(ref: str) -> str:
-    """Return the beginning of an id, enough to tell it from its neighbours."""
+    """Return enough of an id to distinguish it from others."""
     return f"{ref[: SHORT_ID_CHARACTERS + 1]}…"

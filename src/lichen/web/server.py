@@ -1,7 +1,7 @@
-"""The web app of a running peer: on 127.0.0.1, in the peer's own loop.
+"""The web app's HTTP server, on 127.0.0.1 and in the peer's event loop.
 
-uvicorn speaks HTTP; signals, start and stop are the peer's. ``lichen open`` asks for a way in over
-the local socket (``web.open``).
+uvicorn handles HTTP, while the peer handles signals, start and stop. ``lichen open`` requests a
+login link over the local socket (``web.open``).
 """
 
 import asyncio
@@ -34,7 +34,7 @@ HOST = "127.0.0.1"
 PORT_DEFAULT = 8990
 """8989 belongs to the WebSocket transport of Secure Scuttlebutt."""
 TICK_S = 1.0
-"""The date of answers counts seconds."""
+"""The ``Date`` header has a resolution of one second."""
 
 
 class WebServer:
@@ -42,7 +42,7 @@ class WebServer:
 
     def __init__(self, service: Service, listener: socket.socket) -> None:
         self.port = int(listener.getsockname()[1])
-        # As browsers write it, in links and in the header of this name.
+        # As browsers write it in links and in the ``Origin`` header.
         self.origin = f"http://{HOST}" + (f":{self.port}" if self.port != HTTP_PORT else "")
         folder = folder_for_browsers(service.home.socket.parent)
         self.access = Access(service.keyring.id, service.store.local, folder)
@@ -72,7 +72,7 @@ class WebServer:
         )
 
     def open_link(self) -> Link:
-        """Return a way in that works once."""
+        """Return a one-time login link."""
         asyncio.get_running_loop().call_later(limits.LINK_S_MAX + 1, self.access.drop_old_links)
         return self.access.make_link(self.origin)
 
@@ -81,14 +81,14 @@ class WebServer:
         await self._server.serve(sockets=[self._listener])
 
     def close(self) -> None:
-        """Take leave of open pages and stop listening."""
+        """End the event streams and stop listening."""
         self._live.close()
         self._server.stop()
         self.access.close()
 
 
 class _Server(uvicorn.Server):
-    """A server whose signals are the peer's, and that sleeps while nobody asks."""
+    """A uvicorn server that leaves signals to the peer, and sleeps while idle."""
 
     def __init__(self, config: uvicorn.Config) -> None:
         super().__init__(config)
@@ -100,14 +100,14 @@ class _Server(uvicorn.Server):
         self._is_over.set()
 
     async def main_loop(self) -> None:
-        """Keep the date of answers until ``stop``; the library itself wakes ten times a second."""
+        """Update the ``Date`` header until ``stop``. uvicorn's loop wakes ten times a second."""
         while not await self.on_tick(0):
             with suppress(TimeoutError):
                 async with asyncio.timeout(TICK_S):
                     await self._is_over.wait()
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
-        """Close streams and downloads that go on; the library would print a traceback for each."""
+        """Abort unfinished streams and downloads, for which uvicorn would print tracebacks."""
         timer = asyncio.get_running_loop().call_later(limits.SHUTDOWN_S_MAX, self._hang_up)
         await super().shutdown(sockets)
         timer.cancel()
@@ -128,7 +128,7 @@ class _OwnProtocol(H11Protocol):
         client, server = (transport.get_extra_info(end) for end in ("peername", "sockname"))
         if client is not None and not is_own(client, server):
             log.warning("web-other-user", port=server[1])
-            self.transport = transport  # what the base class says goodbye to
+            self.transport = transport  # the base class uses it when the connection is lost
             transport.abort()
             return
         super().connection_made(transport)
@@ -136,9 +136,9 @@ class _OwnProtocol(H11Protocol):
 
 @asynccontextmanager
 async def open_web(service: Service, port: int | None = None) -> AsyncIterator[WebServer]:
-    """Run the web app of a peer. ``port`` None: the usual one, or a free one if that is taken.
+    """Run a peer's web app. Without a port, use the default, or a free one if that is taken.
 
-    Raises ApiError when the port cannot be had, or an app has a name that this room has.
+    Raises ApiError if the port is unavailable, or an app uses a name that the web app reserves.
     """
     check_names([WEB_APP, *service.apps], TAKEN)
     server = WebServer(service, _listen(port))
@@ -156,7 +156,7 @@ async def open_web(service: Service, port: int | None = None) -> AsyncIterator[W
 
 def _opener(server: WebServer) -> Callable[[OwnCall], Awaitable[Item]]:
     async def open_link(_call: OwnCall) -> Item:
-        """Return a way in that works once: ``{url, file, seconds}``."""
+        """Return a one-time login link: ``{url, file, seconds}``."""
         try:
             link = server.open_link()
         except OSError as error:
@@ -193,13 +193,13 @@ def _listen(port: int | None) -> socket.socket:
 
 
 def _bind(port: int) -> socket.socket:
-    # By the protocol's number asyncio knows to send at once what is written (TCP_NODELAY): without
-    # it the end of each page waits 40 ms for the browser to acknowledge its beginning.
+    # asyncio sets TCP_NODELAY only if the socket's protocol is IPPROTO_TCP. Without it, the end of
+    # each page waits 40 ms for the browser to acknowledge its start.
     listener = socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP)
     try:
         listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         listener.bind((HOST, port))
-        listener.listen()  # only now is the port taken: two may be bound to it
+        listener.listen()  # only this claims the port: two sockets may be bound to it
     except OSError:
         listener.close()
         raise

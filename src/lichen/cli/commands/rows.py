@@ -21,7 +21,8 @@ async def list_rows(
 ) -> bool:
     """Print the result of a method, and return whether it has rows.
 
-    ``who`` is the member whose name the rows need. ``needs_peer``: only a running peer has any.
+    ``who`` is the member with the feed to be named. ``needs_peer`` means that only a running peer
+    has rows.
     """
     async with session.client() as client:
         found = list(filter(is_shown, list_member(await client.call(method, *args))))

@@ -1,7 +1,7 @@
-"""What a server remembers: settings, members, bans, aliases, invites, notices, sessions.
+"""A server's database: settings, members, bans, aliases, invites, notices and sessions.
 
-Calls of peers, pages and commands all change it through these classes, so each rule exists once.
-What is refused raises ApiError, in words for whoever asked.
+Peers' calls, pages and commands all go through these classes, so each rule exists once. A refusal
+raises ApiError with a message for the user.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ _Result = TypeVar("_Result")
 
 
 class Book:
-    """The memory of one server."""
+    """The tables of one server."""
 
     def __init__(self, path: Path) -> None:
         self._db = db = Database(path)
@@ -48,22 +48,22 @@ class Book:
     async def write(
         self, change: Callable[_Given, _Result], *args: _Given.args, **named: _Given.kwargs
     ) -> _Result:
-        """Make a change beside the event loop."""
+        """Run a function in the writer thread, and return its result."""
         return await asyncio.wrap_future(self._writer.submit(change, *args, **named))
 
     def close(self) -> None:
-        """Finish what is being written, and close the file."""
+        """Finish pending writes and close the file."""
         self._writer.shutdown()
         self._db.close()
 
 
 def default_home(kind: str) -> Home:
-    """Return the usual folder of a room or pub, beside that of a peer."""
+    """Return the default folder of a room or pub, next to that of a peer."""
     return Home(platformdirs.user_data_path(f"lichen-{kind}"))
 
 
 def open_book(home: Home, kind: str, *, may_create: bool = False) -> Book:
-    """Open the book in a folder; never begin one in the folder of a peer or another server."""
+    """Open a server's database. Refuses the folder of a peer or of another kind of server."""
     path = home.directory / f"{kind}.db"
     try:
         found = [each for each in home.directory.iterdir() if each.suffix == ".db"]
@@ -80,6 +80,6 @@ def open_book(home: Home, kind: str, *, may_create: bool = False) -> Book:
             raise ApiError("refused", words, N_("Choose another one with --home."))
         if not may_create:
             raise never_started()
-    # Also for a folder that exists: files made by root would lock the server out.
+    # Check an existing folder too: files created by root would lock the server out.
     make_private_directory(home.directory)
     return Book(path)

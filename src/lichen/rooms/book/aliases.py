@@ -1,4 +1,4 @@
-"""Names by which members are found on the web. Rules: Rooms 2, "alias"."""
+"""Aliases: names by which members are found on the web. Spec: Rooms 2, "alias"."""
 
 import msgspec
 
@@ -56,7 +56,7 @@ class Aliases:
         return [Alias(*row) for row in rows]
 
     def register(self, name: str, owner: FeedId, signature: str) -> None:
-        """Keep an alias that its owner has signed. In an open room, that makes a member."""
+        """Register an alias signed by its owner. In an open room, this makes them a member."""
         if not is_alias(name):
             raise ApiError("usage", N_("An alias has up to 63 letters a-z, digits and hyphens."))
         raw, claim = parse_signature(signature), alias_claim(self._settings.site.id, owner, name)
@@ -79,7 +79,7 @@ class Aliases:
             self._db.run("INSERT INTO aliases VALUES (?, ?, ?)", name, owner, encode_signature(raw))
 
     def revoke(self, name: str, owner: FeedId | None = None) -> None:
-        """Remove an alias of one member, or of anybody."""
+        """Remove an alias. If ``owner`` is given, it must be theirs."""
         sql = "DELETE FROM aliases WHERE name = ? AND owner = ifnull(?, owner) RETURNING 1"
         if not is_alias(name) or not self._db.run(sql, name, owner):
             raise ApiError("not-found", N_("There is no such alias, or it is not yours."))

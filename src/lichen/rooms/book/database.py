@@ -1,4 +1,4 @@
-"""The one SQLite file of a server. The server and commands beside it use it at the same time.
+"""A server's SQLite file, which the server and commands may use at the same time.
 
 Each thread has its own connection. A running server reads on its event loop and writes in one
 thread, so no tunnel waits for the disk. A change is durable when its transaction ends.
@@ -40,7 +40,7 @@ Value = str | int | float | bytes | None
 
 
 class Database:
-    """An open file. Every method raises ApiError when the disk fails."""
+    """The open file. Every method raises ApiError if the disk fails."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -85,7 +85,7 @@ class Database:
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
-        """Read and write with no other writer in between."""
+        """Run a block in a write transaction."""
         self.run("BEGIN IMMEDIATE")
         try:
             yield

@@ -1,6 +1,6 @@
-"""Invites. A code is a random seed; only the public key made from it is stored.
+"""Invites. A code is a random seed, and only the public key derived from it is stored.
 
-So a copy of the file lets nobody in, and a pub knows a guest by the key of its handshake.
+So a copy of the file admits nobody, and a pub recognizes a guest by the key in its handshake.
 """
 
 import re
@@ -24,7 +24,7 @@ _ASK_AGAIN = N_("Ask for a new invite.")
 
 
 class Invite(msgspec.Struct, frozen=True):
-    """An open invite; ``uses`` are left, and ``maker`` is empty for an anonymous visitor."""
+    """An open invite with its remaining ``uses``. ``maker`` is empty for an anonymous visitor."""
 
     number: int
     maker: str
@@ -34,7 +34,7 @@ class Invite(msgspec.Struct, frozen=True):
 
 
 def key_of(code: str) -> FeedId:
-    """Return the key by which a code is known. Raises ApiError."""
+    """Return the public key derived from a code. Raises ApiError."""
     if _match_code(code) is None:
         raise ApiError("not-found", N_("This invite is incomplete. Copy the whole link."))
     return generate_identity(bytes.fromhex(code)).id
@@ -63,7 +63,7 @@ class Invites:
     def create(
         self, by: FeedId | None, note: str = "", uses: int = 1, days: int = limits.INVITE_DAYS
     ) -> str:
-        """Return a new code; ``by`` None: for a visitor of the website."""
+        """Create an invite and return its code. ``by`` is None for a visitor of the website."""
         code = secrets.token_hex(32)
         with self._db.transaction():
             policy = self._settings.policy
@@ -99,7 +99,7 @@ class Invites:
         )
 
     def revoke(self, number: int, maker: FeedId | None = None) -> None:
-        """End an invite of one maker, or of anybody."""
+        """Revoke an invite. If ``maker`` is given, it must be theirs."""
         if not self._db.run(
             "UPDATE invites SET is_revoked = 1 WHERE number = ? AND maker = ifnull(?, maker)"
             " RETURNING 1",
@@ -109,7 +109,7 @@ class Invites:
             raise ApiError("not-found", N_("This invite is not known here."))
 
     def is_known(self, key: FeedId) -> bool:
-        """Tell whether a key is that of an invite, even an ended one."""
+        """Return whether a key belongs to an invite, even one that is no longer valid."""
         return bool(self._db.one("SELECT 1 FROM invites WHERE key = ?", key))
 
     def check(self, key: FeedId) -> None:
@@ -126,7 +126,7 @@ class Invites:
             raise ApiError("not-found", N_("This invite has expired."), _ASK_AGAIN)
 
     def claim(self, key: FeedId, feed: FeedId) -> None:
-        """Make somebody a member. Whoever lost the answer may claim the same invite again."""
+        """Use an invite to add a member. They may repeat the claim if the response was lost."""
         db = self._db
         with db.transaction():
             if db.one("SELECT invite FROM members WHERE id = ?", feed) == key:

@@ -1,4 +1,4 @@
-"""Who is a member in which role, and who is banned."""
+"""Members with their roles, and bans."""
 
 import msgspec
 
@@ -11,7 +11,7 @@ from lichen.words import N_
 
 
 class Member(msgspec.Struct, frozen=True):
-    """A member; ``note`` is for moderators, at first that of the invite."""
+    """A member. ``note`` is for moderators, and starts as the note of the invite."""
 
     id: FeedId
     role: str
@@ -35,18 +35,18 @@ class Members:
         self._settings = settings
 
     def role(self, feed: FeedId) -> Role | None:
-        """Return the role of somebody; the server's own id stands for its operator."""
+        """Return a feed's role. The server's own id stands for its operator, an admin."""
         found = self._db.one("SELECT role FROM members WHERE id = ?", feed)
         if found is not None:
             return Role(found)
         return Role.ADMIN if feed == self._settings.site.id else None
 
     def is_banned(self, feed: FeedId) -> bool:
-        """Tell whether somebody is banned."""
+        """Return whether a feed is banned."""
         return bool(self._db.one("SELECT 1 FROM bans WHERE id = ?", feed))
 
     def may_connect(self, feed: FeedId) -> bool:
-        """Tell whether somebody is let in."""
+        """Return whether a feed may connect."""
         if self.role(feed) is not None:
             return True
         return self._settings.policy.mode is not Mode.RESTRICTED and not self.is_banned(feed)
@@ -66,7 +66,7 @@ class Members:
         return [Ban(*row) for row in rows]
 
     def enrol(self, feed: FeedId, note: str = "") -> None:
-        """Make somebody a member who is none yet, within the caller's transaction."""
+        """Add a member unless they are one already, within the caller's transaction."""
         self._refuse_own(feed)
         if self.is_banned(feed):
             raise ApiError("refused", N_("This id is banned here. A moderator can lift the ban."))
@@ -77,7 +77,7 @@ class Members:
         self._db.run("INSERT INTO members (id, role, note) VALUES (?, 'member', ?)", feed, note)
 
     def add(self, feed: FeedId, role: Role | None = None, note: str | None = None) -> None:
-        """Add a member, or change what is given of one."""
+        """Add a member, or update the role or note of an existing one."""
         with self._db.transaction():
             self.enrol(feed)
             self._db.run(

@@ -1,4 +1,4 @@
-"""What a server tells its visitors: news, code of conduct and privacy policy, in any language."""
+"""Notices for visitors: news, code of conduct and privacy policy, in any language."""
 
 import re
 from collections.abc import Sequence
@@ -29,7 +29,7 @@ class Notices:
         self._db = db
 
     def names(self) -> list[str]:
-        """Return which notices there are."""
+        """Return the names of the notices that exist."""
         return [name for (name,) in self._db.run("SELECT DISTINCT name FROM notices")]
 
     def all(self) -> list[Notice]:
@@ -37,7 +37,7 @@ class Notices:
         return [Notice(*row) for row in self._db.run("SELECT * FROM notices ORDER BY 1, 2")]
 
     def put(self, name: str, language: str, text: str) -> None:
-        """Keep a notice; an empty text removes it."""
+        """Store a notice. An empty text removes it."""
         language = language.strip().lower().replace("_", "-")
         if name not in NOTICES or _match_language(language) is None:
             raise ApiError("usage", N_("Choose a notice and a language code such as en or pt-BR."))
@@ -48,7 +48,7 @@ class Notices:
 
 
 def choose_notice(versions: Sequence[Notice], wanted: str) -> Notice:
-    """Return the version for a list of languages, the preferred first, as browsers send it."""
+    """Return the version that best matches an ``Accept-Language`` header."""
     by_tag = {each.language.partition("-")[0]: each for each in versions}
     by_tag |= {each.language: each for each in versions}
     for part in [*wanted.lower().split(","), "en"]:

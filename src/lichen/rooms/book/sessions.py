@@ -1,4 +1,4 @@
-"""Browsers that are signed in, and one-use links to sign in. Only hashes are stored."""
+"""Browser sessions and one-time sign-in links. Only hashes of tokens are stored."""
 
 import hashlib
 import secrets
@@ -9,7 +9,7 @@ from lichen.rooms import limits
 from lichen.rooms.book.database import Database
 
 _LINK = "link:"
-"""Stands before the owner of a token that is not a session yet."""
+"""The prefix of the owner column for a token that is a link, not a session."""
 
 
 class Sessions:
@@ -50,7 +50,7 @@ class Sessions:
         return self.begin(_LINK + owner, limits.SIGN_IN_S_MAX)
 
     def use_link(self, token: str) -> FeedId | None:
-        """Use up such a token; return whose it was, None if it is not valid."""
+        """Consume a link's token, and return its owner, or None if it is invalid."""
         found = self._db.one(
             "DELETE FROM sessions WHERE digest = ? AND instr(owner, ?) AND expires > ?"
             " RETURNING owner",

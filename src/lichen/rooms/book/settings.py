@@ -1,4 +1,4 @@
-"""The policy of a server, and what it remembers of its last start."""
+"""A server's policy, and the settings saved from its last start."""
 
 from collections.abc import Mapping
 
@@ -22,13 +22,13 @@ class Settings:
         return self._db.one("SELECT value FROM settings WHERE name = ?", name) or ""
 
     def put(self, name: str, value: str | msgspec.Struct) -> None:
-        """Keep a setting."""
+        """Store a setting."""
         text = value if isinstance(value, str) else msgspec.json.encode(value).decode()
         self._db.run("REPLACE INTO settings VALUES (?, ?)", name, text)
 
     @property
     def site(self) -> Site:
-        """Return where the server is found."""
+        """Return the server's public addresses."""
         text = self.get("site")
         if not text:
             raise never_started()
@@ -36,16 +36,16 @@ class Settings:
 
     @property
     def policy(self) -> Policy:
-        """Return what the admins have decided."""
+        """Return the policy that the admins have set."""
         return msgspec.json.decode(self.get("policy") or "{}", type=Policy)
 
     @property
     def name(self) -> str:
-        """Return what the server is called."""
+        """Return the server's name, or else its host."""
         return self.policy.name or self.site.host
 
     def change(self, changes: Mapping[str, object]) -> Policy:
-        """Change the policy. Invites that anybody could take end with the open mode."""
+        """Change the policy. Leaving the open mode revokes anonymous invites."""
         with self._db.transaction():
             policy = self.policy.changed(changes)
             self.put("policy", policy)
@@ -55,7 +55,7 @@ class Settings:
 
 
 def never_started() -> ApiError:
-    """Return the fault of a folder in which no server has run."""
+    """Return the error for a folder in which no server has run."""
     return ApiError(
         "no-identity",
         N_("No server has been set up in this folder."),

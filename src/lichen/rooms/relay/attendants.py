@@ -1,7 +1,7 @@
-"""Who is in the room, as ``room.attendants`` and ``tunnel.endpoints`` tell it.
+"""The members present in a room, for ``room.attendants`` and ``tunnel.endpoints``.
 
-Changes are collected and encoded once for all listeners. Whoever comes and goes within one batch
-is never mentioned. A non-member is told an empty list, and the real one on becoming a member.
+Changes are batched and encoded once for all subscribers. A peer that comes and goes within one
+batch is never reported. A non-member gets an empty list, and the real one on becoming a member.
 """
 
 import asyncio
@@ -16,7 +16,7 @@ from lichen.wire.events import EndCall
 
 
 class Audience:
-    """The listeners of one kind of stream; a peer has one stream of a kind."""
+    """The subscribers to one kind of stream. A peer has at most one stream of each kind."""
 
     def __init__(self) -> None:
         self.calls: dict[Visitor, int] = {}
@@ -29,7 +29,7 @@ class Audience:
         self.calls[visitor] = call
 
     async def tell(self, items: Sequence[bytes]) -> None:
-        """Send items to the members who listen now."""
+        """Send items to all subscribers that are members."""
         listeners = [each for each in self.calls.items() if each[0].is_member]
         for number, (visitor, call) in enumerate(listeners, 1):
             visitor.send_json(call, items)
@@ -38,7 +38,7 @@ class Audience:
 
 
 class Attendants:
-    """The members who are listed, and who listens."""
+    """The members who are listed as present, and the subscribers to that list."""
 
     def __init__(self) -> None:
         self.present: set[FeedId] = set()
@@ -47,7 +47,7 @@ class Attendants:
         self._lists = Audience()
 
     def update(self, visitor: Visitor) -> None:
-        """List a peer, or list it no longer."""
+        """Add a peer to the list or remove it, according to its state."""
         is_present = visitor.is_member and visitor.is_announced
         if is_present != (visitor.id in self.present):
             self.present ^= {visitor.id}
@@ -55,7 +55,7 @@ class Attendants:
             self._lists.has_news.set()
 
     def announce(self, visitor: Visitor, *, is_here: bool = True) -> None:
-        """Hear that a peer wants to be reached, or wants it no longer."""
+        """Record whether a peer wants to be reachable."""
         visitor.is_announced, visitor.has_left = is_here, not is_here
         self.update(visitor)
 
@@ -72,7 +72,7 @@ class Attendants:
         visitor.send_json(call, [self._list_for(visitor)])
 
     def membership_changed(self, visitor: Visitor) -> None:
-        """Begin the streams of a peer anew."""
+        """Send a peer the full state again on its streams."""
         self.update(visitor)
         if call := self._notices.calls.get(visitor):
             visitor.send_json(call, [self._state_for(visitor)])
@@ -80,14 +80,14 @@ class Attendants:
             visitor.send_json(call, [self._list_for(visitor)])
 
     def _state_for(self, visitor: Visitor) -> bytes:
-        # As of the last batch: the next one then fits every listener.
+        # The state as of the last batch, so that the next batch applies to every subscriber.
         return orjson.dumps({"type": "state", "ids": [*self._told] if visitor.is_member else []})
 
     def _list_for(self, visitor: Visitor) -> bytes:
         return orjson.dumps([*self.present] if visitor.is_member else [])
 
     def stream_ended(self, visitor: Visitor, call: int) -> None:
-        """Send nothing more on a call."""
+        """Unsubscribe a call."""
         for audience in (self._notices, self._lists):
             if audience.calls.get(visitor) == call:
                 del audience.calls[visitor]
@@ -99,7 +99,7 @@ class Attendants:
         self.announce(visitor, is_here=False)
 
     async def keep_noticing(self) -> None:
-        """Send who came and went, until cancelled."""
+        """Send arrivals and departures until cancelled."""
         while await self._notices.has_news.wait():
             self._notices.has_news.clear()
             changes = {"left": self._told - self.present, "joined": self.present - self._told}

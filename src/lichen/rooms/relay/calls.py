@@ -1,4 +1,4 @@
-"""What peers may call in a room. Rules: ssb-room, Rooms 2, SSB HTTP Authentication.
+"""The muxrpc methods of a room. Specs: ssb-room, Rooms 2, SSB HTTP Authentication.
 
 ``room.createInvite`` is Lichen's own; ``room.metadata`` lists it for those who may call it.
 """
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 class Method(NamedTuple):
-    """A call: ``serve`` opens its stream, or returns its answer, perhaps as a coroutine."""
+    """A method. ``serve`` opens its stream or returns its answer, possibly as a coroutine."""
 
     type: str
     """As the manifest names it."""
@@ -37,7 +37,7 @@ class Method(NamedTuple):
 
 
 def now_ms() -> int:
-    """Return the time of day as pings carry it."""
+    """Return the wall-clock time in milliseconds, as pings carry it."""
     return int(time.time() * 1000)
 
 

@@ -1,7 +1,7 @@
-"""Signing in to the website with an SSB id. Rules: SSB HTTP Authentication.
+"""Challenges for signing in to the website with an SSB id. Spec: SSB HTTP Authentication.
 
-The browser that begins a sign-in keeps a secret, and the challenge is its hash. So whoever sees
-the challenge, on a screen or in the app, cannot finish the sign-in in another browser.
+The browser that starts a sign-in holds a secret, and the challenge is its hash. So somebody who
+sees the challenge, on a screen or in the app, cannot finish the sign-in in another browser.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ def challenge_of(secret: str) -> str:
 
 
 class Challenges:
-    """The sign-ins that are under way."""
+    """The pending sign-ins."""
 
     def __init__(self, own: FeedId) -> None:
         self._own = own
@@ -41,7 +41,7 @@ class Challenges:
         return challenge in self._open and monotonic() < self._open[challenge][0]
 
     def solve(self, member: FeedId, ours: str, theirs: str, solution: str) -> bool:
-        """Take the solution that an app sends; a challenge is solved once."""
+        """Verify and record an app's solution. A challenge can be solved only once."""
         if not self._is_open(ours) or not is_challenge(theirs):
             return False
         ends_at, solver = self._open[ours]
@@ -52,7 +52,7 @@ class Challenges:
         return True
 
     def finish(self, secret: str) -> FeedId | None:
-        """Return who has solved a browser's challenge, once."""
+        """Consume a browser's solved challenge, and return who solved it."""
         challenge = challenge_of(secret)
         if not self._is_open(challenge) or self._open[challenge][1] is None:
             return None
@@ -63,7 +63,7 @@ class Challenges:
         self._open = {key: each for key, each in self._open.items() if each[1] != member}
 
     async def request(self, visitor: Visitor, theirs: str) -> bool:
-        """Ask an app to confirm a link that it has made. A link works once."""
+        """Ask an app to confirm a link that it created. A link works once."""
         if not is_challenge(theirs):
             return False
         ours = challenge_of(secrets.token_hex(32))

@@ -1,4 +1,4 @@
-"""A running room: who is let in, where their calls go, and when a connection is closed."""
+"""A running room: admits peers, dispatches their calls and closes connections."""
 
 import asyncio
 from collections.abc import Awaitable, Coroutine, Mapping
@@ -52,20 +52,20 @@ class Room(Server):
         self.spawn(self.attendants.keep_listing())
 
     def welcome(self) -> Visitor:
-        """Return who speaks on a new socket."""
+        """Return the protocol object for a new socket."""
         visitor = Visitor(self, self._keyring.open_connection(None))
         self._handshakes.begin(visitor)
         return visitor
 
     async def aclose(self) -> None:
-        """Say goodbye to everybody."""
+        """Close all connections."""
         self._handshakes.abort("stopping")
         for visitor in self.visitors.values():
             visitor.close("stopping")
         await super().aclose()
 
     def figures(self) -> dict[str, int]:
-        """Return what is going on, by the names of the metrics."""
+        """Return the current metrics by name."""
         return {
             "connections": len(self.visitors),
             "attendants": len(self.attendants.present),
@@ -80,7 +80,7 @@ class Room(Server):
         return self._handshakes.close_reasons
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
-        """Make somebody a member by an invite, also on a connection that is open."""
+        """Add a member by an invite, and update their connection if it is open."""
         await self.book.write(self.book.invites.claim, key, feed)
         self.review(feed)
 
@@ -92,7 +92,7 @@ class Room(Server):
                 await asyncio.sleep(0)
 
     def review(self, feed: FeedId) -> None:
-        """Apply to a connection what the book says now."""
+        """Apply the current policy and membership to a connection."""
         visitor = self.visitors.get(feed)
         if visitor is None:
             return
@@ -109,7 +109,7 @@ class Room(Server):
                 self.tunnels.close(end, GONE)
 
     def tick(self, now: float) -> None:
-        """See to stalled tunnels, pings and silent peers."""
+        """Check stalled tunnels, pings and silent peers."""
         self.tunnels.check_stalls(now)
         self._weigh()
         for visitor in self.visitors.values():
@@ -119,13 +119,13 @@ class Room(Server):
                 visitor.send_json(visitor.ball.call, [b"%d" % now_ms()])
             silent_s = 0 if visitor.holds else now - visitor.heard_at
             if silent_s > limits.SILENT_S and not visitor.test_call:
-                visitor.test_call = visitor.call("whoami", CallKind.ASYNC)  # a refusal will do
+                visitor.test_call = visitor.call("whoami", CallKind.ASYNC)  # any reply will do
                 visitor.heard_at = now - limits.SILENT_S
             elif silent_s > limits.SILENT_S_MAX:
                 visitor.abort("idle")
 
     def count_bytes(self, count: int) -> None:
-        """Hear that bytes were received, which may be in some buffer now."""
+        """Count received bytes, and check the total of the buffers when enough have arrived."""
         self._unweighed_bytes += count
         if self._unweighed_bytes > limits.WEIGH_BYTES:
             self._weigh()
@@ -140,7 +140,7 @@ class Room(Server):
             largest.abort("too-much-buffered")
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Let in whom the book allows. In a full room, a non-member gives way to a member."""
+        """Admit a peer if it may connect. In a full room, a member evicts a non-member."""
         members = self.book.members
         if peer == self.site.id or not members.may_connect(peer):
             return False
@@ -155,7 +155,7 @@ class Room(Server):
         return True
 
     def ready(self, link: Link) -> None:
-        """Begin with a visitor."""
+        """Register a visitor whose handshake is complete."""
         visitor = cast("Visitor", link)
         self._handshakes.complete(link)
         link.transport.set_write_buffer_limits(limits.QUEUE_BYTES_HIGH, limits.QUEUE_BYTES_LOW)
@@ -163,7 +163,7 @@ class Room(Server):
         self.review(visitor.id)
 
     def received(self, link: Link, event: MuxrpcEvent) -> None:
-        """Pass on the bytes of a tunnel, or handle a call."""
+        """Forward the bytes of a tunnel, or handle a call."""
         visitor = cast("Visitor", link)
         end = visitor.ends.get(event.call)
         if isinstance(event, ItemsReceived) and end is not None:
@@ -203,7 +203,7 @@ class Room(Server):
                 visitor.perform(Answer(event.call, BodyType.JSON, orjson.dumps(result)))
 
     def drained(self, link: Link) -> None:
-        """Let the senders of a visitor go on."""
+        """Resume the senders that waited for a visitor."""
         self.tunnels.drained(cast("Visitor", link))
 
     def lost(self, link: Link, reason: str) -> None:
@@ -213,7 +213,7 @@ class Room(Server):
             self._dismiss(self.visitors[link.peer], reason)
 
     def _dismiss(self, visitor: Visitor, reason: str) -> None:
-        if visitor.buffered_bytes:  # which nothing would count from now on
+        if visitor.buffered_bytes:  # these would no longer be counted
             visitor.abort(reason)
         visitor.close(reason)
         del self.visitors[visitor.id]

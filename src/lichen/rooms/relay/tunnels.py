@@ -1,9 +1,9 @@
-"""Tunnels: two duplex calls whose bytes the room passes on. It cannot read them.
+"""Tunnels: pairs of duplex calls whose bytes the room forwards but cannot read.
 
-muxrpc has no flow control for single calls: to slow one tunnel down, the room has to stop reading
-all that its sender says. So it first queues for a slow receiver, then pauses the sender, and ends
-the tunnel if the pause holds up other tunnels. What was queued still arrives, and the peers go on
-from there when they dial again.
+muxrpc has no flow control per call: to throttle one tunnel, the room must stop reading its sender's
+whole connection. So it first queues for a slow receiver, then pauses the sender, and ends the
+tunnel if the pause holds up other tunnels. Queued bytes still arrive, and the peers resume from
+there when they reconnect.
 """
 
 from time import monotonic
@@ -42,7 +42,7 @@ class Tunnels:
         self._stalled: dict[End, float] = {}
 
     def open(self, origin: Visitor, call: int, target: Visitor, tunnels_max: int) -> None:
-        """Call the target, or refuse. The origin is named by its handshake, whatever it says."""
+        """Call the target, or refuse. The origin is taken from the handshake, not the call."""
         if target.is_full:
             origin.perform(EndCall(call, TOO_SLOW))
         elif _has_too_many(origin, target, tunnels_max):
@@ -55,7 +55,7 @@ class Tunnels:
             self.count += 1
 
     def pass_on(self, end: End, event: ItemsReceived) -> None:
-        """Send to the other end what came from this one."""
+        """Forward items from one end to the other."""
         receiver, size = end.other.visitor, sum(map(len, event.items))
         if receiver.is_full:
             if receiver.queued_bytes + size > limits.QUEUE_BYTES_MAX:
@@ -68,11 +68,11 @@ class Tunnels:
         self.passed_bytes += size
         items = event.items
         if event.body_type is BodyType.BINARY and size <= limits.JOINED_BYTES_MAX:
-            items = [b"".join(items)]  # the borders of frames mean nothing in a tunnel
+            items = [b"".join(items)]  # frame boundaries mean nothing in a tunnel
         receiver.send(SendItems(end.other.call, event.body_type, items))
 
     def drained(self, receiver: Visitor) -> None:
-        """Read again from those who waited for a receiver."""
+        """Resume the senders that waited for a receiver."""
         for end in receiver.ends.values():
             self._release(end.other)
 

@@ -1,4 +1,4 @@
-"""One connection to a room: its open calls, and the reasons for which it is not read."""
+"""One connection to a room: its open calls, tunnel ends and rate limits."""
 
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
@@ -31,7 +31,7 @@ class Visitor(Link):
         self.heard_at = now = monotonic()
         self.is_member = False
         self.is_announced = False
-        """It has asked to be listed; that counts while it is a member."""
+        """Whether it has asked to be listed. This counts only while it is a member."""
         self.has_left = False
         self.ends: dict[int, End] = {}
         self.unended: set[int] = set()
@@ -50,24 +50,24 @@ class Visitor(Link):
 
     @property
     def id(self) -> FeedId:
-        """Return who it is, as the handshake has proved."""
+        """Return the id that the handshake has proved."""
         assert self.peer is not None, "a handshake ends with a peer"
         return self.peer
 
     @property
     def buffered_bytes(self) -> int:
-        """Return the memory that waits to be sent to it, or for the rest of its frame."""
+        """Return the bytes that are queued for it or held for an incomplete frame."""
         return self.queued_bytes + self._connection.unread_bytes
 
     def limit_rate(self, bytes_per_s: int) -> None:
-        """Set how fast it is read; 0: as fast as it sends."""
+        """Limit the rate at which it is read. 0 removes the limit."""
         if not bytes_per_s:
             self._bytes = None
         elif self._bytes is None or self._bytes.per_s != bytes_per_s:
             self._bytes = Allowance(bytes_per_s, bytes_per_s, monotonic())
 
     def data_received(self, data: bytes) -> None:
-        """Handle bytes; read no more for a while if the peer is beyond its allowance."""
+        """Handle bytes, and pause reading if the peer exceeds a rate limit."""
         self.heard_at = now = monotonic()
         super().data_received(data)
         wait_s = self.frames.spend(0, now)
@@ -83,22 +83,22 @@ class Visitor(Link):
         self._count_bytes(len(data))
 
     def hold(self, reason: Hashable) -> None:
-        """Read nothing until this reason is released."""
+        """Pause reading until this reason is released."""
         self.holds.add(reason)
         self.pause_reading()
 
     def release(self, reason: Hashable) -> None:
-        """Read again unless there is another reason."""
+        """Resume reading unless another reason remains."""
         self.holds.discard(reason)
         if not self.holds:
             self.heard_at = monotonic()
             self.resume_reading()
 
     def perform(self, command: Command) -> None:
-        """Put a command on the session, or close a peer that has made it impossible.
+        """Perform a muxrpc command, or abort the connection if the peer has made it invalid.
 
-        A peer can give the number of an ended stream to a call of another kind. That must not
-        raise in what serves other peers, too.
+        A peer can reuse the number of an ended stream for a call of another kind. That must not
+        raise in code that also serves other peers.
         """
         try:
             super().perform(command)
@@ -112,7 +112,7 @@ class Visitor(Link):
             self.flush()
 
     def send_json(self, call: int, items: Sequence[bytes]) -> None:
-        """Send JSON texts on a stream."""
+        """Send encoded JSON values on a stream."""
         self.send(SendItems(call, BodyType.JSON, tuple(items)))
 
     def call(self, name: str, kind: CallKind, *args: object) -> int:
@@ -122,7 +122,7 @@ class Visitor(Link):
         return self._last_call
 
     async def ask(self, name: str, *args: object) -> bytes:
-        """Return the answer to an async call; empty for an error, or if none comes in time."""
+        """Return the answer to an async call, or empty bytes after an error or a timeout."""
         call = self.call(name, CallKind.ASYNC, *args)
         answer = self.questions[call] = asyncio.get_running_loop().create_future()
         try:

@@ -1,4 +1,4 @@
-"""The pages of those who are signed in. A role sees only the parts that it may change.
+"""The pages for signed-in members. Each role sees only the parts that it may change.
 
 Members manage their own invites and aliases. Moderators manage everybody's, and ordinary members,
 bans and notices. Admins also give roles and change the settings.
@@ -23,7 +23,7 @@ _STAFF = (Role.MODERATOR, Role.ADMIN)
 
 
 class Part(NamedTuple):
-    """One page: ``change`` runs in the book's thread, and returns a new invite's code or None."""
+    """One page. ``change`` runs in the writer thread, and returns a new invite's code or None."""
 
     title: str
     roles: Collection[Role]
@@ -125,7 +125,7 @@ def _find(visit: Visit, part: Part, wanted: str) -> list[msgspec.Struct]:
 
 
 async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> Response:
-    """Show a part; after a fault, with what was typed."""
+    """Show a part. After an error, the form retains its input."""
     if visit.role is None:
         return RedirectResponse("/login", 303)
     name, wanted = _chosen(visit), visit.query.get("q", "").strip()
@@ -153,7 +153,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
 
 
 async def change(visit: Visit) -> Response:
-    """Do what a form asks for."""
+    """Handle a submitted form."""
     if visit.role is None:
         return RedirectResponse("/login", 303)
     name = _chosen(visit)

@@ -26,7 +26,7 @@ _HEADERS = {
     "cache-control": "no-store",
 }
 _FOR_APPS = (public.claim, public.create_invite)
-"""They take a POST from anywhere, and so never act for the browser's session."""
+"""These accept a POST from any origin, and so never use the browser's session."""
 
 
 class Website:
@@ -67,7 +67,7 @@ class Website:
     async def _serve(self, page: Page, request: Request) -> Response:
         try:
             response = await self._answer(page, Visit(self._server, request))
-        except ApiError as error:  # not even the page of a fault can be made without the book
+        except ApiError as error:  # even the error page needs the database
             response = PlainTextResponse(error.words, 503)
         except ClientDisconnect:
             response = Response(status_code=400)
@@ -83,7 +83,7 @@ class Website:
                 if page not in _FOR_APPS:
                     _check_origin(visit)
                 visit.body = await _read_body(visit.request)
-                visit.identify()  # a body may take so long that the session has ended
+                visit.identify()  # the session may have ended while the body was read
             return await page(visit)
         except ApiError as error:
             status, words = STATUS.get(error.slug, 503), visit.tell(error)

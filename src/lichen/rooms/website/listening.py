@@ -1,7 +1,7 @@
 """Listening sockets, and HTTP or HTTPS on one of them.
 
-uvicorn speaks HTTP, but connections are accepted here: it would take any number of them, and wait
-for ever for a request that does not come.
+uvicorn handles HTTP, but connections are accepted here, because uvicorn would accept any number of
+them and wait forever for a request.
 """
 
 import asyncio
@@ -42,14 +42,14 @@ def listen(host: str, port: int, flag: str) -> socket.socket:
             ),
             N_("Choose another {flag}. Ports below 1024 need a privilege.", flag=flag),
         ) from error
-    # By the protocol's number asyncio knows to send at once what is written (TCP_NODELAY).
+    # asyncio sets TCP_NODELAY only if the socket's protocol is IPPROTO_TCP.
     listener = socket.socket(family, socket.SOCK_STREAM, socket.IPPROTO_TCP, made.detach())
     listener.setblocking(False)
     return listener
 
 
 class Certificate:
-    """A certificate and its key, read again when the files were renewed."""
+    """A certificate and its key, reloaded when the files change."""
 
     def __init__(self, chain: str, key: str | None) -> None:
         self._files = (Path(chain), Path(key or chain))
@@ -72,7 +72,7 @@ class Certificate:
         return context
 
     def context(self) -> ssl.SSLContext:
-        """Return the newest pair that could be read."""
+        """Return the TLS context for the newest pair that could be loaded."""
         try:
             if (changed_at := self._changed_at()) != self._read_at:
                 self._read_at = changed_at
@@ -83,7 +83,7 @@ class Certificate:
 
 
 class _Http(H11Protocol):
-    """HTTP on one connection, whose end can be waited for."""
+    """HTTP on one connection, with an event for its end."""
 
     def __init__(self, config: uvicorn.Config, state: ServerState) -> None:
         super().__init__(config, state, {})
@@ -132,7 +132,7 @@ class WebDoor:
 
     async def _serve(self, accepted: socket.socket) -> None:
         context = self._certificate.context() if self._certificate else None
-        with suppress(OSError):  # no TLS, or gone again
+        with suppress(OSError):  # the TLS handshake failed, or the client left
             transport, http = await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: _Http(self._config, self._state), accepted, ssl=context
             )
@@ -146,7 +146,7 @@ class WebDoor:
                 raise
 
     async def aclose(self) -> None:
-        """Close all connections, and give the requests under way a moment to end."""
+        """Close all connections, and give running requests a moment to finish."""
         tasks = [self._accepting, *self._open]
         for task in tasks:
             task.cancel()

@@ -10,14 +10,14 @@ from lichen.rooms.website.visit import Visit, no_page
 
 
 async def health(visit: Visit) -> Response:
-    """Answer 200 while the server works, else 503."""
+    """Return 200 while the server is healthy, otherwise 503."""
     if visit.server.is_healthy:
         return JSONResponse({"status": "ok"})
     return JSONResponse({"status": "failing"}, 503)
 
 
 async def metrics(token: str | None, visit: Visit) -> Response:
-    """Answer with counts; they name no peer."""
+    """Return the metrics. They identify no peer."""
     if not token:
         raise no_page()
     sent = visit.request.headers.get("authorization", "")

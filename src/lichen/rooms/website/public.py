@@ -1,4 +1,4 @@
-"""Pages for everybody. Rules: SSB HTTP Invites; Rooms 2, "alias web endpoint"."""
+"""The public pages. Specs: SSB HTTP Invites; Rooms 2, "alias web endpoint"."""
 
 import msgspec
 from starlette.responses import RedirectResponse, Response
@@ -25,12 +25,12 @@ def action_uri(action: str, **parameters: str) -> str:
 
 
 async def home(visit: Visit) -> Response:
-    """Say what this server is, and how to join."""
+    """Show the server's description and how to join."""
     return await visit.show("home.html")
 
 
 async def join(visit: Visit) -> Response:
-    """Show an invite. Looking at it does not use it."""
+    """Show an invite without using it."""
     code = visit.query.get("invite") or visit.query.get("token", "")
     visit.book.invites.check(key_of(code))
     facts = {"invite": code, "postTo": visit.site.url + CLAIM_PATH}
@@ -40,7 +40,7 @@ async def join(visit: Visit) -> Response:
 
 
 async def claim(visit: Visit) -> Response:
-    """Make a member of whoever sends a valid code."""
+    """Add the sender of a valid code as a member."""
     try:
         sent = msgspec.json.decode(visit.body, type=_Claim)
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:
@@ -56,7 +56,7 @@ async def create_invite(visit: Visit) -> Response:
 
 
 async def alias(visit: Visit) -> Response:
-    """Say who has an alias, and how to reach them."""
+    """Show the owner of an alias and how to reach them."""
     found = visit.book.aliases.find(visit.request.path_params["name"].lower().removesuffix("/"))
     if found is None:
         raise no_page()

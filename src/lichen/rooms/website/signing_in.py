@@ -1,4 +1,4 @@
-"""Three ways to a session: begun in the app, begun on this page, or the operator's link."""
+"""Signing in: started in an SSB app, on the login page, or with the operator's link."""
 
 from starlette.responses import RedirectResponse, Response
 
@@ -15,10 +15,10 @@ _SECRET = "sign-in"  # noqa: S105 (the name of a cookie)
 
 
 async def begin(visit: Visit, *, is_early: bool = False) -> Response:
-    """Show how to sign in, or ask the app that has made this link."""
+    """Show the login page, or ask the app that created this link to confirm it."""
     room, token = visit.server, visit.query.get("token", "")
     if token or not isinstance(room, Room):
-        # A button uses the link, so that a chat program's preview of it does not.
+        # Only a button consumes the link, so that a chat program's preview does not.
         return await visit.show("login.html", token=token, uri="")
     if "cid" in visit.query:
         feed, theirs = (visit.query.get(name, "").replace(" ", "+") for name in ("cid", "cc"))
@@ -42,7 +42,7 @@ async def begin(visit: Visit, *, is_early: bool = False) -> Response:
 
 
 async def finish(visit: Visit) -> Response:
-    """Let in a browser whose challenge was solved, or that has the operator's link."""
+    """Sign in a browser that has a solved challenge or the operator's link."""
     room, token = visit.server, visit.form.get("token", "")
     if not token and isinstance(room, Room):
         member = room.challenges.finish(visit.cookie(_SECRET))

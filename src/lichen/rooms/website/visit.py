@@ -1,4 +1,4 @@
-"""One request as a page sees it, and the ways to answer it."""
+"""A request as the website's pages see it, and helpers for responses."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -24,12 +24,12 @@ _HERE = Path(__file__).parent
 ASSETS = Assets({"web": Path(web.__file__).with_name("static"), "rooms": _HERE / "static"})
 SESSION = "session"
 STATUS = {"usage": 400, "refused": 403, "not-found": 404, "limit": 429}
-"""By the slug of a fault; any other is the server's own."""
+"""The HTTP status for each error slug. Any other is a server error."""
 _RENDERER = ThreadPoolExecutor(max_workers=1, thread_name_prefix="page")
 
 
 class Visit:
-    """Who asks what."""
+    """A request with its language and its signed-in member."""
 
     def __init__(self, server: Server, request: Request) -> None:
         self.server = server
@@ -56,7 +56,7 @@ class Visit:
 
     @property
     def wants_json(self) -> bool:
-        """Tell whether a program asks."""
+        """Return whether the client wants JSON."""
         return self.query.get("encoding") == "json" or any(
             "application/json" in self.request.headers.get(name, "")
             for name in ("accept", "content-type")
@@ -77,11 +77,11 @@ class Visit:
         return response
 
     def tell(self, error: ApiError) -> str:
-        """Return a fault in the visitor's language."""
+        """Return an error as text in the visitor's language."""
         return " ".join(error.told(self.words)).strip()
 
     async def show(self, template: str, status: int = 200, **data: object) -> Response:
-        """Answer with a page."""
+        """Render a page."""
         data |= {
             "site": self.site,
             "policy": self.book.settings.policy,
@@ -95,12 +95,12 @@ class Visit:
 
 
 def successful(**members: str) -> Response:
-    """Answer a program as the specifications of invites and aliases say."""
+    """Return a success response as the specs for invites and aliases define it."""
     return JSONResponse({"status": "successful", **members})
 
 
 def no_page() -> ApiError:
-    """Return the fault of a path that leads nowhere."""
+    """Return the error for an unknown path."""
     return ApiError("not-found", N_("There is no such page or alias. Check the spelling."))
 
 

@@ -1,1 +1,1 @@
-"""Open data: what feed readers and scripts get without a session, and files to take away."""
+"""Open data: feeds and JSON that are served without a session, and downloads."""

@@ -1,6 +1,6 @@
 """Routes for scripts and monitors: the methods of the local API, and the health checks.
 
-A session counts for nothing here. A method needs a token in the header ``Authorization``.
+Sessions are ignored here. A method needs a token in the ``Authorization`` header.
 """
 
 import asyncio
@@ -27,12 +27,12 @@ from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json
 from lichen.words import N_
 
 PUBLIC_METHODS = frozenset({"whoami", "get", "createLogStream", "createUserStream"})
-"""These give messages as they were signed, unless an option asks for decryption."""
+"""These return messages as they were signed, unless an option asks for decryption."""
 DECRYPTING_OPTIONS = ("private", "unbox")
 SILENCE_S = 1.0
-"""A silent stream gets its status after this time, and its token is checked as often."""
+"""A silent stream sends its headers after this time. Its token is checked as often."""
 ITEMS_PER_TURN = 64
-"""Items that are sent before other work gets its turn: a few milliseconds."""
+"""Items sent before yielding to other tasks: a few milliseconds."""
 
 VisitOf = Callable[[Request], OwnVisit]
 
@@ -53,7 +53,7 @@ async def _answer_health(visit_of: VisitOf, request: Request, *, needs_views: bo
 
 
 def scope_for(name: str, args: Sequence[JsonValue]) -> str:
-    """Return the scope that a call needs. Decrypted messages hold keys of groups: only admin."""
+    """Return the scope that a call needs. Decrypting needs admin: it reveals group keys."""
     options = [each for each in args if isinstance(each, dict)]
     if name == "publish":
         kind = options[0].get("type") if len(args) == len(options) == 1 else None
@@ -93,7 +93,7 @@ def _method(visit: OwnVisit, name: str) -> Method:
 
 
 def _parse_arguments(body: bytes) -> list[JsonValue]:
-    """Read a list of arguments, one argument, or none; PowerShell writes a BOM or UTF-16."""
+    """Parse a list of arguments, one argument, or none. PowerShell sends a BOM or UTF-16."""
     try:
         text = body.decode(json.detect_encoding(body)).strip()
         value = parse_json(text.encode()) if text else []
@@ -104,7 +104,7 @@ def _parse_arguments(body: bytes) -> list[JsonValue]:
 
 
 class _Answer(Response):
-    """Runs a method until it ends, its caller leaves, or the token of its stream ends."""
+    """Runs a method until it ends, the client disconnects, or a stream's token is invalid."""
 
     def __init__(
         self,
@@ -146,7 +146,7 @@ class _Answer(Response):
         return self._is_stream and not self._is_valid(time.time())
 
     async def _send_items(self, send: Send) -> Response | None:
-        """Send a line for each item; return the refusal if there is one."""
+        """Send a line for each item. Return the error response if the method fails."""
         count, piece = 0, {"type": "http.response.body", "more_body": True}
         try:
             with store_faults():

@@ -1,7 +1,7 @@
-"""Files to take away, made while they are sent: the own feed as a ZIP file, the log as JSON lines.
+"""Streamed downloads: the owner's feed as a ZIP file, and the log as JSON lines.
 
-Memory holds one run of messages or one blob, and the list of names in the ZIP file. Nothing private
-is decrypted. Posts have their current text; the JSON has the signed messages, so that it can be
+Memory holds one batch of messages or one blob, and the names in the ZIP file. Nothing private is
+decrypted. Posts have their current text; the JSON has the signed messages, so that it can be
 verified.
 """
 
@@ -38,7 +38,7 @@ from lichen.web.text.markdown import render
 RUN_MESSAGES = 200
 """Messages read at once: a few megabytes at most."""
 PIECE_BYTES_MIN = 1 << 16
-"""So much is collected before it is sent: every piece changes threads twice."""
+"""The least that is sent at once, since each piece costs two thread switches."""
 GZIP = 16 + zlib.MAX_WBITS
 STYLE = """:root { color-scheme: light dark; font: 1.1rem/1.5 system-ui, sans-serif; }
 body { max-width: 42rem; margin: auto; padding: 1rem; overflow-wrap: anywhere; }
@@ -50,7 +50,7 @@ pre, table { display: block; overflow: auto; }
 
 _BLOB = re.compile(r"&[A-Za-z0-9+/]{43}=\.sha256(?!\?unbox)")
 _DESTINATION = re.compile(r"(\]\(\s*<?|\]:[ \t]*<?)((?:[&@%]|ssb:)[^\s)>]+)")
-"""Where a link of Markdown leads, in the text or in a definition below it."""
+"""The destination of a Markdown link, inline or in a reference definition."""
 _MEDIA = re.compile(r'<img src="([^"]+)" alt="([^"]*)"[^>]*>')
 
 
@@ -65,7 +65,7 @@ def log_pieces(log: Log) -> Iterator[bytes]:
 
 
 def feed_pieces(visit: OwnVisit) -> Iterator[bytes]:
-    """Yield the own feed as a ZIP file: HTML, Markdown, JSON and the files that it links."""
+    """Yield the owner's feed as a ZIP file: HTML, Markdown, JSON and the linked files."""
     written = _Written()
     with zipfile.ZipFile(written, "w") as archive:
         for name, parts in _Archive(visit).members():
@@ -85,7 +85,7 @@ def _is_shown(entry: Entry) -> bool:
 
 
 class _Written(io.RawIOBase):
-    """Collects what was written and is not sent yet."""
+    """Buffers bytes that are written but not yet sent."""
 
     def __init__(self) -> None:
         self.data = bytearray()
@@ -96,7 +96,7 @@ class _Written(io.RawIOBase):
 
 
 class _Links:
-    """Leads links to places in the archive, and notes the files that belong into it."""
+    """Maps links to paths in the archive, and records the files to include."""
 
     def __init__(self, blobs: Blobs) -> None:
         self._blobs = blobs
@@ -110,7 +110,7 @@ class _Links:
         return to_uri(key)
 
     def channel(self, name: str, /) -> str:
-        return "ssb:"  # like the two above it stays text in HTML: the cleaner knows no such link
+        return "ssb:"  # like the two above, the sanitiser reduces this to text
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
         if (blob, unbox) not in self.files:
@@ -131,7 +131,7 @@ class _Links:
 
 
 class _Archive:
-    """The own feed up to the message that was the last when the download began."""
+    """The owner's feed up to its last message at the start of the download."""
 
     def __init__(self, visit: OwnVisit) -> None:
         self._peer = visit.peer
@@ -175,7 +175,7 @@ class _Archive:
     def _json(self) -> Iterator[bytes]:
         yield b"["
         for number, stored in enumerate(self._messages()):
-            # Also files of other messages than posts: earlier portraits, articles, gatherings.
+            # Include the files of other types too: earlier portraits, articles, gatherings.
             for blob in filter(is_blob_id, _BLOB.findall(stored.data.decode())):
                 self._links.blob(blob)
             yield (b",\n" if number else b"\n") + encode_key_value(stored.signed)

@@ -1,7 +1,7 @@
 """Atom (RFC 4287) for a person, a channel or a thread, and the page that gives its address.
 
-A reader keeps what it got, so a post waits until its signature is checked. Of a post with a content
-warning only the warning is sent: readers cannot fold a text away.
+Readers store what they fetch, so a post is withheld until its signature is checked. For a post with
+a content warning, only the warning is sent, since readers cannot collapse a text.
 """
 
 import asyncio
@@ -30,7 +30,7 @@ from lichen.web.text.markdown import plain, render
 from lichen.words import N_
 
 ENTRIES_MAX = 50
-"""Posts in a feed: more than arrive between two visits of a reader, mostly."""
+"""Posts in a feed: usually more than arrive between two polls."""
 TITLE_CHARACTERS_MAX = 200
 """More than a reader shows in its list."""
 
@@ -61,7 +61,7 @@ class _ReaderLinks(msgspec.Struct, frozen=True):
         return self.visit.origin + PATHS.channel(name)
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
-        # Opening a missing file asks peers for it, which no stranger shall cause.
+        # Opening a missing file requests it from peers, which a stranger must not trigger.
         if unbox or not (self.is_kept or self.visit.peer.blobs.size(blob) is not None):
             return self.visit.origin + PATHS.blob(blob, unbox)
         return self.visit.feed_url(f"/atom{PATHS.blob(blob)}")
@@ -151,7 +151,7 @@ def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
 
 def _encode_entry(entry: Entry, author: str, links: _ReaderLinks) -> str:
     words, warning = links.visit.words, entry.content.get("contentWarning")
-    if entry.change == "deleted":  # left out, it would stay in readers as it was
+    if entry.change == "deleted":  # if omitted, readers would keep the old text
         content = plain(words.gettext("Deleted by its author."))
     elif isinstance(warning, str) and warning:
         hint = words.gettext("This post has a content warning. Open it in Lichen to read it.")

@@ -1,7 +1,7 @@
-"""Requests of plain git. The password of its URL is a token; a session counts for nothing.
+"""HTTP requests from plain git. The URL's password is a token, and sessions are ignored.
 
-The token of a repository opens the paths below its ``….git``, if it is public. A token for scripts
-opens what it opens in JSON twins.
+A public repository's token grants the paths below its ``….git``. A token for scripts grants the
+same as for JSON twins.
 """
 
 import base64
@@ -24,7 +24,7 @@ from lichen.web.data.twins import STATUSES
 from lichen.words import N_
 
 REQUEST_BYTES_MAX = 10 << 20
-"""What git asks for, also when unpacked: 200,000 ids, as much as git's own server takes."""
+"""The limit on git's request, also when unpacked: 200,000 ids, as in git's own server."""
 
 
 class _Cloner(PublicOnlooker):
@@ -39,7 +39,7 @@ class _Cloner(PublicOnlooker):
 async def answer_fetch(
     page: Page, app: App, visit: OwnVisit, request: Request
 ) -> Answer | Response:
-    """Run a page for git. Faults are plain text, which git prints."""
+    """Run a page for git. Errors are plain text, which git prints."""
     local, given = visit.service.store.local, _password(request)
     if (token := find_token(local, given, visit.now)) and token.allows(READ):
         peer: Peer = (Onlooker if token.allows(READ_PRIVATE) else PublicOnlooker)(

@@ -1,8 +1,8 @@
-"""The peer as a page sees it while it answers a script.
+"""Read-only views of the peer, for pages that answer a script.
 
-The page runs as it does for a person, but read marks and notes stay as they are, and there are no
-drafts. Private messages, groups and private blocks are there only for a token that may read them.
-So no page has to know about scripts.
+The page runs as it does for a person, but read marks and notes are not changed, and there are no
+drafts. Private messages, groups and private blocks are visible only to a token that may read them.
+So no page needs to know about scripts.
 """
 
 from collections.abc import Mapping
@@ -24,7 +24,7 @@ from lichen.words import N_
 
 
 def refuse_private() -> NoReturn:
-    """Raise the fault for a token that may read only what is public."""
+    """Raise the error for a token that may read only public data."""
     raise ApiError(
         "refused",
         N_("This token may not read private data."),
@@ -33,7 +33,7 @@ def refuse_private() -> NoReturn:
 
 
 class _StillDesk(Desk):
-    """Tells how far threads were read, has no drafts, and keeps nothing."""
+    """Has the real read marks and no drafts, and ignores changes."""
 
     __slots__ = ("_real",)
 
@@ -80,11 +80,11 @@ class Onlooker(Peer):
 
     @property
     def desk(self) -> Desk:
-        """Return read marks that do not move."""
+        """Return read marks that cannot be changed."""
         return _StillDesk(super().desk)
 
     def set_note(self, name: str, value: JsonValue) -> None:
-        """Keep nothing."""
+        """Do nothing."""
 
 
 class PublicOnlooker(Onlooker):
@@ -94,7 +94,7 @@ class PublicOnlooker(Onlooker):
 
     @property
     def private(self) -> PrivateMessages:
-        """Return private messages that do not open; asking for their tables raises ApiError."""
+        """Return private messages that never decrypt. Reading their tables raises ApiError."""
         return _Sealed(self._service)
 
     @property
@@ -108,7 +108,7 @@ class PublicOnlooker(Onlooker):
         return dict.fromkeys(circle.follows, FOLLOWS) | dict.fromkeys(circle.blocks, BLOCKS)
 
     def relation(self, feed: FeedId) -> int | None:
-        """Return the same of one feed."""
+        """Return the owner's public relation to one feed."""
         return self.relations().get(feed)
 
 

@@ -1,7 +1,7 @@
-"""Read-only tokens in the addresses of feeds.
+"""Read-only tokens in the URLs of Atom feeds.
 
-The token of a feed is derived from its path and one secret, so an address that gets out opens that
-feed and no other. Replacing the secret revokes all addresses.
+A feed's token is derived from its path and one secret, so a leaked URL exposes only that feed.
+Replacing the secret revokes all URLs.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ def feed_url(local: Local, origin: str, path: str) -> str:
 
 
 def opens_feed(local: Local, path: str, token: str) -> bool:
-    """Tell whether a token is that of the feed at a decoded path."""
+    """Return whether a token is valid for the feed at a decoded path."""
     secret = local.setting(FEEDS_SETTING)
     if not isinstance(secret, str) or not token.isascii():
         return False
@@ -33,7 +33,7 @@ def opens_feed(local: Local, path: str, token: str) -> bool:
 
 
 async def revoke_feeds(local: Local) -> None:
-    """Make all addresses of feeds useless, durably."""
+    """Revoke all feed URLs, durably."""
     secret = secrets.token_urlsafe(32)
     await asyncio.wrap_future(local.set_setting(FEEDS_SETTING, secret, is_durable=True))
 

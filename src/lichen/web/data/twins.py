@@ -1,7 +1,7 @@
 """The JSON twin of a page: the data that its template gets, at its path with ``.json``.
 
-Values of any app are written by their shape. What has no shape in JSON is null: functions, other
-objects, and bytes, which may be keys. Files have no twin.
+Values of any app are converted by their type. Anything without a JSON form becomes null: functions,
+other objects, and bytes, which may be keys. Files have no twin.
 """
 
 import asyncio
@@ -37,9 +37,9 @@ STATUSES = {
     "limit": 507,
     "unreachable": 502,
 }
-"""The HTTP status for each slug of a fault; others are 500."""
+"""The HTTP status for each error slug. Any other gives 500."""
 OWN_PUBLIC_PAGES = frozenset({"/status"})
-"""Lichen's own pages see the whole peer, so all others count as private."""
+"""The web app's own pages see the whole peer, so all but these count as private."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -47,11 +47,11 @@ async def _show_nothing(_visit: Visit) -> NoReturn:
 
 
 NOWHERE = Page("/{path:path}", _show_nothing)
-"""Its twin answers all other paths, so that those without a token learn of no page."""
+"""Its twin answers all other paths, so that a client without a token cannot discover pages."""
 
 
 def has_twin(page: Page) -> bool:
-    """Tell whether a page has a twin: forms, feeds and paths of files have none."""
+    """Return whether a page has a twin. Forms, feeds and paths of files have none."""
     is_for_programs = page.is_feed or page.is_fetch
     return page.method == "GET" and not is_for_programs and "." not in page.path.rpartition("/")[2]
 
@@ -87,7 +87,7 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
 
 
 def _is_all_private(page: Page, app: App) -> bool:
-    """Tell whether a page is refused before it runs; others are when they ask for private data."""
+    """Return whether a page is refused up front. Others fail when they read private data."""
     if app.name == OWN_PAGES:
         return page.path not in OWN_PUBLIC_PAGES
     return app.private_pages is None and app.is_private(page)
@@ -100,7 +100,7 @@ def bearer_of(request: Request, otherwise: str | None = None) -> str | None:
 
 
 def fault_response(fault: ApiError, visit: Visit) -> Response:
-    """Return a fault as JSON."""
+    """Return an error as JSON."""
     return json_response(fault, visit, STATUSES.get(fault.slug, 500))
 
 
@@ -117,8 +117,8 @@ def ask_for_token(visit: Visit) -> Response:
 
 
 def json_response(data: object, visit: Visit, status: int) -> Response:
-    """Return the data of a page, or a fault, as JSON."""
-    # In ASCII: a stranger's text may hold half a character, or controls for a terminal.
+    """Return a page's data, or an error, as JSON."""
+    # Encode as ASCII: untrusted text may contain lone surrogates or terminal controls.
     body = json.dumps(_plain(data, visit), separators=(",", ":")) + "\n"
     headers = {} if isinstance(data, ApiError) else {"cache-control": "no-store"}
     return Response(body, status, headers, "application/json")
@@ -138,9 +138,9 @@ def _plain(value: object, visit: Visit) -> object:
 
 
 def _members(value: object) -> Mapping[str, object] | None:
-    """Return the members of what becomes an object, None for anything else."""
+    """Return the members of a value that becomes a JSON object, or None for any other."""
     if isinstance(value, GivenLink):
-        # The owner follows whoever uses the link: that is more than reading.
+        # The owner follows anybody who uses the link, so it grants more than read access.
         return msgspec.structs.asdict(value) | {"link": None}
     if isinstance(value, msgspec.Struct):
         return msgspec.structs.asdict(value)

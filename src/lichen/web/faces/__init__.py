@@ -1,8 +1,8 @@
-"""Faces: a lichen drawn for each key, so that people are told apart at a glance.
+"""Generated avatars: a lichen drawn from each key, to tell people apart at a glance.
 
-Each large trait comes from one named byte of the key, so two keys differ in several things one can
-say aloud: the leafy gold one with nine lobes. A hash of the key adds small irregularities that make
-it look grown. A face is an aid to the eye, no proof: keys can be searched for that look alike.
+Each major trait comes from one byte of the key, so two keys differ in ways that can be described:
+the leafy gold one with nine lobes. A hash of the key adds small irregularities. A face is a visual
+aid and proves nothing: an attacker can search for keys that look alike.
 """
 
 import math
@@ -14,12 +14,12 @@ from lichen.web.faces.forms import FORMS, Traits
 from lichen.web.faces.shapes import Wobble
 
 FACES_MAX = 1024
-"""Faces kept drawn: some 5 MB."""
+"""Faces in the cache: about 5 MB."""
 
 
 @lru_cache(FACES_MAX)
 def face_svg(key: bytes) -> str:
-    """Draw the face of a key of 32 bytes: what stands inside a ``<symbol>`` of 100 x 100 units."""
+    """Draw the face of a 32-byte key, as SVG elements in a box of 100 x 100 units."""
     if len(key) != 32:
         raise ValueError("a key has 32 bytes")
     palette = PALETTES[key[1] % len(PALETTES)]
@@ -41,6 +41,6 @@ def face_svg(key: bytes) -> str:
 
 
 def describe_face(key: bytes) -> str:
-    """Return what a person would say of the face; the names of palettes are those of lichens."""
+    """Describe a face in words. The palettes are named after lichens."""
     form, _draw = FORMS[key[0] % len(FORMS)]
     return f"{PALETTES[key[1] % len(PALETTES)].name} {form}, {5 + key[2] % 6} lobes"

@@ -1,4 +1,3 @@
-"""A face while it is drawn: elements of SVG with presentation attributes, no styles, no ids."""
 
 import math
 
@@ -7,7 +6,7 @@ from lichen.web.faces.shapes import Wobble, lobe
 
 
 class Canvas:
-    """Collects what is drawn, the lowest first."""
+    """Collects SVG elements from bottom to top. They have neither styles nor ids."""
 
     __slots__ = ("_drawn", "_fullness", "_notch", "wobble")
 
@@ -18,13 +17,13 @@ class Canvas:
         self._drawn: list[str] = []
 
     def markup(self) -> str:
-        """Return all that was drawn."""
+        """Return the elements drawn so far."""
         return "".join(self._drawn)
 
     def fill(
         self, path: str, colour: Colour, edge: Colour | None = None, width: float = 1.6
     ) -> None:
-        """Draw a filled path, perhaps with a line around it."""
+        """Draw a filled path with an optional outline."""
         self._drawn.append(f'<path d="{path}" fill="{hex_of(colour)}"{_line(edge, width)}/>')
 
     def disc(
@@ -37,7 +36,7 @@ class Canvas:
         edge: Colour | None = None,
         width: float = 2,
     ) -> None:
-        """Draw a disc, perhaps with a line around it."""
+        """Draw a disc with an optional outline."""
         self._drawn.append(
             f'<circle cx="{x:.1f}" cy="{y:.1f}" r="{radius:.1f}" fill="{hex_of(colour)}"'
             f"{_line(edge, width)}/>"

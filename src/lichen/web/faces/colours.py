@@ -8,7 +8,7 @@ Colour = tuple[float, float, float]
 
 
 class Palette(msgspec.Struct, frozen=True):
-    """The colours of one kind of lichen: its body, what lies inside, and its marks."""
+    """The colours of one kind of lichen: its body, its interior and its marks."""
 
     name: str
     thallus: Colour

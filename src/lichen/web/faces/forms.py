@@ -1,4 +1,4 @@
-"""The six ways to grow: leaf, ring, map, branch, cup, script.
+"""The six growth forms: leaf, ring, map, branch, cup and script.
 
 Nothing is ever marked with two or three dots: they would look like the face of an animal.
 """
@@ -14,7 +14,7 @@ from lichen.web.faces.shapes import cell, closed, patch, polar
 
 
 class Traits(msgspec.Struct, frozen=True):
-    """What the bytes of a key choose, beside the form."""
+    """The traits that a key's bytes select, besides the form."""
 
     palette: Palette
     lobes: int

@@ -1,4 +1,4 @@
-"""The shapes that faces are made of, as SVG path data in a box of 100 x 100 units."""
+"""The shapes of faces as SVG paths in a box of 100 x 100 units, and a canvas for them."""
 
 import hashlib
 import math
@@ -11,7 +11,7 @@ ROUNDING_EDGE_MIN = 5
 
 
 class Wobble:
-    """Endless small numbers in -1..1 from a hash of the key."""
+    """An endless sequence of numbers in -1..1, derived from a hash of the key."""
 
     __slots__ = ("_at", "_pool")
 

@@ -1,4 +1,4 @@
-"""The pages about the peer itself: who is near, what is set, how it does, its files."""
+"""The pages about the peer itself: network, settings, status, data and files."""
 
 from lichen.node.page import Page, Watch
 from lichen.web.copies import watch_copies

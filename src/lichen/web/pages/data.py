@@ -1,4 +1,4 @@
-"""Your data: a backup, files to take away, and the tokens of feed readers and scripts."""
+"""The page "Your data": backup, downloads, and tokens for feed readers and scripts."""
 
 import asyncio
 import os
@@ -50,7 +50,7 @@ def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Sh
 
 
 async def act_on_data(visit: OwnVisit) -> Answer:
-    """Do what a button of the page says."""
+    """Handle the page's buttons."""
     local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
     try:
         if act == "create":
@@ -77,7 +77,7 @@ async def _back_up(visit: OwnVisit) -> None:
         options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
         async for record in OfflineClient(visit.service).source("lichen.backup", options):
             if isinstance(record, dict) and record.get("done"):
-                with saving():  # the backup is made, even if a full disk cannot note that
+                with saving():  # the backup exists even if a full disk cannot record it
                     visit.service.store.local.set_setting(BACKUP, record)
 
 
@@ -85,7 +85,7 @@ def _new_folder(typed: str, day: str) -> Path:
     text = typed.strip().strip("\"'“”„")
     if text.startswith("file://"):  # as file managers copy it
         text = unquote(text.removeprefix("file://"))
-    # Unlike those of Path, these functions raise nothing for a name that is too long or forbidden.
+    # Unlike Path's methods, these functions do not raise for a long or forbidden name.
     parent = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
     if not parent.is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
@@ -103,7 +103,7 @@ def _new_folder(typed: str, day: str) -> Path:
 
 
 async def send_own_feed(visit: OwnVisit) -> Answer:
-    """Send the own feed as HTML, Markdown and JSON with its files."""
+    """Send the owner's feed as HTML, Markdown and JSON with its files."""
     from lichen.web.data.archive import feed_pieces  # noqa: PLC0415 (not at every start)
 
     await visit.peer.folded()
@@ -119,7 +119,7 @@ async def send_log(visit: OwnVisit) -> Answer:
 
 
 async def send_feed_blob(visit: OwnVisit) -> Answer:
-    """Send a file to a feed reader as peers get it: no key in the address opens it."""
+    """Send a file to a feed reader as peers get it, ignoring any decryption key in the URL."""
     return await show_blob(msgspec.structs.replace(visit, query={}))
 
 

@@ -1,4 +1,4 @@
-"""Faces that grew from keys, and files: what others made is shown, played or saved, never run."""
+"""Serve generated avatars and blobs. Others' files are shown, played or saved, never run."""
 
 import asyncio
 
@@ -14,13 +14,13 @@ from lichen.node.paths import blob_of, feed_of
 from lichen.web.faces import face_svg
 
 HARMLESS = {
-    # Should a browser take it for a page all the same, it may do nothing.
+    # If a browser treats it as a page anyway, it can do nothing.
     "content-security-policy": "default-src 'none'; sandbox",
 }
 
 
 async def show_face(visit: OwnVisit) -> Answer:
-    """Draw the face that grew from a key."""
+    """Send the generated avatar of a key."""
     try:
         feed = feed_of(visit.path["feed"])
     except ValueError as error:
@@ -33,7 +33,7 @@ async def show_face(visit: OwnVisit) -> Answer:
 
 
 async def show_blob(visit: OwnVisit) -> Answer:
-    """Send a blob that is here; one that is not is asked for."""
+    """Send a stored blob, or request a missing one from peers."""
     try:
         blob = blob_of(visit.path["blob"])
     except ValueError as error:
@@ -61,15 +61,15 @@ async def show_blob(visit: OwnVisit) -> Answer:
     if not is_shown(kind):
         kind, headers["content-disposition"] = OTHER, "attachment"
     if unbox is not None:
-        headers["cache-control"] = "no-store"  # what was opened is kept in no file of the browser
+        headers["cache-control"] = "no-store"  # keep decrypted data out of the browser's cache
     return Sent(data, kind, headers, is_immutable=unbox is None)
 
 
 async def add_files(visit: OwnVisit) -> Answer:
-    """Keep the files that somebody adds while writing; answer the Markdown that stands for them.
+    """Store the files that the user attaches while writing, and return their Markdown.
 
-    For the script of a composer: ``{markdown}``, or ``{fault}`` in words. ``located`` lists the
-    recordings that say where they were made.
+    The composer's script gets ``{markdown}``, or ``{fault}`` with an error message. ``located``
+    lists the recordings that contain a location.
     """
     is_private = bool(visit.form.get("private"))
     told: dict[str, JsonValue]

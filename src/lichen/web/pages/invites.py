@@ -1,4 +1,4 @@
-"""Using an invite, and inviting a friend. What is published or signed is confirmed first."""
+"""Pages for using an invite and inviting a friend. Publishing or signing needs confirmation."""
 
 import asyncio
 from contextlib import suppress
@@ -23,7 +23,7 @@ _SECRET = {"cache-control": "no-store"}
 
 
 async def show_join(visit: OwnVisit) -> Answer:
-    """Show a link that the browser has handed over; nothing is done with it yet."""
+    """Show a link that the browser has passed in, without using it yet."""
     return await _join(visit, visit.query.get("address", ""), may_act=False)
 
 
@@ -56,7 +56,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
 
 
 async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
-    """Return what the page needs to ask for consent; nothing if none is needed."""
+    """Return the data for the confirmation page, or nothing if none is needed."""
     match invite:
         case invites.FriendLink():
             asks, peer, claimed = "friend", invite.friend.peer, invite.name
@@ -79,7 +79,7 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
 
 
 async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
-    """Show the form for a friend link, or first that there is no place to meet."""
+    """Show the form for a friend link, or explain that there is no place to meet yet."""
     service = visit.service
     suggested = await inviting.friends_aliases(service)
     joined = joining.joined_in(visit.query, dict(visit.peer.standing().rooms))
@@ -126,8 +126,8 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
-    """Tell that a link was used, or that its user's name has arrived."""
-    with suppress(ApiError):  # it was forgotten meanwhile
+    """Return a version that changes when a link is used, or its user's name arrives."""
+    with suppress(ApiError):  # it has been deleted
         return {"version": await _link_version(visit)}
     return {"version": ""}
 
@@ -151,7 +151,7 @@ async def send_file(visit: OwnVisit) -> Answer:
 
 
 async def revoke_link(visit: OwnVisit) -> Answer:
-    """Make a link useless."""
+    """Revoke a link."""
     await visit.service.friend_links.revoke(_given(visit))
     return Moved("/network#invites")
 

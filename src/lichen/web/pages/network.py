@@ -1,4 +1,4 @@
-"""Who is near: links that are open, people at the door, addresses and when they are tried again."""
+"""The Network page: open connections, nearby peers, and addresses with their next attempt."""
 
 import asyncio
 from collections.abc import Iterable
@@ -30,11 +30,11 @@ LINKS_SHOWN_MIN = 5
 PUBS_SHOWN_MAX = 5
 """Announced pubs that are not connected; ``lichen peers --why`` lists more."""
 FAULT_CHARACTERS_MAX = 200
-"""Characters of a reason: ours are a sentence."""
+"""The length limit for a reason. Lichen's own are one sentence."""
 
 
 class LinkRow(msgspec.Struct, frozen=True):
-    """A link that is open. ``way`` says how we met, as the map's colours do."""
+    """An open connection. ``way`` is how the peers met, as in the map's colours."""
 
     peer: FeedId
     way: str
@@ -47,7 +47,7 @@ class LinkRow(msgspec.Struct, frozen=True):
 
 
 class AddressRow(msgspec.Struct, frozen=True):
-    """An address that is not connected now. ``next_s``: when it is tried again, None for never."""
+    """An address that is not connected. ``next_s`` is the next attempt, or None for never."""
 
     peer: FeedId
     address: str
@@ -60,7 +60,7 @@ class AddressRow(msgspec.Struct, frozen=True):
 
 
 class DoorRow(msgspec.Struct, frozen=True):
-    """Somebody who can be heard nearby and is not connected."""
+    """A peer on the local network that is not connected."""
 
     peer: FeedId
     address: str
@@ -68,7 +68,7 @@ class DoorRow(msgspec.Struct, frozen=True):
 
 
 async def show_network(visit: OwnVisit) -> Answer:
-    """Show the links, the door and the address book."""
+    """Show the connections, the nearby peers and the address book."""
     service = visit.service
     links, attempts, door = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
@@ -95,7 +95,8 @@ async def show_network(visit: OwnVisit) -> Answer:
             "door": door,
             "pubs": pubs,
             "brought": brought,
-            # Functions, which no JSON twin shows: reasons tell of private follows and blocks.
+            # These are functions so that JSON twins omit them: reasons reveal private follows and
+            # blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": lambda: advice,
             "outgoing": visit.words.tell(reasons.places_words(choices)),
@@ -132,7 +133,7 @@ def _choices(visit: OwnVisit) -> Choices:
 
 
 def _why(choice: Choice | None, words: Words) -> str:
-    """Return why a peer is connected or not. Its row tells of attempts already."""
+    """Return why a peer is connected or not, omitting attempts, which its row shows."""
     if choice is None:
         return ""
     is_told = choice.why in {"dialling", "failed", choice.last_error}
@@ -141,7 +142,7 @@ def _why(choice: Choice | None, words: Words) -> str:
 
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
-    """Return the best candidates that only messages have named."""
+    """Return the best candidates that are known only from ``pub`` messages."""
     began_s = visit.now - asyncio.get_running_loop().time()
     return [
         AddressRow(
@@ -177,7 +178,7 @@ def _given(visit: OwnVisit) -> list[GivenLink]:
 
 
 def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:
-    """Return what there is to show of connections, as of now."""
+    """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
     links = [
@@ -218,10 +219,10 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
 
 
 def fault_words(reason: str | None, words: Words) -> str:
-    """Return in words why a connection did not come about or did not last."""
+    """Translate the reason why a connection failed or ended."""
     if not reason:
         return ""
-    # An unknown reason may be a text of the peer.
+    # An unknown reason may be untrusted text from the peer.
     return clean_line(words.tell(FAILURES.get(reason, reason)), FAULT_CHARACTERS_MAX)
 
 
@@ -234,7 +235,7 @@ def _way(source: str) -> str:
 
 
 def _ways(words: Words) -> list[tuple[str, str]]:
-    """Return the ways of meeting that the map tells apart, each with its words."""
+    """Return the map's legend: each way of meeting with its label."""
     return [
         ("wifi", words.gettext("on this Wi-Fi")),
         ("room", words.gettext("via a room")),
@@ -249,7 +250,7 @@ def _met(source: str, words: Words) -> str:
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:
-    """Tell that the network page would look otherwise now."""
+    """Return a version that changes when the Network page does."""
     return {"version": version_of(visit)}
 
 
@@ -277,12 +278,12 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
 
 
 def _in_minutes(choice: Choice, now: float) -> Choice:
-    """Return a candidate with the minutes that it still waits, so that the page counts down."""
+    """Return a candidate with its remaining wait in minutes, so that the page counts down."""
     return msgspec.structs.replace(choice, next_at=max(0.0, (choice.next_at or now) - now) // 60)
 
 
 async def watch_sync(visit: OwnVisit) -> JsonValue:
-    """Tell how far catching up is: text, value and max; null when there is nothing to catch up."""
+    """Return the sync progress as text, value and max, or null when up to date."""
     progress = visit.service.catching_up()
     if progress is None:
         return None
@@ -298,25 +299,25 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
 
 
 async def disconnect_peer(visit: OwnVisit) -> Answer:
-    """Hang up on a peer."""
+    """Disconnect from a peer."""
     await OfflineClient(visit.service).call("conn.disconnect", visit.form.get("peer", ""))
     return Moved("/network")
 
 
 async def forget_address(visit: OwnVisit) -> Answer:
-    """Take an address out of the address book."""
+    """Remove an address from the address book."""
     await OfflineClient(visit.service).call("conn.forget", visit.form.get("address", ""))
     return Moved("/network")
 
 
 async def allow_lan(visit: OwnVisit) -> Answer:
-    """Say whether this peer may be seen on the local network."""
+    """Set whether this peer is visible on the local network."""
     await OfflineClient(visit.service).call("lichen.lan", visit.form.get("lan", ""))
     return Moved(back_of(visit))
 
 
 async def set_neighbours(visit: OwnVisit) -> Answer:
-    """Say whether the connection is metered, or whether announced pubs are dialled."""
+    """Set whether the connection is metered, or whether announced pubs are dialled."""
     candidates = visit.service.candidates
     for name, change in (("metered", candidates.set_metered), ("pubs", candidates.set_pubs)):
         if visit.form.get(name) in {"on", "off"}:
@@ -333,6 +334,6 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 
 
 def back_of(visit: OwnVisit) -> str:
-    """Return the page to which a form leads back."""
+    """Return the page that a form redirects back to."""
     back = visit.form.get("back", "")
     return back if back in {"/network/invite", "/welcome"} else "/network"

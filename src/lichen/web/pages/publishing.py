@@ -1,8 +1,8 @@
-"""Publishing that waits: why, how far it is by itself, and the way out for who knows better.
+"""The page that explains why publishing is waiting or paused, and lets the user override it.
 
-A key that was used elsewhere publishes nothing until two peers were asked what it said last. The
-core sees to that; here a person can follow it, or say that no newer message exists.
-A pause (``node/pause.py``) is explained and ended here, too.
+A key that was used elsewhere cannot publish until two peers have been asked for its latest message.
+The core enforces that. Here the user can watch the progress, or confirm that no newer message
+exists. A pause (``node/pause.py``) is explained and ended here, too.
 """
 
 from lichen.node.client import OfflineClient
@@ -11,11 +11,11 @@ from lichen.node.pause import SENTENCES, method_for
 from lichen.web.framing import waiting_state
 
 OVERRIDE_WORDS = SENTENCES["guard"]
-"""What a person has to write, here as for ``lichen allow-publishing``."""
+"""The sentence that the user must type, as for ``lichen allow-publishing``."""
 
 
 async def show_publishing(visit: OwnVisit) -> Answer:
-    """Show why nothing is published yet, and the way out."""
+    """Show why publishing is blocked, and how to override it."""
     return _show(visit)
 
 
@@ -32,7 +32,7 @@ def _show(visit: OwnVisit, typed: str = "") -> Shown:
 
 
 async def allow_publishing(visit: OwnVisit) -> Answer:
-    """Publish from now on, if a person has typed the sentence for that."""
+    """Allow publishing if the user has typed the confirmation."""
     typed = visit.form.get("words", "")
     method = method_for(typed, visit.words)
     if method is None:

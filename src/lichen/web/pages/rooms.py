@@ -1,4 +1,4 @@
-"""One joined room: who is in it, aliases, its website, leaving."""
+"""The page of a joined room: attendants, aliases, its website, and leaving."""
 
 from contextlib import suppress
 
@@ -44,14 +44,14 @@ async def show_room(
 
 
 async def watch_room(visit: OwnVisit) -> JsonValue:
-    """Tell that somebody came, went or was connected."""
-    with suppress(ApiError):  # it was left meanwhile
+    """Return a version that changes when somebody arrives, leaves or connects."""
+    with suppress(ApiError):  # the room has been left
         return {"version": _version(visit)}
     return {"version": ""}
 
 
 async def act_in_room(visit: OwnVisit) -> Answer:
-    """Do what a button of the page says."""
+    """Handle the page's buttons."""
     room, act = _room(visit), visit.form.get("act", "")
     args = room.id, visit.form.get("alias", ""), bool(visit.form.get("publish"))
     try:
@@ -59,7 +59,7 @@ async def act_in_room(visit: OwnVisit) -> Answer:
     except ApiError as fault:
         return await show_room(visit, fault)
     if act.startswith("sign-"):
-        return await show_room(visit, done=done)  # a form may not lead to another site
+        return await show_room(visit, done=done)  # a form may not redirect to another site
     return Moved("/network" if act == "leave" else f"/network/room/{segment_of(room.id)}")
 
 

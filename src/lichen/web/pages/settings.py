@@ -1,6 +1,6 @@
-"""What a person sets: how far to keep, who sees this peer, language, look, which browsers come in.
+"""The Settings page: hops, visibility, language, appearance and sessions.
 
-A form says one thing at a time; each field that is there is saved, others stay as they are.
+Each form changes one thing: the fields that are present are saved, and the others are unchanged.
 """
 
 from lichen.node.api.people import HOPS_MAX, explain_failure
@@ -19,7 +19,7 @@ QUOTA_DIGITS_MAX = 16
 
 
 async def show_settings(visit: OwnVisit) -> Answer:
-    """Show all settings with what they are."""
+    """Show all settings with their values."""
     return await _show(visit)
 
 
@@ -56,7 +56,7 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
 
 
 async def save_settings(visit: OwnVisit) -> Answer:
-    """Save the fields of a form. Raises ApiError for a value that cannot be."""
+    """Save the fields of a form. Raises ApiError for an invalid value."""
     service, form = visit.service, visit.form
     if "hops" in form:
         service.set_hops(_parse_hops(form["hops"]))
@@ -84,7 +84,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
 
 
 def _parse_hops(text: str) -> int:
-    # Python reads no number of more than 4300 digits.
+    # int() refuses more than 4300 digits.
     if not text.isascii() or not text.isdigit() or len(text) > 9 or int(text) > HOPS_MAX:
         raise ApiError("usage", N_("Steps must be a whole number from 0 to {most}.", most=HOPS_MAX))
     return int(text)

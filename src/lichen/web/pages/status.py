@@ -1,4 +1,4 @@
-"""How the peer does: what the doctor finds, and how far the views are."""
+"""The Status page: the doctor's findings and the progress of the views."""
 
 from lichen import __version__
 from lichen.feed.canonical import JsonValue
@@ -16,11 +16,11 @@ REMEDIES = {
     "lan": ("/settings#lan", N_("Change local discovery")),
     "proxy": ("/settings#proxy", N_("Change the proxy")),
 }
-"""The page that helps when a check finds something, and what the link to it says."""
+"""For each check, the page that helps with a finding, and the text of its link."""
 
 
 async def show_status(visit: OwnVisit) -> Answer:
-    """Show everything that was examined, what is wrong first; with ``?log`` the whole log too."""
+    """Show all findings, problems first. With ``?log``, check the whole log too."""
     service = visit.service
     is_thorough = "log" in visit.query
     findings = await examine(service, is_thorough=is_thorough)
@@ -48,12 +48,12 @@ async def show_status(visit: OwnVisit) -> Answer:
 
 
 async def trust_peer(visit: OwnVisit) -> Answer:
-    """Trust a peer again that was doubted."""
+    """Trust a distrusted peer again."""
     await OfflineClient(visit.service).call("lichen.trust", visit.form.get("peer", ""))
     return Moved("/status")
 
 
 async def watch_views(visit: OwnVisit) -> JsonValue:
-    """Tell that views are further than they were."""
+    """Return a version that changes as the views progress."""
     progress = visit.service.store.views.progress()
     return {"version": digest_of([view.folded for view in progress])}

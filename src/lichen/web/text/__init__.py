@@ -1,1 +1,1 @@
-"""What strangers wrote, made fit for a page."""
+"""Render untrusted text as safe HTML."""

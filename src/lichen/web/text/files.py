@@ -1,8 +1,7 @@
-"""Files in the HTML of a text: a picture, a player, something to save, or what is still awaited.
+"""Files in a rendered text: a picture, a player, a download or a placeholder.
 
-A text is rendered once and kept, but whether a file is here changes. So its pictures are looked at
-each time that it is shown. What stands in the place of one that is not here can be replaced when it
-comes, by ``static/live.js``.
+A text is rendered once and cached, but its files may arrive later. So they are looked up each time
+it is shown. ``static/live.js`` replaces a placeholder when its file arrives.
 """
 
 import html
@@ -24,24 +23,24 @@ _FILE = re.compile(
     r'<img src="(?P<picture>/blob/[^"]+)" alt="(?P<alt>[^"]*)" loading="lazy">'
     r'|<a href="(?P<link>/blob/[^"]+)"[^>]*>(?P<label>[^<]*)</a>'
 )
-"""How the cleaner writes them; a link around something else than words stays as it is."""
+"""Matches the sanitiser's output. A link around anything but plain text is left unchanged."""
 _KINDS = ("audio", "video")
 
 
 class Files(Protocol):
-    """What is known of files while a page is made. For any thread."""
+    """Access to files while a page is rendered. Thread-safe."""
 
     def find(self, blob: BlobId, unbox: str) -> Facts | None:
-        """Return what a file is, None if it is not here."""
+        """Return a file's type and size, or None if it is not stored."""
         ...
 
     def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
-        """Have peers asked for files that a message shows; return for which. None: a draft."""
+        """Request a message's files from peers, and return which. A draft has no key."""
         ...
 
 
 def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> str:
-    """Return the HTML of a message's text with its files as they can be shown now."""
+    """Replace the file links in a message's HTML according to their current state."""
     if '"/blob/' not in markup:
         return markup
     paths = [found["picture"] or found["link"] for found in _FILE.finditer(markup)]
@@ -61,7 +60,7 @@ def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> st
 
 
 def located_in(text: str, files: Files) -> list[str]:
-    """Return the links of a text to recordings that say where they were made."""
+    """Return a text's links to recordings that contain a location."""
     return [
         link.href
         for piece in readable_pieces(text)
@@ -77,19 +76,19 @@ def file_path(link: str) -> str:
 
 
 def opened_path(path: str) -> tuple[BlobId, str]:
-    """Return the blob and the key that a path of ours means."""
+    """Parse a blob path into the blob id and its decryption key."""
     way, _, query = html.unescape(path).partition("?")
     unbox = parse_qs(query).get("unbox", [""])[0]
     return blob_of(way.rpartition("/")[2]), unbox.replace(" ", "+").removesuffix(".boxs")
 
 
 def mark_of(blob: BlobId, unbox: str) -> str:
-    """Return what stands for a file in the questions of an open page."""
+    """Return the identifier of a file in a watch's query."""
     return segment_of(blob) + (f".{unbox.translate(_URL_SAFE)}" if unbox else "")
 
 
 def read_mark(mark: str) -> tuple[BlobId, str]:
-    """Return the blob and the key that a question is about. Raises ValueError."""
+    """Parse the result of ``mark_of`` into the blob id and its key. Raises ValueError."""
     segment, _, unbox = mark.partition(".")
     return blob_of(segment), unbox.translate(_PLAIN)
 
@@ -114,7 +113,7 @@ def _shown(path: str, label: str, facts: Facts, words: Words) -> str:
 
 
 def _saved(path: str, label: str, facts: Facts, words: Words) -> str:
-    """Return a link to what is no picture, with the name it is saved by."""
+    """Return a link to a file that is not shown inline, with its download name."""
     said = html.escape(label, quote=False)
     if is_shown(facts.type) and facts.type not in RARELY_PLAYED:
         return f'<a href="{path}">{said}</a>'
@@ -126,7 +125,7 @@ def _saved(path: str, label: str, facts: Facts, words: Words) -> str:
 
 
 def _awaited(path: str, label: str, words: Words, *, is_embedded: bool, is_asked: bool) -> str:
-    """Return what stands in the place of a file that is not here: its description and its state."""
+    """Return the placeholder for a missing file, with its description and state."""
     label = _without_kind(label)
     said = html.escape(label, quote=False)
     if is_embedded:
@@ -147,7 +146,7 @@ def _awaited(path: str, label: str, words: Words, *, is_embedded: bool, is_asked
 
 
 def _without_kind(label: str) -> str:
-    """Return a label without the word by which other clients know sound and films."""
+    """Strip the prefix with which other clients mark audio and video."""
     for kind in _KINDS:
         label = label.removeprefix(f"{kind}:")
     return label

@@ -1,4 +1,4 @@
-"""Where things of Secure Scuttlebutt have their pages on this peer."""
+"""The paths of this peer's pages for feeds, messages, blobs and channels."""
 
 from urllib.parse import quote
 
@@ -8,7 +8,7 @@ from lichen.text.references import Links
 
 
 class PathLinks:
-    """The paths that the pages of this peer have."""
+    """Maps references to the paths of this peer's pages."""
 
     __slots__ = ()
 
@@ -21,7 +21,7 @@ class PathLinks:
         return f"/thread/{segment_of(key)}"
 
     def blob(self, blob: BlobId, unbox: str = "", /) -> str:
-        """Return the path of a blob's bytes, with the key that opens them if it is boxed."""
+        """Return the path of a blob, with its decryption key if it is boxed."""
         query = f"?unbox={quote(unbox, safe='')}.boxs" if unbox else ""
         return f"/blob/{segment_of(blob)}{query}"
 

@@ -1,8 +1,8 @@
 """The text of a post as safe HTML.
 
-``lichen.text`` reads it; here the tokens are led to this peer's pages. Headings begin at the third
-level, below those of the page, and skip none. Images from elsewhere are never loaded: they become
-links. At the end an exact list of tags and attributes decides what remains, whatever was parsed.
+``lichen.text`` parses it, and this module points its links at the peer's pages. Headings start at
+the third level, below those of the page, and skip none. External images are never loaded: they
+become links. Finally, an allowlist of tags and attributes filters the result, whatever was parsed.
 """
 
 import html
@@ -21,8 +21,11 @@ from lichen.text.reading import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
 
 PICTURES_MAX = 16
-"""Pictures of one post that are shown; further ones are links. To show one is to ask the people
-near for it, and no stranger shall make me ask for hundreds by being displayed."""
+"""The most pictures shown in one post. Further ones become links.
+
+Showing a picture requests it from peers, and a stranger's post must not trigger hundreds of
+requests.
+"""
 LONG_TEXT_S_MAX = 0.6
 """Processor time for one long text. The longest article takes 0.4 s; a hostile one took 12 s."""
 
@@ -42,13 +45,13 @@ _cleaner = nh3.Cleaner(
     attributes=ATTRIBUTES,
     allowed_classes={"a": {MENTION_CLASS}},
     tag_attribute_values={tag: {"dir": {"auto"}} for tag in SIDED},
-    # What may be wider than the page is scrolled, with the keyboard too.
+    # Blocks that may be wider than the page must be scrollable by keyboard.
     set_tag_attribute_values={"pre": {"tabindex": "0"}, "table": {"tabindex": "0"}},
     url_schemes={"http", "https", "mailto"},
     link_rel="noopener noreferrer nofollow",
 )
 
-# Marks that turn the direction of all that follows; the ones that isolate stay.
+# Direction overrides and embeddings, which affect all that follows. Isolates are kept.
 _TURNING = re.compile("[\u202a-\u202e]")
 _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-\U0001efff]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
@@ -57,7 +60,7 @@ _SPACES = re.compile(r"\s+")
 
 
 def render(text: str, links: Links, *, is_piece: bool = False) -> str:
-    """Return a text as HTML that can stand in a page; a piece after ``join_pieces``."""
+    """Render a text as safe HTML. With ``is_piece``, pass the results to ``join_pieces``."""
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
@@ -67,7 +70,7 @@ def render(text: str, links: Links, *, is_piece: bool = False) -> str:
 
 
 def render_long(text: str, render_piece: Callable[[str], str]) -> str:
-    """Return a text of any length as HTML; what is left when its time is over stays plain."""
+    """Render a text of any length. What is left when the time limit is reached stays plain."""
     end_s = time.thread_time() + LONG_TEXT_S_MAX
     return join_pieces(
         render_piece(piece) if time.thread_time() < end_s else plain(piece)
@@ -76,7 +79,7 @@ def render_long(text: str, render_piece: Callable[[str], str]) -> str:
 
 
 def join_pieces(pieces: Iterable[str]) -> str:
-    """Join the HTML of the pieces of a long text; its headings then skip no level."""
+    """Join the rendered pieces of a long text, so that its headings skip no level."""
     above: list[str] = []
 
     def place(found: re.Match[str]) -> str:
@@ -93,8 +96,8 @@ def plain(text: str) -> str:
 
 
 def first_words(text: str, characters: int) -> str:
-    """Return the beginning of a text, without its Markdown, on one line."""
-    # What stands far behind the part that is shown need not be read.
+    """Return the start of a text on one line, without markup."""
+    # Parse only as much as can be shown.
     blocks = blocks_of(_readable(text)[: 4 * characters + 400])
     words = _SPACES.sub(" ", " ".join(blocks)).strip()
     if len(words) <= characters:
@@ -105,12 +108,12 @@ def first_words(text: str, characters: int) -> str:
 
 
 def _readable(text: str) -> str:
-    """Return a text that UTF-8 can write, and that cannot turn around what stands beside it."""
+    """Replace lone surrogates, and remove marks that would reverse the surrounding text."""
     return _SURROGATE.sub("\ufffd", _TURNING.sub("", text))
 
 
 def _lower_headings(state: StateCore) -> None:
-    """Put headings below those of the page; who listens to a page goes from level to level."""
+    """Put headings below those of the page, without gaps: screen readers navigate by level."""
     level = 2
     for token in state.tokens:
         if token.type == "heading_open":
@@ -120,7 +123,7 @@ def _lower_headings(state: StateCore) -> None:
 
 
 def _direct_blocks(state: StateCore) -> None:
-    """Give each list, quote and table its own direction, where a text may have both."""
+    """Give each list, quote and table its own direction, if the text has right-to-left parts."""
     if _RIGHT_TO_LEFT.search(state.src):
         for token in state.tokens:
             if token.level == 0 and token.nesting == 1 and token.tag in SIDED:
@@ -128,7 +131,7 @@ def _direct_blocks(state: StateCore) -> None:
 
 
 def _lead_links(state: StateCore) -> None:
-    """Make every link and image lead where it may."""
+    """Rewrite the target of every link and image."""
     links = cast("Links", state.env["links"])
     for token in state.tokens:
         if token.type == "inline":
@@ -177,7 +180,7 @@ def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: b
 
 
 class _PageParser(Parser):
-    """Reads posts for this peer's pages."""
+    """Parses posts for this peer's pages."""
 
     def __init__(self, *, has_tables: bool) -> None:
         super().__init__(has_tables=has_tables)

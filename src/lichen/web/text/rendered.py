@@ -1,4 +1,4 @@
-"""Rendered texts, kept for a while."""
+"""A cache of rendered texts."""
 
 import threading
 from collections import OrderedDict
@@ -11,7 +11,7 @@ CHARACTERS_MAX = 8_000_000
 
 
 class RenderCache:
-    """The HTML of messages by key and text; the least recently shown are forgotten first."""
+    """An LRU cache of messages' HTML, by key and text."""
 
     __slots__ = ("_characters", "_characters_max", "_entries_max", "_kept", "_lock", "_render")
 
@@ -29,14 +29,14 @@ class RenderCache:
         self._lock = threading.Lock()
 
     def html(self, key: str, text: str) -> str:
-        """Return the HTML of a message's text, rendered now or before."""
+        """Return the HTML of a message's text, rendering it if it is not cached."""
         version = (key, hash(text))  # an edit changes the text and keeps the key
         with self._lock:
             known = self._kept.get(version)
             if known is not None:
                 self._kept.move_to_end(version)
                 return known
-        # Not under the lock: two threads may render the same text, and neither waits.
+        # Render outside the lock: two threads may repeat the work, but neither waits.
         made = self._render(text)
         with self._lock:
             self._keep(version, made)

@@ -1,4 +1,4 @@
-"""Jinja2 with less work for each call and each value: a page has a thousand of both."""
+"""A Jinja2 environment with less overhead per call and value. A page has a thousand of each."""
 
 from collections.abc import Callable
 from functools import lru_cache
@@ -20,7 +20,7 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
 
     def gettext(text: str, /, **values: object) -> Markup:
         told = words.gettext(text)
-        return Markup(told) % values if values else _filled(told)  # noqa: S704 (of our catalogue)
+        return Markup(told) % values if values else _filled(told)  # noqa: S704 (our own catalogue)
 
     def counted(one: str, many: str, n: int, /, **values: object) -> Markup:
         return ngettext(words, one, many, n, **values)
@@ -29,20 +29,20 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
 
 
 def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
-    """Return the form of a text that fits a number, which stands in it as ``%(num)s``."""
+    """Return the plural form for a number, which fills ``%(num)s``."""
     told, num = words.ngettext(one, many, n), words.number(n)
     if not values:
         return _filled(told, num=num)
-    return Markup(told) % {"num": num, **values}  # noqa: S704 (of our catalogue)
+    return Markup(told) % {"num": num, **values}  # noqa: S704 (our own catalogue)
 
 
 @lru_cache(TEXTS_KEPT_MAX)
 def _filled(told: str, **values: str) -> Markup:
-    return Markup(told) % values  # noqa: S704 (of our catalogue)
+    return Markup(told) % values  # noqa: S704 (our own catalogue)
 
 
 def escape(value: object) -> Markup:
-    """Escape as MarkupSafe does, which would copy what is markup already."""
+    """Escape like MarkupSafe, but without copying what is already markup."""
     return value if type(value) is Markup else markupsafe.escape(value)
 
 
@@ -65,7 +65,7 @@ class _Context(Context):
         _block_vars: object = None,
         **named: Any,
     ) -> Any:
-        """Call macros and plain functions without searching for what they want to be passed."""
+        """Call macros and plain functions directly, skipping Jinja's lookup of passed context."""
         kind = type(called)
         if kind is Macro:
             return called(self.eval_ctx, *args, **named)
