@@ -1,8 +1,8 @@
-"""Find the browser that the tests look through, or install Debian's if nobody has one.
+"""Find the browser for the tests, or install Debian's if there is none.
 
-Looked for: what ``LICHEN_CHROMIUM`` names, then Chromium or Chrome under their usual names. A
-machine without one gets Debian's, where we may install it; elsewhere this says what to do.
-The headless shell comes first: it has the same engine, and draws no toolbar for each window.
+Tries ``LICHEN_CHROMIUM``, then Chromium or Chrome under their usual names. If there is none,
+Debian's is installed where that is permitted; otherwise instructions are printed. The headless
+shell is preferred: it has the same engine, and draws no toolbar for each window.
 """
 
 import os
@@ -26,7 +26,7 @@ def find_browser() -> str | None:
 
 
 def install() -> None:
-    """Install Debian's Chromium, and fonts for the scripts that people write in."""
+    """Install Debian's Chromium, and fonts for the writing systems that the tests use."""
     environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
     for step in (("update",), ("install", "-y", "--no-install-recommends", *PACKAGES)):
         subprocess.run(
@@ -39,7 +39,7 @@ def install() -> None:
 
 
 def main() -> int:
-    """See to it that there is a browser; 1 if that cannot be done from here."""
+    """Make sure that there is a browser. Return 1 if none can be installed."""
     if find_browser():
         return 0
     if os.environ.get(VARIABLE):

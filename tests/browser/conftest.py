@@ -1,4 +1,4 @@
-"""One browser, and peers with a web app: each scene says which ones it needs."""
+"""Fixtures for browser tests: one browser, and peers with a web app."""
 
 import sys
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_
 
 @pytest.fixture(scope="session")
 def browser() -> Iterator[Browser]:
-    """Return the browser that all windows are of."""
+    """Return the browser that all windows share."""
     expect.set_options(timeout=PATIENCE_MS)
     with open_browser() as opened:
         yield opened
@@ -47,7 +47,7 @@ def make_web_peer(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MakeWebP
 
 @pytest.fixture(scope="session")
 def village(make_web_peer: MakeWebPeer, tmp_path_factory: pytest.TempPathFactory) -> Village:
-    """Return a peer among many people, near another peer: pages that have something to show."""
+    """Return a connected peer with many people in its log, so that pages have content."""
     return settle_village(make_web_peer, tmp_path_factory.mktemp("village"))
 
 

@@ -1,6 +1,6 @@
-"""``lichen``, hearing announcements on the loopback address at two ports of its own, sending none.
+"""``lichen``, listening for announcements on two private loopback ports, and sending none.
 
-So a test of the door touches no network, and no other peer of this machine.
+So a test of local discovery touches no network, and no other peer of this machine.
 """
 
 import os

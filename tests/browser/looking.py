@@ -1,7 +1,8 @@
-"""Looking through the page that is open: axe finds nothing, nothing is wider than the window.
+"""Audit the open page: axe finds no violation, and nothing is wider than the window.
 
-A page is loaded once and looked at wide and light, then narrow and dark, by all rules. At full size
-the contrasts of the other two combinations are checked too, and each text is measured by itself.
+A page is loaded once and checked by all rules, first wide and light, then narrow and dark. In the
+full test run, the contrasts of the other two combinations are checked too, and each text is
+measured separately.
 """
 
 from pathlib import Path
@@ -33,7 +34,7 @@ RUN_AXE = """async (rules) => {
   };
 }"""
 NARROWEST = {"width": 305, "height": 640}
-"""A phone of 360 pixels whose reader has made everything a sixth larger."""
+"""A phone 360 pixels wide, zoomed in by a sixth."""
 ZOOMED = {"width": 320, "height": 225}
 """A window of 1280 by 900 pixels at 400 %."""
 TOO_WIDE = """() => document.documentElement.scrollWidth <= innerWidth ? [] :
@@ -46,7 +47,7 @@ _passed_paints: set[str] = set()
 
 
 def load_axe(page: Page) -> None:
-    """Give the open document axe."""
+    """Inject axe into the open document."""
     if not page.evaluate("Boolean(window.loadAxe)"):
         page.add_init_script(DEFINE_AXE)
         page.evaluate(DEFINE_AXE)
@@ -56,7 +57,7 @@ def load_axe(page: Page) -> None:
 
 
 def look_through(page: Page) -> None:
-    """Look at the page that is open in every light and width."""
+    """Audit the open page in every theme and width."""
     if not page.evaluate("Boolean(window.axe?.run)"):
         load_axe(page)
     for size, main_light in ((WIDE, "light"), (NARROW, "dark")):
@@ -64,7 +65,7 @@ def look_through(page: Page) -> None:
         assert page.evaluate(TOO_WIDE) == []
         for light in sized((main_light,), ("light", "dark")):
             page.emulate_media(color_scheme=light, reduced_motion="reduce")
-            # What else there is to find does not depend on the light.
+            # The other rules do not depend on the theme.
             found = page.evaluate(RUN_AXE, None if light == main_light else ["color-contrast"])
             assert found["violations"] == [], (page.url, size, light, found["violations"])
             assert found["contrasts"] or found["paints"], "the contrasts were not looked at"

@@ -1,4 +1,4 @@
-"""Every page of the web app, by a name of its own: the same list for pictures and for tests."""
+"""Every page of the web app by name, for both screenshots and tests."""
 
 from village import Village
 
@@ -61,9 +61,9 @@ PLACES = {
     "fault": "/people/cut-short",
     "no-page": "/no-such-page",
 }
-"""What somebody who is let in can open; ids of the village stand in braces."""
+"""The pages that need a session. Ids of the village are in braces."""
 CLOSED_PLACES = {"closed": "/", "closed-stale": "/enter/used-before"}
-"""What anybody on this computer can open."""
+"""The pages that need no session."""
 
 
 def path_of(place: str, village: Village) -> str:

@@ -137,14 +137,14 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
     expect(page.get_by_label("What does this picture show?")).to_have_count(1)
     expect(page.get_by_label("Add pictures or files")).to_be_focused()
 
-    # The room that is said to be taken is that of the signed message.
+    # The size that is shown is that of the signed message.
     counted = page.locator("[data-size-used]").inner_text()
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As others will see it")).to_be_visible()
     signed = page.locator("[data-size-used]").inner_text()
     assert abs(int(counted.replace(",", "")) - int(signed.replace(",", ""))) < 30
 
-    # What is typed in the text is shown in the field, and all of it is there later.
+    # What is typed in the text appears in the field, and all of it is restored later.
     text.fill(text.input_value().replace("Green", "Meadow"))
     expect(first).to_have_value("Meadow")
     expect(page.get_by_text("Draft saved on this computer.")).to_be_visible()

@@ -1,4 +1,4 @@
-"""Under an own message stands how many peers have it, and the number follows by itself."""
+"""Each of the owner's messages shows how many peers have it, and the number updates live."""
 
 from playwright.sync_api import expect
 from scenes import befriend

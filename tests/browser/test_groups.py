@@ -1,4 +1,4 @@
-"""A private group of two people, each with a peer and a browser, from its beginning to leaving."""
+"""A private group of two people, each with a peer and a browser, from creation to leaving."""
 
 from pathlib import Path
 
@@ -12,7 +12,7 @@ LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstell
 
 
 def send(page: Page, text: str) -> None:
-    """Write at the place that is open."""
+    """Post in the open group."""
     page.get_by_role("textbox", name="Start a thread").or_(
         page.get_by_role("textbox", name="Your reply")
     ).fill(text)

@@ -1,4 +1,4 @@
-"""Whatever happens to the window or to the peer, what was typed is there, and is said once."""
+"""Typed text survives whatever happens to the window or the peer, and is published once."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""What open pages say by themselves: who is near, what is coming in, and that the line holds."""
+"""Live updates of open pages: nearby peers, incoming messages, and reconnecting."""
 
 import os
 import re
@@ -91,7 +91,7 @@ def test_catching_up_says_how_far_it_is(
     window.go("/")
     reader.connect(keeper.address)
     wait_until(lambda: reader.held() > 100, every_s=0.001)
-    # Half-way, as slow as can be: what the page says does not depend on who is quicker.
+    # Pause half-way, so that what the page shows does not depend on timing.
     os.kill(keeper.pid, signal.SIGSTOP)
     told = window.page.locator("[data-watch='web.sync'] [data-text]")
     expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
@@ -104,7 +104,7 @@ def test_catching_up_says_how_far_it_is(
 
 
 class HeldWebPeer(WebPeer):
-    """A peer whose audit stops after a thousand messages until it is let go."""
+    """A peer whose audit stops after a thousand messages until it is released."""
 
     @property
     def program(self) -> tuple[str, ...]:  # type: ignore[override]

@@ -1,4 +1,4 @@
-"""A contrast that passed before hides no fault."""
+"""A contrast that passed earlier does not hide a later violation."""
 
 import pytest
 from looking import look_through

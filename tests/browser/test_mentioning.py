@@ -1,4 +1,4 @@
-"""Naming somebody: asked by radio buttons, by keyboard, with scripts and without."""
+"""Choosing whom a mention means: with radio buttons and keyboard, with and without scripts."""
 
 import pytest
 from looking import look_through

@@ -29,7 +29,7 @@ def test_an_open_page_shows_an_offer_and_its_withdrawal(
     author.get_by_role("button", name="Publish").click()
     expect(reader.locator(".offer-picture img")).to_have_js_property("naturalWidth", 300)
 
-    reader.reload()  # nothing is replaced while axe looks
+    reader.reload()  # nothing is replaced while axe runs
     look_through(reader)
     reader.get_by_role("link", name=ODD).click()
     expect(reader.get_by_role("link", name="I would like this")).to_be_visible()

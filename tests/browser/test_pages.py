@@ -1,4 +1,4 @@
-"""Every page, for every eye and hand: looked through by axe, gone through by keyboard."""
+"""Accessibility of every page: audited by axe, and traversed by keyboard."""
 
 from collections.abc import Iterator
 from typing import Any
@@ -16,7 +16,7 @@ LONG = "Donaudampfschifffahrtsgesellschaftskapitänswitwenrentenauszahlungsstell
 
 @pytest.fixture(scope="module")
 def window(browser: Browser, village: Village) -> Iterator[Window]:
-    """Return a window at the village in which nothing is as short as it should be."""
+    """Return a window on the village, with texts that are longer than usual."""
     wordy = Person(80, LONG)
     wide = " | ".join(f"column{number}" for number in range(30))
     root = wordy.post(
@@ -60,7 +60,7 @@ ALIKE = {
     "thread-side": "thread",
     "no-page": "fault",
 }
-"""Places whose template is seen in another place; they are looked at only at the full size."""
+"""Pages whose template another page covers. They are checked only in the full test run."""
 
 
 @pytest.mark.parametrize(

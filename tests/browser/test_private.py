@@ -149,7 +149,7 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     page.get_by_role("button", name="Send encrypted").click()
     expect(page.get_by_text("so this has not been sent yet")).to_be_visible()
     expect(page.get_by_label("Your text")).to_have_value("half a thought")
-    # The window is closed; somebody else sits down at this browser, who is not let in.
+    # The window is closed, and somebody who is not signed in uses this browser.
     kept = page.evaluate("Object.entries(localStorage).flat().join()")
     assert "private" in kept
     assert "half" not in kept

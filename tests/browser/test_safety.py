@@ -1,9 +1,9 @@
-"""Whatever strangers write, the reader's browser runs none of it and asks nobody for anything.
+"""Whatever strangers write, the browser runs none of it and makes no external request.
 
 The payloads are those of ``tests/web``, in every field that a page shows, signed by strangers and
-by ourselves. Each page is opened in the browser (``Window`` sees scripts, dialogs, refusals of the
-policy and requests elsewhere); what needs a page for each payload is mostly read there as a
-document, which is quicker and sees the same elements.
+by the owner. Each page is opened in the browser, where ``Window`` detects scripts, dialogs, policy
+violations and external requests. Cases that need a page per payload are mostly parsed as documents
+there, which is quicker and sees the same elements.
 """
 
 import re
@@ -31,7 +31,7 @@ PAYLOADS = sliced(ALL_PAYLOADS, 3)
 TEXTS = [payload.encode("utf-8", "replace").decode().replace("\0", "") for payload in PAYLOADS]
 """The payloads as a person can type them."""
 OWN_PAGE_EVERY = 8
-"""Lists show every payload. Of the pages that show a single one, every so many is read."""
+"""Lists show every payload. Pages that show a single one are sampled at this interval."""
 OPENED_EVERY = 20
 PACKED = 6
 POST_CHARACTERS_MAX = 5000
@@ -89,7 +89,7 @@ class Scene:
         return self.window.page
 
     def open(self, path: str) -> None:
-        """Open a page and look through it."""
+        """Open a page and check it."""
         self.window.go(path)
         assert self.page.evaluate(CHECK_PAGE) == []
 
@@ -104,7 +104,7 @@ class Scene:
         return len(opened)
 
     def wait_for_faults(self, words: str, count: int) -> None:
-        """Wait until the browser has reported so many faults with these words."""
+        """Wait until the browser has reported this many problems containing these words."""
         while sum(words in fault for fault in self.window.faults) < count:
             self.page.wait_for_event("console")
 
@@ -116,7 +116,7 @@ class Scene:
 
 
 def packs(texts: list[str], count: int) -> list[list[str]]:
-    """Return texts some at a time."""
+    """Split texts into batches."""
     return [texts[start : start + count] for start in range(0, len(texts), count)]
 
 

@@ -1,7 +1,7 @@
 """Two people, each with a peer and a browser: from the welcome page to a block, live and by forms.
 
-The same way is gone twice: with scripts, where the other's page says what is new by itself, and
-without, where it says so when it is opened again.
+The scenario runs twice: with scripts, where the other's page updates live, and without, where it
+must be reloaded.
 """
 
 import re
@@ -14,7 +14,7 @@ from lichen.node.paths import segment_of
 
 
 def settle(window: Window, name: str) -> None:
-    """Say on the welcome page who one is."""
+    """Set a name on the welcome page."""
     window.page.get_by_label("Name", exact=True).fill(name)
     window.page.get_by_role("button", name="That is me").click()
     expect(window.page.get_by_role("button", name="Change")).to_be_visible()
@@ -25,12 +25,12 @@ def connect(window: Window, address: str) -> None:
     field = window.page.get_by_label("Peer address")
     field.fill(address)
     window.page.get_by_role("button", name="Connect", exact=True).click()
-    # The answer is there once the field is empty: a reload before would break the way to it.
+    # Wait for the empty field that marks the response: an earlier reload would cancel it.
     expect(field).to_have_value("")
 
 
 def follow_near(window: Window) -> None:
-    """Follow who is connected, as the welcome page offers it; with scripts, without a reload."""
+    """Follow the connected peer from the welcome page; with scripts, without a reload."""
     page = window.page
     if not window.has_scripts:
         window.reload()
@@ -40,7 +40,7 @@ def follow_near(window: Window) -> None:
 
 
 def say(page: Page, text: str) -> None:
-    """Write what the form on a page is for."""
+    """Submit a text in the page's form."""
     page.get_by_label("Your text").fill(text)
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("article").filter(has_text=text)).to_be_visible()

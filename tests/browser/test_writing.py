@@ -1,4 +1,4 @@
-"""Nothing that was typed is lost, and nothing is said twice."""
+"""Nothing that was typed is lost, and nothing is published twice."""
 
 from urllib.parse import urlsplit
 

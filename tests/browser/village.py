@@ -1,7 +1,7 @@
 """A made-up village: people with names in several scripts, threads, and a peer among them.
 
-Everything is signed here and brought in as a file, so a page shows it as it shows what came over
-the network. What they say is ours; none of these people exist.
+Everything is signed here and imported from a file, so pages show it as they show replicated
+messages. All of these people and their texts are fictional.
 """
 
 import time
@@ -58,7 +58,7 @@ class Person(SignedFeed):
 
 
 class Village(msgspec.Struct):
-    """The peer, its neighbour, and what there is to look at."""
+    """The peer, its neighbour, and the content of their logs."""
 
     peer: WebPeer
     neighbour: WebPeer
@@ -73,7 +73,7 @@ def now_ms() -> float:
 
 
 def bring(peer: WebPeer, file: Path, *people: Person) -> None:
-    """Bring what people have signed since the last time into a peer."""
+    """Import into a peer what people have signed since the last call."""
     file.write_bytes(b"".join(line + b"\n" for person in people for line in person.lines))
     for person in people:
         person.lines.clear()

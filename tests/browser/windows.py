@@ -1,4 +1,4 @@
-"""A peer with its web app as a process, and a browser window that somebody looks at it through."""
+"""A peer process with its web app, and a browser window on it."""
 
 import os
 import sys
@@ -23,9 +23,9 @@ from playwright.sync_api import (
 from playwright.sync_api import Error as BrowserError
 
 PATIENCE_MS = 20_000
-"""A busy machine is slow; what never comes is told after so long."""
+"""Generous, since a busy machine is slow."""
 RELOADS_MAX = 50
-"""How often a page is asked for again while the browser is on its way to another one."""
+"""How often a reload is retried while the browser is navigating."""
 FLAGS = (
     "--disable-gpu",
     "--disable-quic",
@@ -73,13 +73,13 @@ class WebPeer(LichenPeer):
         raise AssertionError(f"the web app did not start: {self.printed}")
 
     def link(self) -> str:
-        """Return a link that lets one browser in."""
+        """Return a one-time login link."""
         self.call("social.undoTime", {"seconds": self.undo_s})
         return str(self.call("web.open")["url"])
 
 
 class Window:
-    """A browser of one's own, with one page, let in at a peer.
+    """A separate browser context with one page, signed in to a peer.
 
     ``faults`` collects what must never happen whatever a page shows: an error of a script, a
     refusal by the page's own policy, a dialog, a request to somewhere else.
@@ -135,7 +135,7 @@ class Window:
         expect(self.page.get_by_text("Draft saved on this computer.")).to_be_visible()
 
     def close(self) -> None:
-        """Close it; whatever must not happen has not happened."""
+        """Close the window, and assert that nothing forbidden has happened."""
         self.context.close()
         assert self.faults == []
 
@@ -145,7 +145,7 @@ class Window:
         page.on("dialog", lambda dialog: self.faults.append(f"dialog: {dialog.message}"))
 
     def _see_console(self, message: ConsoleMessage) -> None:
-        # A page that answers 404 or 401 is told of here too; tests look at that themselves.
+        # Responses with 404 or 401 are reported here too; tests check those themselves.
         if message.type == "error" and not message.text.startswith("Failed to load resource"):
             self.faults.append(f"console: {message.text}")
 
@@ -158,12 +158,12 @@ class Window:
 MakeWebPeer = Callable[..., WebPeer]
 """``make_web_peer(kind, **settings)`` starts a peer with a web app."""
 OpenWindow = Callable[..., Window]
-"""``open_window(peer, is_let_in=True, **settings)`` opens a browser of its own at a peer."""
+"""``open_window(peer, is_let_in=True, **settings)`` opens a separate browser on a peer."""
 
 
 @contextmanager
 def open_browser() -> Iterator[Browser]:
-    """Start the machine's Chromium, without a screen."""
+    """Start the machine's Chromium, headless."""
     program = find_browser()
     assert program, "there is no Chromium; run: make browser"
     flags = [*FLAGS, *(["--no-sandbox"] if os.geteuid() == 0 else [])]

@@ -1,4 +1,4 @@
-"""Runs of the command line in this process, against a client that answers what a test says."""
+"""Fixtures that run the command line in this process, against a fake client."""
 
 import io
 import os
@@ -17,7 +17,7 @@ from lichen.node.errors import ApiError
 
 
 class Ended(msgspec.Struct):
-    """How a command ended and what it said."""
+    """The exit code and output of a command."""
 
     code: int
     out: str
@@ -33,7 +33,7 @@ class Ended(msgspec.Struct):
 
 
 class FakeClient:
-    """Answers from a table: a value, a fault to raise, or a function of the arguments."""
+    """Answers from a table: a value, an error to raise, or a function of the arguments."""
 
     def __init__(self) -> None:
         self.is_live = True

@@ -1,4 +1,4 @@
-"""What cannot be published is given back, and a shell that is given it publishes just that."""
+"""A command that cannot publish prints a retry command, which publishes the same in a shell."""
 
 import shlex
 import shutil

@@ -1,4 +1,4 @@
-"""``lichen post --attach``, and how much room files take."""
+"""``lichen post --attach``, and the disk space that files take."""
 
 import json
 import os

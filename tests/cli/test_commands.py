@@ -1,4 +1,4 @@
-"""What each command asks of the peer, what it says, and how it ends."""
+"""What each command requests from the peer, what it prints, and its exit code."""
 
 import gzip
 import json

@@ -1,4 +1,4 @@
-"""``lichen name`` and ``lichen names``, against a client that answers."""
+"""``lichen name`` and ``lichen names``, against a fake client."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""A running peer steps aside while its folder is healed, and comes back whatever happens."""
+"""A running peer pauses while its folder is repaired, and resumes whatever happens."""
 
 import json
 import os
@@ -26,7 +26,7 @@ PAGE_BYTES = 8192
 
 
 class Peer:
-    """A peer with a web app, as a process that somebody listens to."""
+    """A peer process with a web app, whose output the test reads."""
 
     process: subprocess.Popen[str]
 
@@ -56,7 +56,7 @@ class Peer:
         return self.process.returncode
 
     def spoil(self, sequence: int) -> None:
-        """Change a message on the disk, behind the peer's back."""
+        """Corrupt a message on disk without the peer's knowledge."""
         db = apsw.Connection(str(self.home / "log.db"))
         db.execute(
             "UPDATE messages SET data = CAST(replace(data, 'number', 'NUMBER') AS BLOB)"
@@ -83,7 +83,7 @@ def wait_until(is_so: Callable[[], bool]) -> None:
 
 
 def begin(peer: Peer, lichen: Lichen) -> tuple[Any, Any]:
-    """Write something; return how the peer introduced itself."""
+    """Publish something, and return the peer's startup records."""
     said = peer.hear("started"), peer.hear("web")
     lines = b"".join(b'{"type":"post","text":"number %d"}\n' % n for n in range(POSTS))
     assert lichen("publish", "--home", str(peer.home), stdin=lines).code == Exit.DONE
@@ -162,7 +162,7 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
 
 
 def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
-    """Let the peer step aside for a program that then does nothing; return that."""
+    """Make the peer release its folder to a process that then idles, and return that."""
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
         "from lichen.node.client import running_peer; from lichen.node.home import Home;"

@@ -1,4 +1,4 @@
-"""What a running peer hears is told calmly, with names, and never blocks the peer."""
+"""A running peer's events are printed with names, throttled, and never block the peer."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""Ids are found by whatever people have of them, and never guessed."""
+"""Ids are resolved from any form that people have, and are never guessed."""
 
 import asyncio
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""``fsck``, ``rebuild``, ``backup`` and ``restore`` on real folders: words, records, exit codes."""
+"""``fsck``, ``rebuild``, ``backup`` and ``restore`` on real folders: output and exit codes."""
 
 from collections.abc import Callable
 from pathlib import Path

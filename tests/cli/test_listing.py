@@ -1,4 +1,4 @@
-"""``lichen people``, against a client that answers."""
+"""``lichen people``, against a fake client."""
 
 from collections.abc import Callable
 from typing import Any

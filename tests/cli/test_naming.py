@@ -1,4 +1,4 @@
-"""Whom lichen post mentions: asked on a terminal, elsewhere listed with the option that chooses."""
+"""Ambiguous mentions in ``lichen post``: a prompt on a terminal, elsewhere a list of options."""
 
 from collections.abc import Callable
 from typing import Any

@@ -1,4 +1,4 @@
-"""The commands about finding peers and letting go of them, against a client that answers."""
+"""The commands that find, list and disconnect peers, against a fake client."""
 
 from collections.abc import Callable
 from typing import Any

@@ -16,7 +16,7 @@ ANSWER = {"url": "http://127.0.0.1:8990/enter/secret", "file": "/run/open-1.html
 
 @pytest.fixture
 def shown(monkeypatch: pytest.MonkeyPatch) -> list[str]:
-    """Return the addresses that a browser was told to open; there is a screen."""
+    """Pretend that there is a display, and return the URLs that the browser was given."""
     opened: list[str] = []
 
     def open_it(address: str) -> bool:

@@ -1,4 +1,4 @@
-"""Nobody reads what a peer says on standard error: it goes on, and says later what was left out."""
+"""A peer whose standard error is not read keeps running, and later reports what it dropped."""
 
 import contextlib
 import fcntl

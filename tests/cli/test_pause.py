@@ -1,4 +1,4 @@
-"""What commands say in a copied folder, after a fork, and during a restore."""
+"""What commands print in a copied folder, after a fork, and during a restore."""
 
 import shutil
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""``lichen search``, against a client that answers."""
+"""``lichen search``, against a fake client."""
 
 from collections.abc import Callable
 from typing import Any

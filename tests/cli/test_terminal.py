@@ -1,4 +1,4 @@
-"""Nothing that a stranger writes repaints the screen or reads otherwise than it is."""
+"""Untrusted text can neither repaint the screen nor change how it reads."""
 
 import re
 import unicodedata

@@ -1,4 +1,4 @@
-"""Every command of the tree keeps the promises that all commands make."""
+"""Every command follows the conventions that all commands share."""
 
 import shlex
 from collections.abc import Callable, Iterator

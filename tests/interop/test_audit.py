@@ -1,7 +1,7 @@
 """Messages that wait for the audit of their signatures: JavaScript peers get them afterwards.
 
-A Lichen has them chain first from a JavaScript peer and is stopped in the middle of its audit. So
-far others have them from it, and no further; then all of them, byte by byte.
+A Lichen peer receives them, verified by chain, from a JavaScript peer, and is stopped in the middle
+of its audit. Others then get only the audited part from it, and later all messages, byte for byte.
 """
 
 import time
@@ -23,13 +23,13 @@ def hold_in_mid_audit(make_peer: MakePeer, author: Peer) -> HeldPeer:
     held.follow(author.feed)
     held.connect(author.address)
     held.wait_for({author.feed: MESSAGES}, SYNC_S_MAX)
-    # An audit makes way for all other work, seconds at a time on a busy machine.
+    # An audit yields to all other work, for seconds at a time on a busy machine.
     wait_until(lambda: 0 < held.unaudited() < MESSAGES * 4 // 5, SYNC_S_MAX * 3)
     return held
 
 
 def assert_no_more_comes(held: HeldPeer, reader: Peer, feed: str) -> None:
-    """See that a peer is given what was audited, and that it is not all."""
+    """Assert that a peer gets the audited messages, and that these are not all."""
     wait_until(lambda: reader.received(feed), SYNC_S_MAX)
     time.sleep(SILENCE_S)
     assert reader.received(feed) <= MESSAGES - held.unaudited()

@@ -116,7 +116,7 @@ def test_a_peer_without_blobs_is_left_alone_and_synced(make_peer: MakePeer, kind
     assert lichen.connected() == [other.feed]
 
 
-# Of the empty blob JavaScript peers say that it cannot be got; here it ends at once.
+# JavaScript peers refuse to serve the empty blob; Lichen ends the stream at once.
 ASKED: tuple[tuple[str, Any], ...] = (
     ("get", blob_of(SMALL)),
     ("get", {"key": blob_of(SMALL), "max": 5_000_000}),

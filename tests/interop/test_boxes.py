@@ -1,7 +1,7 @@
 """Boxes compared with the packages of the JavaScript peers, in both directions.
 
-ssb-box and ssb-box2 are what ssb-db2 opens private messages with; the package beneath each of them
-gives the expected keys. The published vectors of the two specifications are read where they lie.
+ssb-db2 decrypts with ssb-box and ssb-box2, whose underlying packages give the expected keys. The
+published test vectors of both specifications are read from their packages.
 """
 
 import json
@@ -152,7 +152,7 @@ def test_keys_between_feeds(ask: Ask) -> None:
         keys = direct_recipients(curve_keys(one), other.id)
         assert text(keys[0].key) == answer
         second_orders += len(keys) - 1
-    # Some pairs must sort otherwise by bytes, or the trap was not there.
+    # Some pairs must sort differently as bytes, or the test would miss that pitfall.
     assert 10 < second_orders < 100
 
 

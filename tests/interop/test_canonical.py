@@ -125,5 +125,5 @@ def test_generated_json_is_written_as_v8_writes_it(run_node: RunNode) -> None:
             assert outcome(canonicalize, text) == expected, text
             assert outcome(canonicalize_exactly, text) == expected, text
             broken += expected is None
-    # Both kinds must have been there, or the generator is at fault.
+    # Both outcomes must have occurred, or the generator is broken.
     assert 0 < broken < COUNT / 5

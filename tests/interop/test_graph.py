@@ -21,7 +21,7 @@ from scenes import (
 
 KINDS = ("modern", "legacy")
 SETTLED_S = 1.0
-"""After this, what is not there will not come: both sides let the follow graph settle first."""
+"""The time for both follow graphs to settle. What has not arrived by then never will."""
 
 
 def make_chain() -> list[MadeFeed]:
@@ -87,8 +87,8 @@ def test_a_feed_passes_through_lichen_from_one_kind_of_peer_to_the_other(
     modern.publish_many(make_contents(200))
     legacy.publish_many(make_contents(200))
     modern.connect(lichen.address)
-    # First this, then the next: a legacy peer does not ask again, whoever serves it, for a feed of
-    # which it was told before it wanted it and of which nothing was there yet.
+    # The order matters: a legacy peer does not ask again, whoever serves it, for a feed that was
+    # announced before it wanted it and that had no messages yet.
     lichen.wait_for({modern.feed: 201}, SYNC_S_MAX)
     legacy.connect(lichen.address)
     modern.wait_for({legacy.feed: 201}, SYNC_S_MAX)

@@ -1,4 +1,4 @@
-"""Private groups with ssb-tribes: each side begins one, invites the other, and both read and write.
+"""Private groups with ssb-tribes: each side creates one, invites the other, and both post.
 
 Lichen runs in the process of the test here, so that groups are made as its apps make them.
 """
@@ -53,7 +53,7 @@ async def open_lichen(directory: Path) -> AsyncIterator[Service]:
 
 
 async def until(is_so: Callable[[], Any]) -> Any:
-    """Wait until something is true, and return that; it is asked in a thread."""
+    """Poll a condition in a thread until it is true, and return its value."""
     deadline = time.monotonic() + WAIT_S_MAX
     while not (found := await asyncio.to_thread(is_so)):
         assert time.monotonic() < deadline, f"in vain: {is_so}"

@@ -1,4 +1,4 @@
-"""Logs as files: what a person brings along is exactly what other peers get, and go on with."""
+"""Imported logs: other peers get exactly what was imported, and can continue the feeds."""
 
 import gzip
 import json

@@ -1,4 +1,4 @@
-"""Activity and private blocks beside the JavaScript stack of Manyverse."""
+"""Activity and private blocks together with the JavaScript stack of Manyverse."""
 
 import shutil
 from pathlib import Path
@@ -24,7 +24,7 @@ def test_answers_reach_activity_and_a_follow_outlives_a_private_block(
     kinds = ["reaction", "reply", "follow"]
     wait_until(lambda: [each["kind"] for each in lichen.call("activity.list")["items"]] == kinds)
 
-    # The JavaScript peer starts anew with the owner's key, as after a move to another app.
+    # The JavaScript peer starts afresh with the owner's key, as after a migration.
     other.kill()
     shutil.rmtree(other.home)
     other.home.mkdir()

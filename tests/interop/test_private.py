@@ -71,7 +71,7 @@ QUERIES = [
         {"$sort": [AUTHOR_OF, TYPE_OF, "timestamp"]},
     ],
 ]
-"""What ssb-private has an index for; of any other query it leaves out all steps."""
+"""The queries that ssb-private has an index for. For any other, it ignores all steps."""
 
 
 def test_programs_are_answered_as_by_ssb_private(make_peer: MakePeer) -> None:

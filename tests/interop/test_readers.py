@@ -1,4 +1,4 @@
-"""Addresses, EBT notes and secret files, read beside the packages of the JavaScript peers.
+"""Addresses, EBT notes and secret files, parsed by Lichen and by the JavaScript packages.
 
 Where the two differ on purpose, the generator leaves it out or the test says so.
 """

@@ -1,4 +1,4 @@
-"""A connection that may be dead is tested with a call: every real peer has to answer it."""
+"""A connection that may be dead is probed with a call, which every real peer must answer."""
 
 import pytest
 from peers import Peer

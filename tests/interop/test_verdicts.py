@@ -245,7 +245,7 @@ def is_expected(answer: dict[str, Any], validate: str, classic: str) -> bool:
 
 
 def is_refused_here_alone(case: Case, data: bytes) -> bool:
-    """Tell what both validators take, though they say otherwise themselves.
+    """Return whether Lichen rejects a message that both validators accept against their rules.
 
     A signature of 65 bytes, when it is written in as many characters as one of 64; a timestamp that
     overflows, whose text is ``null``, which they would refuse when it is read again.
@@ -254,7 +254,7 @@ def is_refused_here_alone(case: Case, data: bytes) -> bool:
 
 
 def judge(message_format: ClassicFormat, case: Case, data: bytes) -> tuple[str | None, str | None]:
-    """Return the ids under which the message is taken: in its feed, and alone."""
+    """Return the ids under which the message is accepted: within its feed, and on its own."""
     raw = message_format.parse(data)
     if isinstance(raw, Rejected):
         return None, None
@@ -268,7 +268,7 @@ def judge(message_format: ClassicFormat, case: Case, data: bytes) -> tuple[str |
 
 
 def has_possible_place(raw: RawMessage | Rejected, data: bytes) -> bool:
-    """Tell what the validators do not ask of a lone message: could it stand in a feed?"""
+    """Return whether a lone message could be part of a feed, which the validators do not check."""
     previous = json.loads(data)["previous"]
     return isinstance(raw, RawMessage) and (
         previous is None if raw.sequence == 1 else is_msg_id(previous)
@@ -300,6 +300,6 @@ def test_verdicts_and_ids_are_those_of_both_validators(
             assert key_alone == (answer["key"] if is_taken_alone else None), (answer, data)
             taken += key is not None
             taken_alone += key_alone is not None
-    # A good part of either kind, or the generator is at fault.
+    # Both verdicts must be common, or the generator is broken.
     assert COUNT / 4 < taken < taken_alone < COUNT * 3 / 4
     assert 0 < refused_here < COUNT / 50

@@ -1,9 +1,8 @@
 """Networks of a few machines on one: network namespaces joined by a bridge, cut off from the rest.
 
-Each network has a namespace for the bridge and one for each machine, with names of their own, so
-that nothing is ever sent on a real interface and tests beside each other do not meet. It needs root
-and the program ``ip``: a test that cannot have them is left out, except on a CI machine (``CI`` is
-set), where it fails.
+Each network has a namespace for the bridge and one for each machine, with unique names, so that
+nothing is sent on a real interface and parallel tests do not interfere. This needs root and the
+program ``ip``. Without them a test is skipped, except in CI (``CI`` is set), where it fails.
 """
 
 import os
@@ -20,7 +19,7 @@ INTERFACE = "eth0"
 
 
 class Machine(NamedTuple):
-    """One namespace: what to write before a command to run it there, and its address."""
+    """One namespace: the command prefix that runs a program in it, and its address."""
 
     within: tuple[str, ...]
     host: str
@@ -28,7 +27,7 @@ class Machine(NamedTuple):
 
 @contextmanager
 def network(count: int) -> Iterator[list[Machine]]:
-    """Join so many machines; everything is taken away again in the end."""
+    """Create a network of this many machines, and remove it afterwards."""
     _require()
     name = f"lichen-{os.getpid()}-{secrets.token_hex(3)}"
     bridge = f"{name}-bridge"

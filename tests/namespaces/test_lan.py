@@ -29,7 +29,7 @@ while True:
 
 @contextmanager
 def overhear(machine: Machine) -> Iterator[Callable[[], set[tuple[str, int]]]]:
-    """Hear everything on both ports as a third machine does: (sender, port)."""
+    """Record (sender, port) of all traffic on both ports, as a third machine sees it."""
     with subprocess.Popen(
         [*machine.within, sys.executable, "-c", OVERHEAR], stdout=subprocess.PIPE, text=True
     ) as process:

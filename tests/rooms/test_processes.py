@@ -1,4 +1,4 @@
-"""Real servers and the commands beside them."""
+"""Real server processes, and the commands that manage them."""
 
 import asyncio
 import json

@@ -17,7 +17,7 @@ from lichen.web.server import open_web
 
 @pytest.fixture
 def live_port(tmp_path: Path) -> Iterator[Callable[[], int]]:
-    """Return what serves a peer's pages and returns the port; nothing may go wrong in its loop."""
+    """Return a function that serves a peer's pages and gives the port. Its loop must not fail."""
     umask = os.umask(0o077)
     ready, threads, faults = threading.Event(), [], []
     told: dict[str, Any] = {}

@@ -1,4 +1,4 @@
-"""What HTML of a post may hold, judged by another parser than the one that made it."""
+"""The HTML that a post may contain, checked by a different parser than the renderer's."""
 
 import html.parser
 import re

@@ -1,4 +1,4 @@
-"""One-time links and sessions: who comes in, how long, and what of it lies on the disk."""
+"""One-time links and sessions: who is admitted, for how long, and what is stored on disk."""
 
 import stat
 from collections.abc import Callable
@@ -19,7 +19,7 @@ ORIGIN = "http://127.0.0.1:8990"
 
 
 class Settings:
-    """Keeps settings as the store does."""
+    """Stores settings as the real store does."""
 
     def __init__(self) -> None:
         self.kept: dict[str, Any] = {}
@@ -41,7 +41,7 @@ class Clock:
 
 
 class Door:
-    """The access of a peer, by a clock that a test sets."""
+    """A peer's ``Access`` with a clock that the test controls."""
 
     def __init__(self, directory: Path) -> None:
         self.directory, self.clock, self.settings = directory, Clock(), Settings()

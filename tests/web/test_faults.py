@@ -1,4 +1,4 @@
-"""A fault of the peer is a page in the language of the browser."""
+"""An error of the peer is shown as a page in the browser's language."""
 
 from types import SimpleNamespace
 from typing import Any

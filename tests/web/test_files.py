@@ -1,4 +1,4 @@
-"""Files in pages: shown, played or saved by what they are; awaited while they are not here."""
+"""Files in pages: shown, played or saved according to type, with placeholders if missing."""
 
 from collections.abc import Collection
 

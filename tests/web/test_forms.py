@@ -23,7 +23,7 @@ FORM = {"text": "hello", "act": "publish", "once": "a-word"}
 
 
 class Handler:
-    """Counts, and answers as told."""
+    """Counts its calls, and returns the given answers."""
 
     def __init__(self, *answers: Answer | Exception) -> None:
         self.answers = list(answers)

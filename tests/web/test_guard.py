@@ -1,4 +1,4 @@
-"""Every route of the real application turns away what does not come from this peer's own pages."""
+"""Every route of the real application rejects requests from other origins."""
 
 import re
 from collections import Counter
@@ -19,7 +19,7 @@ from lichen.web.pages import PAGES
 
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
-"""What needs no session: the way in, and files that are the same for everybody."""
+"""The routes that need no session: login, and files that are the same for everybody."""
 CHECKS = {"/-/health", "/-/ready"}
 SECRET_NAME, SECRET_TEXT = "Zephyrine", "cinnabar lighthouse"
 

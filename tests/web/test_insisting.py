@@ -1,4 +1,4 @@
-"""The key of a private file is refused on every way of publishing, unless the person insists."""
+"""Every way of publishing refuses the key of a private file, unless the user confirms."""
 
 import re
 from collections.abc import Callable

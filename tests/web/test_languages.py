@@ -66,7 +66,7 @@ def english_in(html: str) -> Iterator[str]:
 
 
 async def furnish(house: Any, writer: Any) -> list[str]:
-    """Fill a house with a bit of everything; return the paths of its pages.
+    """Fill a peer with a bit of everything, and return the paths of its pages.
 
     People write no letters that English has.
     """

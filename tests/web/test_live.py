@@ -1,4 +1,4 @@
-"""Open pages hear of what is new and concerns them, no more often than anybody can read."""
+"""Open pages get the updates that concern them, no faster than anybody can read."""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -20,11 +20,11 @@ Play = Callable[[Any], None]
 Ask = Callable[[Visit], Awaitable[Any]]
 SOON_S = 20.0
 CALM_S = 0.3
-"""A line that would say something says it within this; what it says is compared, not when."""
+"""A pending event arrives within this time. Only its content is asserted, not its timing."""
 
 
 class Line:
-    """One open line of a page."""
+    """One event stream of a page."""
 
     def __init__(self, lines: Live, house: Any, *asked: str) -> None:
         peer = house.service.peer_for("")

@@ -1,4 +1,4 @@
-"""What is folded, which letter leads where, which languages are offered, what Status stresses."""
+"""Collapsed texts, keyboard shortcuts, the languages on offer, and emphasis on Status."""
 
 from collections.abc import Callable
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""The map of the network page: honest, steady, and nobody stands on somebody else."""
+"""The map on the Network page: accurate, stable and without overlaps."""
 
 import base64
 import itertools
@@ -39,7 +39,7 @@ def drawn(plan: Plan | None) -> Plan:
 
 
 def boxes(node: Node) -> list[Box]:
-    """Return the room of a face and that of the name above or below it."""
+    """Return the bounding boxes of a face and of its name."""
     radius, half = plan_of.RADIUS, plan_of.LABEL_WIDTH / 2
     top = node.y - radius - plan_of.LABEL_HEIGHT if node.is_label_above else node.y + radius
     return [
@@ -57,7 +57,7 @@ def is_apart(one: Box, other: Box) -> bool:
 
 
 def corners(ring: plan_of._Ring, number: int) -> list[Node]:
-    """Somebody at a place, as far beside it as can be, each way."""
+    """Return nodes at a position with the largest offset in each direction."""
     x, y = ring.place(number)
     ways = itertools.product((-plan_of.JITTER, 0, plan_of.JITTER), repeat=2)
     who = Neighbour(feed(1), "wifi", "")

@@ -162,7 +162,7 @@ def test_paths_are_the_callers() -> None:
 def test_texts_written_to_cost_time_give_little(text: str) -> None:
     markup = render(text[:TEXT_CHARACTERS_MAX], PATHS)
     inspect(markup)
-    # Time follows what is made of a text; of the worst of them without bounds it is 700,000.
+    # Time is proportional to the output, which without bounds is 700,000 for the worst case.
     assert len(markup) < 80_000
 
 

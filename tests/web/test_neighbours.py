@@ -1,4 +1,4 @@
-"""Programs of other users are cut off, whatever they bring; where the system tells."""
+"""Connections of other users are closed whatever their credentials, if the system can tell."""
 
 import os
 import shutil

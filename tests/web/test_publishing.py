@@ -1,4 +1,4 @@
-"""A key that was used elsewhere: told before anybody writes, followed, and let go in words."""
+"""A key that was used elsewhere: the warning, the progress, and the typed override."""
 
 import asyncio
 import shutil

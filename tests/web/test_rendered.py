@@ -1,4 +1,4 @@
-"""Rendered texts are kept, within bounds."""
+"""Rendered texts are cached, within bounds."""
 
 from concurrent.futures import ThreadPoolExecutor
 

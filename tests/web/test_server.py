@@ -1,4 +1,4 @@
-"""The web app of a peer that really runs: its port, its way in, its end."""
+"""The web app of a running peer: its port, its login and its shutdown."""
 
 import asyncio
 import http.client
@@ -30,7 +30,7 @@ WAIT_S_MAX = 60.0
 
 @pytest.fixture
 def serve(tmp_path: Path) -> Iterator[Callable[..., Any]]:
-    """Return what runs a peer with its pages in this loop."""
+    """Return a function that runs a peer with its web app in this loop."""
 
     @asynccontextmanager
     async def run(port: int | None = 0) -> Any:

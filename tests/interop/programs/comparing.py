@@ -7,7 +7,7 @@ from typing import Any
 
 
 def received(key: str) -> str:
-    """Stand for the time at which a server received a message, in arguments and in answers."""
+    """Return a placeholder for the time at which a server received a message."""
     return f"received {key}"
 
 
