@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from lichen.cli import rendering
-from lichen.cli.commands.peer import hearing as hearing_module
-from lichen.cli.commands.peer.hearing import Hearing
+from lichen.cli.commands.peer import events as hearing_module
+from lichen.cli.commands.peer.events import EventPrinter
 from lichen.cli.output import Output
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.hub import Hub, Notice
@@ -25,17 +25,17 @@ KEY = msg_id_from_bytes(b"\3" * 32)
 
 def tell(client: Any, notices: Sequence[Notice], *, is_json: bool = False) -> None:
     async def main() -> None:
-        hearing = Hearing(Output(is_json=is_json))
+        printer = EventPrinter(Output(is_json=is_json))
         for notice in notices:
-            hearing.announce(notice)
-        take = hearing._waiting.get
+            printer.announce(notice)
+        take = printer._waiting.get
 
         async def take_or_end() -> Any:
-            return await take() if hearing._flood.count else hearing._waiting.get_nowait()
+            return await take() if printer._counter.count else printer._waiting.get_nowait()
 
-        hearing._waiting.get = take_or_end
+        printer._waiting.get = take_or_end
         with contextlib.suppress(asyncio.QueueEmpty):
-            await hearing.tell(client)
+            await printer.run(client)
 
     asyncio.run(main())
 

@@ -7,7 +7,7 @@ from typing import Any
 import apsw
 import pytest
 
-from lichen.cli.commands.keeping import progress_words
+from lichen.cli.commands.maintenance import format_progress
 from lichen.cli.exits import Exit
 
 Lichen = Callable[..., Any]
@@ -134,9 +134,9 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
 
 
 def test_progress_tells_rate_and_time_left() -> None:
-    assert progress_words("messages", 0, 1000, 5.0) == "messages: 0 of 1,000"
-    assert progress_words("messages", 250, 1000, 0.5) == "messages: 250 of 1,000"
+    assert format_progress("messages", 0, 1000, 5.0) == "messages: 0 of 1,000"
+    assert format_progress("messages", 250, 1000, 0.5) == "messages: 250 of 1,000"
     assert (
-        progress_words("messages", 250, 1000, 5.0)
+        format_progress("messages", 250, 1000, 5.0)
         == "messages: 250 of 1,000, 50 per second, 15 seconds left"
     )

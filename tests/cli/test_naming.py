@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from lichen.cli import naming
+from lichen.cli import mentions
 from lichen.cli.exits import Exit
 
 Lichen = Callable[..., Any]
@@ -73,7 +73,7 @@ def test_a_terminal_asks(
     client: Any,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(naming, "_has_terminal", lambda _out: True)
+    monkeypatch.setattr(mentions, "_has_terminal", lambda _out: True)
     ended = lichen("post", "hi @Anna", stdin=typed)
     assert ended.code == Exit.DONE
     assert "  2  Anna (@BBBBBB…)  followed by Anna (@AAAAAA…)\n" in ended.err

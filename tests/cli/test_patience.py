@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.peer.patience import Unhurried
 from lichen.cli.exits import Exit
+from lichen.cli.stderr import NonBlockingStderr
 
 pytestmark = pytest.mark.skipif(
     not hasattr(fcntl, "F_SETPIPE_SZ"), reason="pipes are made small on Linux"
@@ -78,7 +78,7 @@ class Pipe:
         self.reading, writing = os.pipe()
         fcntl.fcntl(writing, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
         self.stream = os.fdopen(writing, "w", encoding="utf-8")
-        self.error = Unhurried(self.stream)
+        self.error = NonBlockingStderr(self.stream)
 
     def read(self) -> str:
         return os.read(self.reading, 1 << 20).decode()
@@ -116,7 +116,7 @@ def test_a_reader_that_has_gone_is_no_fault(pipe: Pipe) -> None:
 def test_a_file_takes_everything(tmp_path: Path) -> None:
     text = "é\n" * 10_000
     with (tmp_path / "err").open("w", encoding="utf-8") as file:
-        error = Unhurried(file)
+        error = NonBlockingStderr(file)
         assert error.write(text) == len(text)
         assert (error.encoding, error.isatty(), error.fileno()) == ("utf-8", False, file.fileno())
     assert (tmp_path / "err").read_text(encoding="utf-8") == text

@@ -14,8 +14,8 @@ import psutil
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
 from lichen.demo import script
-from lichen.demo.life import Life
 from lichen.demo.neighbourhood import open_neighbourhood
+from lichen.demo.player import ScriptPlayer
 from lichen.node.client import OfflineClient
 from lichen.node.home import network_key_default
 from lichen.node.service import Service
@@ -61,23 +61,27 @@ def has(reader: Service, author: Service, text: str) -> bool:
 def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
     async def scene() -> None:
         async with open_neighbourhood(tmp_path) as peers:
-            life, visitor, far = Life(peers), peers[script.VISITOR], peers["Graphis"].keyring.id
+            player, visitor, far = (
+                ScriptPlayer(peers),
+                peers[script.VISITOR],
+                peers["Graphis"].keyring.id,
+            )
 
             async def hear(name: str, text: str) -> None:
                 while not has(visitor, peers[name], text):
                     await visitor.hub.growth().wait()
 
-            await life.begin()
+            await player.start()
             assert has(visitor, peers["Graphis"], "half a letter")
             assert far not in visitor.peer_for("").neighbours()
             for step in range(len(script.LATER) + 1):
-                await life.take_step(step)
+                await player.take_step(step)
                 if step == 3:
                     await visitor.hub.until(lambda: len(visitor.peer_for("").neighbours()) == 4)
                     assert not has(visitor, peers[script.TRAVELLER], "while offline")
                 if step == 5:
                     await hear(script.TRAVELLER, "while offline")
-            living, call = asyncio.create_task(life.go_on(pace_s=1e6)), OfflineClient(visitor).call
+            playing, call = asyncio.create_task(player.run(pace_s=1e6)), OfflineClient(visitor).call
             await call("social.post", {"text": "hello"})
             await hear(script.HOST, "scripted answer")
             await call("social.follow", {"id": far})
@@ -89,8 +93,8 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
             (ladder,) = [each async for each in found]
             await call("market.accept", {"offer": ladder["id"]})
             await hear("Usnea", "market/handover")
-            living.cancel()
-            await asyncio.wait([living])
+            playing.cancel()
+            await asyncio.wait([playing])
 
     umask = os.umask(0o077)
     try:

@@ -3,9 +3,9 @@
 import runpy
 from pathlib import Path
 
+from lichen.text.references import find_references, parse_target
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import first_words, plain, render
-from lichen.web.text.references import find_references, parse_target
+from lichen.web.text.markdown import plain, render
 
 WEB = Path(__file__).parent.parent / "web"
 inspect = runpy.run_path(str(WEB / "inert.py"))["inspect"]
@@ -16,7 +16,6 @@ def markdown_target(data: bytes) -> None:
     text = data.decode("utf-8", "surrogateescape")
     inspect(render(text, PATHS))
     inspect(plain(text))
-    assert len(first_words(text, 40)) <= 40
 
 
 def references_target(data: bytes) -> None:

@@ -1,6 +1,6 @@
 "use strict"
 
-// Loaded before a modern peer of tests/js: tells whether ssb-friends follows and blocks a feed.
+// Loaded before a modern peer of tests/js: reports whether ssb-friends follows and blocks a feed.
 
 const control = require("../js/control")
 

@@ -14,7 +14,7 @@ import httpx
 import trustme
 from peers import CALL_S_MAX, PeerError, Process, free_port
 
-from lichen.rooms.book import Book
+from lichen.rooms.database import ServerDatabase
 
 METRICS_TOKEN = "for-tests"
 
@@ -94,9 +94,9 @@ class LichenRoom:
         if self._process is not None:
             self._process.kill()
 
-    def book(self) -> "closing[Book]":
+    def book(self) -> "closing[ServerDatabase]":
         """Open its database, as its commands do."""
-        return closing(Book(self.home / f"{self.kind}.db"))
+        return closing(ServerDatabase(self.home / f"{self.kind}.db"))
 
     def invite(self, **options: Any) -> str:
         """Return a room's link or a pub's code; ``days=-1`` gives an expired one."""

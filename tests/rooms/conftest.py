@@ -17,12 +17,12 @@ from callers import Caller
 from lichen.node.home import network_key_default
 from lichen.node.keyring import Keyring
 from lichen.rooms import limits
-from lichen.rooms.book import Book
+from lichen.rooms.database import ServerDatabase
 from lichen.rooms.policy import Role
 from lichen.rooms.relay.room import Room
 from lichen.rooms.site import Site
 from lichen.rooms.website.application import Website
-from lichen.rooms.website.listening import WebDoor, listen
+from lichen.rooms.website.listeners import WebListener, listen
 
 
 class Place:
@@ -34,8 +34,9 @@ class Place:
         loop, unhandled = asyncio.get_running_loop(), []
         loop.set_exception_handler(lambda _loop, context: unhandled.append(context))
         async with self._stack as stack:
-            own, self.book = (
-                stack.enter_context(closing(Book(self._folder / "room.db"))) for _ in range(2)
+            own, self.db = (
+                stack.enter_context(closing(ServerDatabase(self._folder / "room.db")))
+                for _ in range(2)
             )
             peers, web = (stack.enter_context(listen("127.0.0.1", 0, "")) for _ in range(2))
             keyring = Keyring(Caller().identity, network_key_default())
@@ -45,7 +46,9 @@ class Place:
             own.settings.put("site", self.site)
             self.room = await stack.enter_async_context(aclosing(Room(own, keyring)))
             stack.callback((await loop.create_server(self.room.welcome, sock=peers)).close)
-            stack.push_async_callback(WebDoor(web, Website(self.room, "token").asgi, None).aclose)
+            stack.push_async_callback(
+                WebListener(web, Website(self.room, "token").asgi, None).aclose
+            )
             await test(**arguments)
             assert self.room.is_healthy
             for visitor in self.room.visitors.values():
@@ -55,7 +58,7 @@ class Place:
     async def caller(self, role: str | None = "member", same_as: Caller | None = None) -> Caller:
         caller = Caller(same_as and same_as.identity)
         if role:
-            self.book.members.add(caller.id, Role(role))
+            self.db.members.add(caller.id, Role(role))
         await caller.connect(self.site.address)
         self._stack.callback(caller.link.abort, "done")
         return caller
@@ -64,7 +67,7 @@ class Place:
         browser = httpx.AsyncClient(
             base_url=self.site.url,
             headers={"origin": self.site.url},
-            cookies={"room-session": self.book.sessions.begin(member)} if member else {},
+            cookies={"room-session": self.db.sessions.begin(member)} if member else {},
             follow_redirects=True,
             verify=False,
             trust_env=False,

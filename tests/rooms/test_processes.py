@@ -61,7 +61,7 @@ def test_room_keeps_a_claim_and_its_key_over_a_kill(tmp_path: Path, run: Any) ->
         run(LichenRoom(tmp_path, "pub"), "start", "--url", "localhost", *here)
 
 
-def test_pub_takes_more_than_a_peer_and_follows_its_book(tmp_path: Path, run: Any) -> None:
+def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run: Any) -> None:
     async def scene() -> None:
         member, *strangers = [await Caller().connect(pub.address) for _ in range(260)]
         run(pub, "add", member.id)

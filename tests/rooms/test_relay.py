@@ -36,10 +36,10 @@ async def test_only_members_see_attendants_and_a_ban_removes_one(at: Any) -> Non
     member.items.clear()
     theirs = newcomer.open("room.attendants", "source")
     assert json.loads(await newcomer.take(theirs))["ids"] == []
-    at.book.members.add(newcomer.id)
+    at.db.members.add(newcomer.id)
     assert json.loads(await newcomer.take(theirs))["ids"] == [member.id]
     assert json.loads(await member.take(notices)) == {"type": "joined", "id": newcomer.id}
-    at.book.members.ban(newcomer.id)
+    at.db.members.ban(newcomer.id)
     assert json.loads(await member.take(notices)) == {"type": "left", "id": newcomer.id}
     with pytest.raises(PeerError):
         await at.caller(None, newcomer)
@@ -58,7 +58,7 @@ async def test_changes_wait_for_their_batch(at: Any, monkeypatch: Any) -> None:
 
 @pytest.mark.parametrize(("mode", "inviters"), [("open", 3), ("community", 2), ("restricted", 1)])
 async def test_mode_decides_who_invites(at: Any, mode: str, inviters: int) -> None:
-    at.book.settings.change({"mode": mode})
+    at.db.settings.change({"mode": mode})
     for rank, role in enumerate(("moderator", "member", None)):
         if (mode, role) == ("restricted", None):
             with pytest.raises(PeerError, match="disconnected"):
@@ -80,7 +80,7 @@ async def test_aliases_cannot_be_squatted(at: Any) -> None:
         signature = signer.sign(alias_claim(at.site.id, who.id, name))
         return await who.ask("room.registerAlias", name, signature)
 
-    at.book.settings.change({"aliases": 1})
+    at.db.settings.change({"aliases": 1})
     owner, other, stranger = await at.caller(), await at.caller(), await at.caller(None)
     url = await register(owner, "mill", owner)
     for who, name, signer, words in (
@@ -96,7 +96,7 @@ async def test_aliases_cannot_be_squatted(at: Any) -> None:
     with pytest.raises(PeerError, match="not yours"):
         await other.ask("room.revokeAlias", "mill")
     assert (await at.browser().get(f"{url}?encoding=json")).json()["userId"] == owner.id
-    at.book.settings.change({"mode": "restricted"})
+    at.db.settings.change({"mode": "restricted"})
     assert (await at.browser().get(url)).status_code == 404
 
 
@@ -144,7 +144,7 @@ async def test_buffers_of_all_are_bounded(at: Any, monkeypatch: Any) -> None:
 
 
 async def test_quotas(at: Any) -> None:
-    at.book.settings.change({"connections": 2, "tunnels": 1, "invites": 1, "kilobytes": 1})
+    at.db.settings.change({"connections": 2, "tunnels": 1, "invites": 1, "kilobytes": 1})
     member, stranger = await at.caller(), await at.caller(None)
     await member.ask("room.createInvite")
     with pytest.raises(PeerError, match="too many open invites"):

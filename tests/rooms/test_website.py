@@ -17,22 +17,22 @@ async def claim(browser: Any, code: str, feed: str = "") -> Any:
 
 
 async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
-    browser, code = at.browser(), at.book.invites.create(at.site.id)
+    browser, code = at.browser(), at.db.invites.create(at.site.id)
     answers = await asyncio.gather(*(claim(browser, code) for _ in range(30)))
     assert [each["status"] for each in answers].count("successful") == 1
-    (winner,) = at.book.members.all()
+    (winner,) = at.db.members.all()
     assert (await claim(browser, code, winner.id))["multiserverAddress"] == at.site.address
 
 
 async def test_an_invite_link_may_have_a_slash_before_its_query(at: Any) -> None:
-    code = at.book.invites.create(at.site.id)
+    code = at.db.invites.create(at.site.id)
     assert (await at.browser().get(f"/join/?invite={code}&encoding=json")).json()["invite"] == code
 
 
 async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
-    browser, invites, banned = at.browser(), at.book.invites, await at.caller()
+    browser, invites, banned = at.browser(), at.db.invites, await at.caller()
     good, revoked = invites.create(at.site.id), invites.create(banned.id)
-    at.book.members.ban(banned.id)
+    at.db.members.ban(banned.id)
     for code, words in (
         (invites.create(at.site.id, days=-1), "expired"),
         (revoked, "revoked"),
@@ -45,7 +45,7 @@ async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
         assert (await browser.post("/invite/consume", content=body)).status_code == 400
     assert "banned" in (await claim(browser, good, banned.id))["error"]
     assert "not a feed id" in (await claim(browser, good, "@short"))["error"]
-    at.book.settings.change({"members": 0})
+    at.db.settings.change({"members": 0})
     assert "full" in (await claim(browser, good))["error"]
     assert [each.uses for each in invites.all()] == [1]
 
@@ -53,14 +53,14 @@ async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:
 async def test_public_invites_are_bounded_and_end_with_the_mode(at: Any, monkeypatch: Any) -> None:
     for name, value in (("PUBLIC_INVITES_MAX", 2), ("PAGES_BURST", 3), ("PAGES_PER_S", 1e-9)):
         monkeypatch.setattr(limits, name, value)
-    at.book.settings.change({"mode": "open"})
+    at.db.settings.change({"mode": "open"})
     browser, as_json = at.browser(), {"accept": "application/json"}
     answers = [await browser.post("/create-invite", headers=as_json) for _ in range(4)]
     assert [each.status_code for each in answers] == [200, 200, 200, 429]
     assert answers[0].json()["url"].startswith(f"{at.site.url}/join?invite=")
-    assert len(at.book.invites.all()) == 2
-    at.book.settings.change({"mode": "community"})
-    assert at.book.invites.all() == []
+    assert len(at.db.invites.all()) == 2
+    at.db.settings.change({"mode": "community"})
+    assert at.db.invites.all() == []
 
 
 async def test_sign_in_needs_a_member_its_signature_and_the_same_browser(at: Any) -> None:
@@ -74,15 +74,15 @@ async def test_sign_in_needs_a_member_its_signature_and_the_same_browser(at: Any
     assert answers == [False, False, True, False]
     assert (await at.browser().post("/login")).url.path == "/login"
     assert (await browser.post("/login")).url.path == "/admin"
-    at.book.members.remove(member.id)
+    at.db.members.remove(member.id)
     assert (await browser.get("/admin")).url.path == "/login"
-    link = {"token": at.book.sessions.make_link(at.site.id)}
+    link = {"token": at.db.sessions.make_link(at.site.id)}
     assert [(await browser.post("/login", data=link)).status_code for _ in "12"] == [200, 403]
 
 
 async def test_roles_keep_to_their_own(at: Any) -> None:
     member, moderator, admin = [(await at.caller(r)).id for r in ("member", "moderator", "admin")]
-    at.book.invites.create(admin)
+    at.db.invites.create(admin)
     for who, part, form, status in (
         (member, "bans", {"id": Caller().id}, 403),
         (member, "invites", {"revoke": "1"}, 404),
@@ -97,13 +97,13 @@ async def test_roles_keep_to_their_own(at: Any) -> None:
     elsewhere = {"origin": "https://other.example"}
     await at.browser(admin).post("/admin/bans", data={"id": moderator}, headers=elsewhere)
     await at.browser().post("/admin/bans", data={"id": moderator})
-    assert [(ban.id, ban.comment) for ban in at.book.members.bans()] == [(member, "why")]
+    assert [(ban.id, ban.comment) for ban in at.db.members.bans()] == [(member, "why")]
     assert (await at.browser(admin).get("/metrics")).status_code == 401
 
 
 async def test_notice_is_in_the_language_of_the_browser(at: Any) -> None:
-    at.book.notices.put("conduct", "en", "**Be kind** <script>")
-    at.book.notices.put("conduct", "pt_BR", "Seja gentil")
+    at.db.notices.put("conduct", "en", "**Be kind** <script>")
+    at.db.notices.put("conduct", "pt_BR", "Seja gentil")
     for wanted, text in (("fi,pt;q=0.8", "Seja gentil"), ("fi", "kind</strong> &lt;script")):
         page = await at.browser().get("/notice/conduct", headers={"accept-language": wanted})
         assert text in page.text

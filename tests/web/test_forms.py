@@ -16,7 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Upload
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.web import limits
-from lichen.web.forms import Sending
+from lichen.web.forms import FormDeduplicator
 
 Visit = Callable[[Any], None]
 FORM = {"text": "hello", "act": "publish", "once": "a-word"}
@@ -51,14 +51,14 @@ def in_loop(test: Test) -> Test:
 
 
 def send(
-    sending: Sending, handle: Handler, path: str = "/write", **fields: str
+    sending: FormDeduplicator, handle: Handler, path: str = "/write", **fields: str
 ) -> asyncio.Task[Answer]:
     return asyncio.create_task(sending.answer(path, fields, {}, handle))
 
 
 @in_loop
 async def test_the_same_at_the_same_time_is_done_once() -> None:
-    sending, handle = Sending(), Handler(Moved("/a"), Moved("/b"))
+    sending, handle = FormDeduplicator(), Handler(Moved("/a"), Moved("/b"))
     sent = [send(sending, handle, text="x") for _ in range(5)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
@@ -69,7 +69,7 @@ async def test_the_same_at_the_same_time_is_done_once() -> None:
 
 @in_loop
 async def test_a_form_with_a_word_is_remembered_with_all_that_is_in_it() -> None:
-    sending, handle = Sending(), Handler(*(Moved(f"/{number}") for number in range(4)))
+    sending, handle = FormDeduplicator(), Handler(*(Moved(f"/{number}") for number in range(4)))
     handle.may_go_on.set()
     assert await send(sending, handle, text="x", once="w") == Moved("/0")
     assert await send(sending, handle, text="x", once="w") == Moved("/0")
@@ -83,7 +83,7 @@ async def test_a_form_with_a_word_is_remembered_with_all_that_is_in_it() -> None
 @pytest.mark.parametrize("failure", [ApiError("refused", "No."), Shown("web/fault.html")])
 @in_loop
 async def test_what_failed_may_be_sent_again(failure: Any) -> None:
-    sending, handle = Sending(), Handler(failure, Moved("/a"))
+    sending, handle = FormDeduplicator(), Handler(failure, Moved("/a"))
     sent = [send(sending, handle, once="w") for _ in range(2)]
     await asyncio.sleep(0)
     handle.may_go_on.set()
@@ -96,7 +96,7 @@ async def test_what_failed_may_be_sent_again(failure: Any) -> None:
 @in_loop
 async def test_a_bounded_number_is_remembered(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(limits, "ONCE_MAX", 2)
-    sending, handle = Sending(), Handler(*(Moved("/a") for _ in range(9)))
+    sending, handle = FormDeduplicator(), Handler(*(Moved("/a") for _ in range(9)))
     slow = Handler(ApiError("refused", "No."))
     waiting = send(sending, slow, once="slow")
     await asyncio.sleep(0)

@@ -12,7 +12,7 @@ from starlette.routing import Route
 
 from lichen.apps import all_apps
 from lichen.store.errors import StoreReadFailed
-from lichen.web.forms import Sending
+from lichen.web.forms import FormDeduplicator
 from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live
 from lichen.web.pages import PAGES
@@ -99,7 +99,7 @@ def watch_pages(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         reached.append("live")
         raise AssertionError("a watch was asked")
 
-    monkeypatch.setattr(Sending, "answer", answered)
+    monkeypatch.setattr(FormDeduplicator, "answer", answered)
     monkeypatch.setattr(Live, "questions", asked)
     return reached
 

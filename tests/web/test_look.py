@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from lichen.node.api.doctor import Finding
-from lichen.web.keys import letters_of
+from lichen.web.navigation import letters_of
 from lichen.web.rendering import offered_languages, render_post
-from lichen.web.text.length import folded_at
+from lichen.web.text.markdown import folded_at
 from lichen.words import words_for
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import PICTURES_MAX, TEXT_CHARACTERS_MAX, first_words, plain, render
+from lichen.web.text.markdown import PICTURES_MAX, TEXT_CHARACTERS_MAX, plain, render
 
 inspect = runpy.run_path(str(Path(__file__).with_name("inert.py")))["inspect"]
 
@@ -177,25 +177,6 @@ def test_longer_than_a_message_is_plain() -> None:
     text = "*a*\n" * (TEXT_CHARACTERS_MAX // 4 + 1)
     assert render(text, PATHS) == plain(text)
     assert plain("<a>\n*b* & \u202e'") == "<p>&lt;a&gt;<br>*b* &amp; '</p>"
-
-
-@pytest.mark.parametrize(
-    ("text", "words"),
-    [
-        ("# Title\n\nand *text*", "Title and text"),
-        (f"hello [@anna]({FEED}) and {FEED}", "hello @anna and @+MDEgx…"),
-        (f"![a tree]({BLOB}) x", "a tree x"),
-        ("one\ntwo  \nthree\n\n- four", "one two three four"),
-        ("```\ncode\n```", "code"),
-        ("<b>x</b>", "<b>x</b>"),
-        ("abcdefghij klmnopqrst uvwxyz 0123456789", "abcdefghij klmnopqrst uvwxyz…"),
-        ("x" * 50, "x" * 31 + "…"),
-        ("y " * 3000, "y " * 14 + "y…"),
-        ("", ""),
-    ],
-)
-def test_first_words(text: str, words: str) -> None:
-    assert first_words(text, 32) == words
 
 
 def test_a_post_shows_so_many_pictures_and_links_the_others() -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from lichen.web import neighbours
-from lichen.web.neighbours import find_owner, is_own
+from lichen.web import socket_owner
+from lichen.web.socket_owner import find_owner, is_own
 
 PYTHON = shutil.which("python3", path="/usr/bin:/bin") or ""
 CLIENT, SERVER = ("127.0.0.1", 40_000), ("127.0.0.1", 8990)
@@ -77,7 +77,7 @@ def test_a_line_missed_once_is_found(
 ) -> None:
     tables = table(line(*ENDS, os.getuid()))
     answers: Iterator[list[str]] = iter([[], [line(*ENDS, os.getuid())]])
-    monkeypatch.setattr(neighbours, "_read_lines", lambda _table: next(answers))
+    monkeypatch.setattr(socket_owner, "_read_lines", lambda _table: next(answers))
     assert is_own(CLIENT, SERVER, tables) is True
 
 

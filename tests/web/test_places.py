@@ -5,7 +5,7 @@ import re
 import pytest
 
 from lichen.web.app import WEB_APP
-from lichen.web.places import Tab
+from lichen.web.navigation import Tab
 from lichen.web.rendering import Renderer
 from lichen.words import words_for
 

@@ -10,7 +10,7 @@ from lichen.cli.commands import identity
 from lichen.feed.message import FeedState
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.paths import segment_of
-from lichen.web.framing import PEERS_ASKED_MIN
+from lichen.web.frame import PEERS_ASKED_MIN
 from lichen.web.pages.publishing import OVERRIDE_WORDS
 
 Visit = Callable[[Any], None]

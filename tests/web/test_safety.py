@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import first_words, plain, render
+from lichen.web.text.markdown import plain, render
 
 HERE = Path(__file__).parent
 inspect = runpy.run_path(str(HERE / "inert.py"))["inspect"]
@@ -68,7 +68,6 @@ SYNTAX = st.sampled_from(
 def test_any_text_is_inert(text: str) -> None:
     inspect(render(text, PATHS))
     inspect(plain(text))
-    assert len(first_words(text, 40)) <= 40
 
 
 def test_cleaning_stands_behind_the_parser(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -73,7 +73,7 @@ def test_source_is_searched_everywhere() -> None:
     collected = COLLECT["collect"]()
     catalogue = collected[COLLECT["LOCALES"]]
     places = {place for message in catalogue if message.id for place, _ in message.locations}
-    assert {"click", "cli/commands/writing.py", "words/words.py"} <= places
+    assert {"click", "cli/commands/publish.py", "words/words.py"} <= places
     assert not any(place.startswith("apps/social") for place in places)
     found = {first(message) for each in collected.values() for message in each}
     assert "Unfollow or unblock a feed. Messages already fetched are kept." in found, (

@@ -28,7 +28,7 @@ class Commands(NamedTuple):
     """Commands that are listed first in their section."""
 
 
-class Naming(Protocol):
+class NameLookup(Protocol):
     """Looks up the display names of feeds."""
 
     def name(self, ref: str) -> str:
@@ -37,7 +37,7 @@ class Naming(Protocol):
 
 
 Content: TypeAlias = "dict[str, JsonValue]"
-Line = Callable[[Content, str, Naming], str]
+LineRenderer = Callable[[Content, str, NameLookup], str]
 """Renders a message, given its content, its author and a name lookup.
 
 The first line says in a few words what the author did. Any further lines are shown below it as the

@@ -8,15 +8,15 @@ from pathlib import Path
 import click
 
 from lichen.cli import settings
-from lichen.cli.again import TYPED, giving_input_back
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output, OutputClosed
+from lichen.cli.retry import TYPED, offer_retry_with_input
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError, no_file
 
 ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
-OPENS_DATA = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
+DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
 
 PAGE_MAX = 200
 """The most results that the local API returns in one page."""
@@ -46,7 +46,7 @@ class LichenCommand(click.Command):
             formatter.write_dl([(str(int(code)), code.words) for code in sorted(self.exits)])
 
 
-class Section(click.Group):
+class CommandGroup(click.Group):
     """A command with subcommands."""
 
     def resolve_command(
@@ -70,9 +70,9 @@ class Section(click.Group):
         super().format_help(ctx, formatter)
 
 
-def section(name: str, words: str, *commands: click.Command) -> Section:
+def command_group(name: str, words: str, *commands: click.Command) -> CommandGroup:
     """Return the command ``lichen NAME`` with these subcommands; ``words`` is its help."""
-    return Section(
+    return CommandGroup(
         name,
         help=words,
         commands=list(commands),
@@ -92,7 +92,7 @@ def command(
     name: str,
     *,
     examples: Sequence[str],
-    exits: Sequence[Exit] = OPENS_DATA,
+    exits: Sequence[Exit] = DATA_EXITS,
     sets: Sequence[settings.Setting] = settings.COMMON,
 ) -> Callable[[Callable[..., object]], LichenCommand]:
     """Return a decorator that turns a function into a command. Its docstring is the help.
@@ -138,7 +138,7 @@ def limit_option(default: int) -> Callable[[Callable[..., object]], Callable[...
 def _runner(
     function: Callable[..., object], sets: Sequence[settings.Setting]
 ) -> Callable[..., int]:
-    def run(is_json: bool, says_less: bool = False, **parameters: object) -> int:
+    def run(is_json: bool, hides_info: bool = False, **parameters: object) -> int:
         context = click.get_current_context()
         group = context.find_root().obj or {}
         own = {setting.name: parameters.pop(setting.name) for setting in sets}
@@ -146,17 +146,17 @@ def _runner(
             Output(
                 is_json=is_json or bool(group.get("is_json")),
                 colour=group.get("color", "auto"),
-                is_quiet=says_less or bool(group.get("says_less")),
+                is_quiet=hides_info or bool(group.get("hides_info")),
             ),
             settings.chosen(settings.START, own, group),
         )
         try:
-            with giving_input_back(session, context):
+            with offer_retry_with_input(session, context):
                 code = finish(function(session, **parameters))
             session.out.flush()
         except OutputClosed as closed:
-            if closed.fault is not None:
-                raise closed.fault from closed
+            if closed.error is not None:
+                raise closed.error from closed
             return Exit.DONE
         except ApiError:
             session.out.end_quiet()
@@ -182,7 +182,7 @@ def usage_error(message: str, hint: str = "") -> ApiError:
     return ApiError(Exit.USAGE.slug, message, hint)
 
 
-def whole_path(file: Path, *, must_exist: bool = False) -> str:
+def absolute_path(file: Path, *, must_exist: bool = False) -> str:
     """Return the absolute path, since the peer has another working directory. Raises ApiError."""
     if must_exist and not file.is_file():
         raise no_file(file)

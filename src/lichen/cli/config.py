@@ -100,7 +100,7 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
             scratch.replace(path)
             flush_folder(path.parent)
     except OSError as error:
-        raise _disk_fault(path, error) from error
+        raise _disk_error(path, error) from error
 
 
 def _refuse_other_network(directory: Path, changes: Mapping[str, Plain]) -> None:
@@ -147,7 +147,7 @@ def _read(path: Path) -> str:
     except TextError as error:
         raise _unusable(path, _("it is not UTF-8 text")) from error
     except OSError as error:
-        raise _disk_fault(path, error) from error
+        raise _disk_error(path, error) from error
 
 
 def _parse(path: Path, text: str) -> dict[str, object]:
@@ -174,7 +174,7 @@ def _unusable(place: Path | str, reason: str, hint: str = "", slug: str = "usage
     return ApiError(slug, words.format(path=place, reason=reason), hint)
 
 
-def _disk_fault(path: Path, error: OSError) -> ApiError:
+def _disk_error(path: Path, error: OSError) -> ApiError:
     reason = reason_of(error)
     slug = "limit" if reason == DISK_FULL else "refused"
     return _unusable(path, WORDS.tell(phrase_of(reason)), slug=slug)

@@ -46,7 +46,7 @@ class LichenGroup(click.Group):
             words = _("There is no command {name}.").format(name=name)
             if near:
                 words += " " + _("Did you mean: lichen {name}").format(name=near[0])
-            raise click.UsageError("\n".join([words, *whole_tree().faults.values()]), ctx)
+            raise click.UsageError("\n".join([words, *whole_tree().errors.values()]), ctx)
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -63,9 +63,9 @@ class LichenGroup(click.Group):
         for title, section in tree.sections.items():
             with formatter.section(title):
                 formatter.write_dl(list(section.items()))
-        for fault in tree.faults.values():
+        for error in tree.errors.values():
             formatter.write_paragraph()
-            formatter.write_text(fault)
+            formatter.write_text(error)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Point to the help topics."""

@@ -30,7 +30,7 @@ ANY = "any"
 _KIND_WORDS = {FEED: _("feed"), MESSAGE: _("message"), ANY: _("message or feed")}
 
 
-async def resolve(client: "Client", text: str, kind: str) -> str:
+async def resolve_id(client: "Client", text: str, kind: str) -> str:
     """Return the full id for what a user typed: an id, a prefix, a name, a link or an address.
 
     ``kind`` is ``FEED``, ``MESSAGE`` or ``ANY``. Raises ApiError if nothing matches, and

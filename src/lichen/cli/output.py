@@ -31,7 +31,7 @@ PIECE_BYTES = 4096
 """The size of one write to a slow reader. It fits into any writable pipe."""
 PROGRESS_S_TERMINAL = 0.2
 PROGRESS_S_PLAIN = 5.0
-UNSAID_MAX = 50
+SUPPRESSED_MAX = 50
 """The most messages that ``--quiet`` retains, since they may explain a failure."""
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
 _STYLE = re.compile(f"(\x1b\\[(?:0|{'|'.join(_STYLES.values())})m)")
@@ -42,11 +42,11 @@ class OutputClosed(Exception):  # noqa: N818 (a closed pipe is not an error)
 
     def __init__(self, error: OSError) -> None:
         super().__init__()
-        self.fault: ApiError | None = None
+        self.error: ApiError | None = None
         if not isinstance(error, BrokenPipeError):
             reason = reason_of(error)
             words = _("Cannot write to standard output: {words}.")
-            self.fault = ApiError(
+            self.error = ApiError(
                 (Exit.LIMIT if reason == DISK_FULL else Exit.FAILED).slug,
                 words.format(words=WORDS.tell(phrase_of(reason))),
                 _("Choose another place, or free up disk space."),
@@ -59,7 +59,7 @@ class Output:
     def __init__(self, *, is_json: bool, colour: str = "auto", is_quiet: bool = False) -> None:
         self.is_json = is_json
         self.is_quiet = is_quiet
-        self._unsaid: deque[str] = deque(maxlen=UNSAID_MAX)
+        self._suppressed: deque[str] = deque(maxlen=SUPPRESSED_MAX)
         self._is_tty = sys.stdout.isatty()
         self._has_colour = wants_colour(colour, is_tty=self._is_tty)
         self._decoder = codecs.getincrementaldecoder("utf-8")("backslashreplace")
@@ -67,7 +67,7 @@ class Output:
         """Whether standard error is a terminal, where a line can be redrawn."""
         self._progress_at = 0.0
         self._progress_width = 0
-        self._pouring = asyncio.Lock()
+        self._write_lock = asyncio.Lock()
 
     def is_progress_due(self) -> bool:
         """Return whether to show progress: the first time, then at a readable rate."""
@@ -101,30 +101,32 @@ class Output:
         """Write bytes unchanged, even to a terminal. Never use this for untrusted data."""
         self._write(data)
 
-    def words(self, text: str) -> None:
+    def info(self, text: str) -> None:
         """Print a message on standard error, unless ``--json`` or ``--quiet`` is given."""
         if self.is_quiet:
-            self._unsaid.append(text)
+            self._suppressed.append(text)
         else:
             self.warning(text)
 
+    words = info
+
     def end_quiet(self) -> None:
         """Print the messages that ``--quiet`` suppressed. Called when the command fails."""
-        while self._unsaid:
-            self.warning(self._unsaid.popleft())
+        while self._suppressed:
+            self.warning(self._suppressed.popleft())
 
     def warning(self, text: str) -> None:
         """Print a message on standard error, even with ``--quiet``, but not with ``--json``."""
         if not self.is_json:
             self.end_progress()
-            _say(text)
+            _print_message(text)
 
     def progress(self, text: str) -> None:
         """Redraw the progress line on a terminal, or print a new line elsewhere."""
         if self.is_json or self.is_quiet:
             return
         if not self.is_error_tty:
-            _say(text)
+            _print_message(text)
             return
         line = clean_line(text)
         padding = max(0, self._progress_width - text_width(line))
@@ -153,11 +155,11 @@ class Output:
         """Return a text in bold, dim, red, green or yellow, if colour is enabled."""
         return f"\x1b[{_STYLES[style]}m{text}\x1b[0m" if self._has_colour else text
 
-    async def pour(self, line: bytes) -> None:
+    async def write_async(self, line: bytes) -> None:
         """Write a line without blocking the event loop if the reader is slow."""
-        async with self._pouring:
+        async with self._write_lock:
             for start in range(0, len(line), PIECE_BYTES):
-                await _room()
+                await _wait_writable()
                 self._write(line[start : start + PIECE_BYTES])
                 self.flush()
 
@@ -197,16 +199,16 @@ def _encoded(text: str) -> bytes:
     return text.encode(sys.stdout.encoding or "utf-8", "replace")
 
 
-async def _room() -> None:
+async def _wait_writable() -> None:
     """Wait until standard output is writable. A regular file always is."""
-    loop, has_room = asyncio.get_running_loop(), asyncio.Event()
+    loop, is_writable = asyncio.get_running_loop(), asyncio.Event()
     try:
         number = sys.stdout.fileno()
-        loop.add_writer(number, has_room.set)
+        loop.add_writer(number, is_writable.set)
     except (OSError, ValueError):  # not something that can be polled
         return
     try:
-        await has_room.wait()
+        await is_writable.wait()
     finally:
         loop.remove_writer(number)
 
@@ -215,11 +217,11 @@ def print_error(error: ApiError, *, is_json: bool, code: int | None = None) -> N
     """Print an error on standard error: as text, or as an object with ``--json``."""
     message, hint = error.told(WORDS)
     if not is_json:
-        _say(_("Error: {message}").format(message=message))
+        _print_message(_("Error: {message}").format(message=message))
         if hint:
-            _say(hint)
+            _print_message(hint)
         if isinstance(error, Unpublished):
-            _say_again(error)
+            _print_retry(error)
         return
     report: dict[str, JsonValue] = {
         "message_type": "exit_error",
@@ -264,12 +266,12 @@ class Unpublished(ApiError):  # noqa: N818 (the name states the problem)
         self.is_certain = is_certain
 
 
-def _say_again(error: Unpublished) -> None:
+def _print_retry(error: Unpublished) -> None:
     if error.is_certain:
         words = _("Nothing was published. Once the problem is fixed, run this to publish it:")
     else:
         words = _("Check with lichen log whether it was published; if not, run this to publish it:")
-    _say(f"\n{words}\n")
+    _print_message(f"\n{words}\n")
     _write_error(error.again)
 
 
@@ -291,7 +293,7 @@ def _columns(cells: Sequence[str], widths: Sequence[int]) -> str:
     return "  ".join(padded).rstrip()
 
 
-def _say(text: str) -> None:
+def _print_message(text: str) -> None:
     _write_error(clean_block(text))
 
 

@@ -5,10 +5,10 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from lichen.cli.attaching import with_files
+from lichen.cli.attachments import attach_files
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.naming import IN_A_GROUP, parse_mentions, say
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.mentions import GROUP_POST, parse_mentions, publish_with_mentions
 from lichen.cli.output import AmbiguousId
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
@@ -61,7 +61,7 @@ def _has_id(group: JsonValue, beginning: str) -> bool:
     return any(text_member(group, name).startswith(beginning) for name in ("id", "root"))
 
 
-def called(group: JsonValue, names: Names) -> str:
+def group_label(group: JsonValue, names: Names) -> str:
     """Return a group's name and short id, or its short id and first members if it has no name."""
     ref, name = text_member(group, "id"), text_member(group, "name")
     if name:
@@ -91,7 +91,7 @@ async def write_to_group(
     """
     async with session.client() as client:
         found = await find_group(client, group)
-        body = await with_files(
+        body = await attach_files(
             session.out, client, text, files, descriptions, is_private=True, is_dry_run=is_dry_run
         )
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "text": body}
@@ -99,12 +99,14 @@ async def write_to_group(
         if warning:
             request["contentWarning"] = warning
         if root is not None:
-            request["root"] = await resolve(client, root, MESSAGE)
+            request["root"] = await resolve_id(client, root, MESSAGE)
         if is_as_written:
             request["asWritten"] = True
         if mentions:
             request["mentions"] = await parse_mentions(client, mentions)
-        answer = await say(session, client, request, is_piped=is_piped, way=IN_A_GROUP)
+        answer = await publish_with_mentions(
+            session, client, request, is_piped=is_piped, way=GROUP_POST
+        )
         await _report(session, client, found, answer)
 
 
@@ -119,10 +121,10 @@ async def _report(session: Session, client: "Client", group: JsonValue, answer: 
     await names.learn(map(str, people))
     count = len(people) + 1  # with the owner
     readers = WORDS.ngettext("{n} person", "{n} people", count)
-    session.out.words(
+    session.out.info(
         _("To everyone in {group}, {people}").format(
-            group=called(group, names), people=readers.format(n=WORDS.number(count))
+            group=group_label(group, names), people=readers.format(n=WORDS.number(count))
         )
     )
     if message is None:
-        session.out.words(_("Nothing was published."))
+        session.out.info(_("Nothing was published."))

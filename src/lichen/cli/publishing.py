@@ -6,10 +6,10 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.again import BATCH_BYTES_MAX, PIPED
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
+from lichen.cli.retry import BATCH_BYTES_MAX, PIPED
 from lichen.cli.session import member, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact

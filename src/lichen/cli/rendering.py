@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from functools import cache
 from typing import cast
 
-from lichen.cli.app import Line, Naming
+from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
 from lichen.cli.output import Output
 from lichen.cli.session import member, number_member, text_member
@@ -31,14 +31,14 @@ def local_time(ms: float) -> str:
     return moment.strftime("%Y-%m-%d %H:%M")
 
 
-def failure_words(reason: str) -> str:
+def describe_failure(reason: str) -> str:
     """Translate the reason why a connection failed or ended. An unknown one is returned as is."""
     from lichen.node.api.people import FAILURES  # noqa: PLC0415 (slow, and not for --help)
 
     return WORDS.tell(FAILURES.get(reason, reason))
 
 
-class _Noting:
+class _FeedRecorder:
     """A name lookup that only records which feeds are asked for."""
 
     def __init__(self) -> None:
@@ -51,11 +51,11 @@ class _Noting:
         return ref
 
 
-def refs_shown(item: JsonValue) -> list[str]:
+def feeds_to_name(item: JsonValue) -> list[str]:
     """Return the feeds whose names are needed to render a message, for ``Names.learn``."""
-    noting = _Noting()
-    _tell(item, noting)
-    return [text_member(item, "value", "author"), *noting.refs]
+    recorder = _FeedRecorder()
+    _render_content(item, recorder)
+    return [text_member(item, "value", "author"), *recorder.refs]
 
 
 async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -> None:
@@ -67,25 +67,25 @@ async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -
         for item in items:
             if text_member(item, "value", "content", "type") == "about":
                 names.forget(text_member(item, "value", "content", "about"))
-        await names.learn(ref for item in items for ref in refs_shown(item))
+        await names.learn(ref for item in items for ref in feeds_to_name(item))
         for item in items:
             out.text(_render_message(item, names, out))
     out.flush()
 
 
 def _render_message(item: JsonValue, names: Names, out: Output) -> str:
-    words, line_break, text = _tell(item, names).partition("\n")
+    words, line_break, text = _render_content(item, names).partition("\n")
     if member(item, "deleted"):
         line_break = ""
-    head = _render_head(item, words, names, out)
+    head = _render_header(item, words, names, out)
     if not line_break:
         return head
     return head + "\n" + indented(clean_block(text).strip("\n")) + "\n"
 
 
-def render_head(item: JsonValue, names: Names, out: Output) -> str:
+def render_header(item: JsonValue, names: Names, out: Output) -> str:
     """Return the header line of a message: time, author, summary and short id."""
-    return _render_head(item, what_words(item, names), names, out)
+    return _render_header(item, summarize_message(item, names), names, out)
 
 
 def written_ms(item: JsonValue) -> float:
@@ -95,7 +95,7 @@ def written_ms(item: JsonValue) -> float:
     )
 
 
-def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
+def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> str:
     notes = {
         _("not checked yet"): member(item, "audited") is False,
         _("edited"): member(item, "edited"),
@@ -123,28 +123,29 @@ def first_words(text: str) -> str:
     return clean_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
 
 
-def what_words(item: JsonValue, names: Naming) -> str:
+def summarize_message(item: JsonValue, names: NameLookup) -> str:
     """Return a short summary of what a message does."""
-    return clean_line(_tell(item, names).partition("\n")[0])
+    return clean_line(_render_content(item, names).partition("\n")[0])
 
 
-def _tell(item: JsonValue, names: Naming) -> str:
+def _render_content(item: JsonValue, names: NameLookup) -> str:
     """Render a message with its app's ``LineRenderer``, or else return its type."""
     content = member(item, "value", "content")
     if isinstance(content, str):
         return _("private")
     type_name = text_member(content, "type")
     place = find_line(type_name)
-    said = ""
+    text = ""
     if place is not None and isinstance(content, dict):
         try:
-            said = cast("Line", place.load())(content, text_member(item, "value", "author"), names)
+            render = cast("LineRenderer", place.load())
+            text = render(content, text_member(item, "value", "author"), names)
         except Exception as error:  # noqa: BLE001 (one bad message must not hide the others)
-            _note_fault(place.app, type(error).__name__)
-    return said or clean_line(type_name, 40) or _("message")
+            _log_failure(place.app, type(error).__name__)
+    return text or clean_line(type_name, 40) or _("message")
 
 
 @cache
-def _note_fault(app: str, error: str) -> None:
+def _log_failure(app: str, error: str) -> None:
     """Log once that an app's renderer has failed."""
     log.warning("line-failed", app=app, error=error)

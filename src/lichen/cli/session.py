@@ -81,7 +81,7 @@ class Session:
         if value is not None:
             change_config(self.home.directory, {name: value}, adds=False)
 
-    def keep_choice(self, name: str, value: JsonValue) -> None:
+    def save_to_config(self, name: str, value: JsonValue) -> None:
         """Update the config file when the running peer saves a setting."""
         if any(name == each.name for each in START):
             try:
@@ -112,7 +112,7 @@ class Session:
 
         async with connect(self.home, self.settings) as client:
             if isinstance(client, ClientBeside) and self.out.is_error_tty:
-                client.tell = lambda phrase: self.out.words(WORDS.tell(phrase))
+                client.tell = lambda phrase: self.out.info(WORDS.tell(phrase))
             yield client
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
@@ -120,7 +120,7 @@ class Session:
         async with self.client() as client:
             return await client.call(method, *args)
 
-    def keeper(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
+    def maintenance_client(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
         """Return a client for maintenance methods, which work without opening the stores."""
         from lichen.node.api.keeper import open_keeper  # noqa: PLC0415 (slow, and not for --help)
 

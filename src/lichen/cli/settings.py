@@ -210,7 +210,7 @@ QUIET_FLAGS = ("-q", "--quiet")
 def quiet_option(flags: Sequence[str] = QUIET_FLAGS) -> click.Option:
     """Return the option that turns off progress and advice."""
     return click.Option(
-        [*flags, "says_less"], is_flag=True, help=_("Print only results, warnings and errors.")
+        [*flags, "hides_info"], is_flag=True, help=_("Print only results, warnings and errors.")
     )
 
 

@@ -24,13 +24,17 @@ class Since(NamedTuple):
 
     ms: float | None = None
 
-    def holds(self, ms: float) -> bool:
+    def includes(self, ms: float) -> bool:
         """Return whether an entry with this timestamp is shown."""
         return self.ms is None or ms >= self.ms
 
     def keep(self, items: Iterable[JsonValue], field: str) -> list[JsonValue]:
         """Return the items that are shown. ``field`` is the key of their timestamp."""
-        return [each for each in items if self.holds(number_member(each, field))]
+        return [each for each in items if self.includes(number_member(each, field))]
+
+    def holds(self, ms: float) -> bool:
+        """Do the same as ``includes``."""
+        return self.includes(ms)
 
     def if_empty(self, words: str) -> str:
         """Return the message for an empty list: ``words``, unless older entries may exist."""
@@ -73,9 +77,9 @@ def parse_since(text: str, now_s: float) -> float:
     examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
     try:
         moment = times.parse_past(text, dt.datetime.fromtimestamp(now_s, times.local_zone().rules))
-    except ApiError as fault:
+    except ApiError as error:
         words = _("Examples: {examples}").format(examples=examples)
-        raise click.BadParameter(f"{WORDS.tell(fault.message)} {words}") from fault
+        raise click.BadParameter(f"{WORDS.tell(error.message)} {words}") from error
     if moment is None:
         words = _("{value} is not a time. Examples: {examples}")
         raise click.BadParameter(words.format(value=text, examples=examples))

@@ -22,7 +22,7 @@ class NameTakenError(ValueError):
     """Two apps define the same command, or render the same message type."""
 
 
-class Place(NamedTuple):
+class Location(NamedTuple):
     """The module and name of an app's command or renderer."""
 
     app: str
@@ -38,7 +38,7 @@ class Place(NamedTuple):
                 raise
             from lichen.node.errors import ApiError  # noqa: PLC0415 (kept out of the way)
 
-            raise ApiError("failed", _fault_words(self.app, error)) from error
+            raise ApiError("failed", _describe_error(self.app, error)) from error
 
 
 class Tree:
@@ -47,13 +47,13 @@ class Tree:
     ``errors`` says by package why its commands are missing.
     """
 
-    __slots__ = ("commands", "faults", "lines", "sections")
+    __slots__ = ("commands", "errors", "lines", "sections")
 
     def __init__(self) -> None:
         self.sections: dict[str, dict[str, str]] = {}
-        self.commands: dict[str, Place] = {}
-        self.lines: dict[str, Place] = {}
-        self.faults: dict[str, str] = {}
+        self.commands: dict[str, Location] = {}
+        self.lines: dict[str, Location] = {}
+        self.errors: dict[str, str] = {}
 
     def add(self, app: str) -> None:
         """Register an app's commands and renderers: all of them, or none if this raises."""
@@ -91,17 +91,17 @@ class Tree:
             self.sections[last] = self.sections.pop(last)
 
 
-def _place(app: str, base: str, module: str, name: str) -> Place:
-    return Place(app, f"{base}.{module}", re.sub(r"\W", "_", name))
+def _place(app: str, base: str, module: str, name: str) -> Location:
+    return Location(app, f"{base}.{module}", re.sub(r"\W", "_", name))
 
 
-def _refuse_taken(new: dict[str, Place], known: dict[str, Place], words: str) -> None:
+def _refuse_taken(new: dict[str, Location], known: dict[str, Location], words: str) -> None:
     for name in new:
         if name in known:
             raise NameTakenError(words.format(app=known[name].app, name=name))
 
 
-def _fault_words(app: str, error: Exception) -> str:
+def _describe_error(app: str, error: Exception) -> str:
     from lichen.apps.installed import can_load  # noqa: PLC0415 (not for every command)
 
     reason = str(error) if isinstance(error, NameTakenError) else f"{type(error).__name__}: {error}"
@@ -135,7 +135,7 @@ def whole_tree() -> Tree:
             add_locale(folder_of(app) / "locale")
             tree.add(app)
         except Exception as error:  # noqa: BLE001 (third-party code can fail in any way)
-            tree.faults[app] = _fault_words(app, error)
+            tree.errors[app] = _describe_error(app, error)
     return tree
 
 
@@ -148,21 +148,21 @@ def broken_commands() -> list[str]:
     if not running:
         return []
     tree = whole_tree()
-    faults = dict(tree.faults)
+    errors = dict(tree.errors)
     for place in (*tree.commands.values(), *tree.lines.values()):
         if place.app in running:
             try:
                 place.load()
             except ApiError as error:
-                faults[place.app] = error.message
-    return [faults[app] for app in running if app in faults]
+                errors[place.app] = error.message
+    return [errors[app] for app in running if app in errors]
 
 
-def find_command(name: str) -> Place | None:
+def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
     return built_in_tree().commands.get(name) or whole_tree().commands.get(name)
 
 
-def find_line(type_name: str) -> Place | None:
+def find_line(type_name: str) -> Location | None:
     """Return the location of a message type's renderer, or None if no app has one."""
     return built_in_tree().lines.get(type_name) or whole_tree().lines.get(type_name)

@@ -13,7 +13,7 @@ from lichen.node.home import Home, Settings
 from lichen.node.service import Service
 from lichen.node.work import at_work
 from lichen.people.abouts import encode_follow, encode_profile
-from lichen.web.framing import DEMO_SETTING
+from lichen.web.frame import DEMO_SETTING
 
 FILES_MIN = 1024
 """File descriptors that eight peers may need. The soft limit on macOS is 256."""

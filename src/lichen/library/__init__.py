@@ -5,7 +5,7 @@ The names below and ``blocking`` are the public interface; docs/library.md descr
 
 from lichen.feed.canonical import JsonValue
 from lichen.library.client import Client
-from lichen.library.connecting import connect
+from lichen.library.connections import connect
 from lichen.library.embedded import Peer
 from lichen.library.errors import (
     AnswerError,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Self
 from lichen.feed.message import FeedId
 from lichen.library.calls import NOT_STARTED, TIMEOUT_S
 from lichen.library.client import Client
-from lichen.library.connecting import Location, open_socket, parse_key
+from lichen.library.connections import Location, open_socket, parse_key
 from lichen.library.errors import DisconnectedError, StartError
 from lichen.node.errors import ApiError
 from lichen.node.home import BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX, Settings, find_home
@@ -76,7 +76,7 @@ class Peer(Client):
         return doors.addresses()[0]
 
     async def __aenter__(self) -> Self:
-        from lichen.library.running import embedded_run  # noqa: PLC0415 (a client needs no store)
+        from lichen.library.runner import embedded_run  # noqa: PLC0415 (a client needs no store)
 
         if self._task is not None:
             raise StartError("This peer is running already.", "locked")

@@ -33,7 +33,7 @@ TRICKLE_BYTES_MAX = 32 << 10  # a tunnel that adds less to a full queue is not w
 STALL_S_MAX = 2.0  # a sender's other tunnels wait this long; then the slow tunnel ends
 STALL_ALONE_S_MAX = 60.0  # the same for a sender without other tunnels
 BUFFERED_BYTES_MAX = 48 << 20  # in all connections; beyond it the largest holders are closed
-WEIGH_BYTES = 4 << 20  # received between two checks of the buffer total
+BUFFER_CHECK_BYTES = 4 << 20  # received between two checks of the buffer total
 
 INVITE_DAYS = 30  # the default lifetime of an invite
 INVITE_USES_MAX = 10_000  # of one invite: as many as a server has members

@@ -13,7 +13,7 @@ from lichen.node.meeting.guests import Guests
 from lichen.node.net.links import Link
 from lichen.node.service import Service
 from lichen.rooms import limits
-from lichen.rooms.book import Book
+from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server
 
 HOPS_DEFAULT = 1
@@ -24,11 +24,11 @@ _FOLLOWED, _BLOCKED, _NEITHER = 1, -1, -2
 class Pub(Server):
     """A server on top of a peer's ``Service``."""
 
-    def __init__(self, book: Book, service: Service) -> None:
-        super().__init__(book)
+    def __init__(self, db: ServerDatabase, service: Service) -> None:
+        super().__init__(db)
         self._service = service
         self._shell = service.shell
-        self._shell.guests = _Door(self)
+        self._shell.guests = _InviteGuests(self)
         self._shell.handshakes.strangers_max = limits.HANDSHAKES_MAX
         self._shell.deliver(DisclosureChanged(offers_all=True))
         if service.store.local.setting("hops") is None:
@@ -50,7 +50,7 @@ class Pub(Server):
 
     def expects(self, key: FeedId) -> bool:
         """Return whether a key bypasses the core: it is an invite's, or may not connect."""
-        return self.book.invites.is_known(key) or not self.book.members.may_connect(key)
+        return self.db.invites.is_known(key) or not self.db.members.may_connect(key)
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Follow a feed for an invite."""
@@ -59,7 +59,7 @@ class Pub(Server):
     async def use(self, key: FeedId, feed: FeedId) -> bytes:
         """Follow a feed for an invite. Return the contact message, or ``true`` if none is new."""
         async with self._service.lock("pub"):
-            await self.book.write(self.book.invites.claim, key, feed)
+            await self.db.write(self.db.invites.claim, key, feed)
             published = await self._publish({feed: _FOLLOWED})
         if not published:
             return b"true"
@@ -67,9 +67,9 @@ class Pub(Server):
         parts = (made.key.encode(), made.data, made.timestamp)
         return b'{"key":"%b","value":%b,"timestamp":%d}' % parts
 
-    async def apply_book(self) -> None:
+    async def apply_database(self) -> None:
         """Disconnect peers that may not connect, and publish what has changed."""
-        shell, members, policy = self._shell, self.book.members, self.book.settings.policy
+        shell, members, policy = self._shell, self.db.members, self.db.settings.policy
         shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
         for each in shell.core.snapshot().peers:
@@ -80,7 +80,7 @@ class Pub(Server):
             wanted |= {member.id: _FOLLOWED for member in members.all()}
             wanted |= {ban.id: _BLOCKED for ban in members.bans()}
             await self._publish(wanted)
-        await self._describe(self.book.settings.name, policy.description)
+        await self._describe(self.db.settings.name, policy.description)
 
     async def _publish(self, wanted: Mapping[FeedId, int]) -> list[Message]:
         graph = self._shell.core.graph
@@ -98,20 +98,20 @@ class Pub(Server):
         return await self._service.publish(contents) if contents else []
 
     async def _describe(self, name: str, description: str) -> None:
-        told = f"{name}\n{description}"
-        if self.book.settings.get("about") != told:
+        about = f"{name}\n{description}"
+        if self.db.settings.get("about") != about:
             await self._service.publish(
                 [{"type": "about", "about": self.site.id, "name": name, "description": description}]
             )
-            await self.book.write(self.book.settings.put, "about", told)
+            await self.db.write(self.db.settings.put, "about", about)
 
 
-class _Door(Guests):
+class _InviteGuests(Guests):
     """Accepts only those keys bypassing the core that belong to invites."""
 
     def __init__(self, pub: Pub) -> None:
         super().__init__(pub)
-        self._invites = pub.book.invites
+        self._invites = pub.db.invites
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         return self._invites.is_known(peer) and super().identified(link, peer)

@@ -9,16 +9,16 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.rooms import limits
-from lichen.rooms.book import Book
+from lichen.rooms.database import ServerDatabase
 
 
 class Server(ABC):
     """A server that applies changes to its database, made by any thread or process."""
 
-    def __init__(self, book: Book) -> None:
-        self.book = book
-        self.site = book.settings.site
-        self._trouble = ""
+    def __init__(self, db: ServerDatabase) -> None:
+        self.db = db
+        self.site = db.settings.site
+        self._last_error = ""
         self._tasks: set[asyncio.Task[None]] = set()
         self._watching = self.spawn(self._watch())
 
@@ -27,7 +27,7 @@ class Server(ABC):
         """Make somebody a member by the invite with this key. Raises ApiError."""
 
     @abstractmethod
-    async def apply_book(self) -> None:
+    async def apply_database(self) -> None:
         """Apply a change of the database. If this raises ApiError, it is retried."""
 
     @abstractmethod
@@ -44,7 +44,7 @@ class Server(ABC):
     @property
     def is_healthy(self) -> bool:
         """Return whether the database is readable and has been applied."""
-        return not self._trouble and not self._watching.done()
+        return not self._last_error and not self._watching.done()
 
     def spawn(self, work: Coroutine[object, object, None]) -> asyncio.Task[None]:
         """Run a coroutine as a task that is cancelled when the server closes."""
@@ -64,12 +64,12 @@ class Server(ABC):
         while True:
             self.tick(monotonic())
             try:
-                version = self.book.version
+                version = self.db.version
                 if version != applied:
-                    await self.apply_book()
-                applied, self._trouble = version, ""
+                    await self.apply_database()
+                applied, self._last_error = version, ""
             except ApiError as error:
-                if error.words != self._trouble:
+                if error.words != self._last_error:
                     log.warning("book-not-applied", words=error.words)
-                self._trouble = error.words
+                self._last_error = error.words
             await asyncio.sleep(limits.TICK_S)

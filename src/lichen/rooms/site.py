@@ -63,7 +63,7 @@ def parse_url(text: str) -> str:
 
 def parse_place(text: str) -> tuple[str, int | None]:
     """Parse ``HOST`` or ``HOST:PORT``. Raises ApiError."""
-    fault = ApiError(
+    invalid = ApiError(
         "usage",
         N_("{text} is not the name of a server.", text=text),
         N_("Give a domain and perhaps a port, without a path: ssb.example.org:8443"),
@@ -73,7 +73,7 @@ def parse_place(text: str) -> tuple[str, int | None]:
         host = (parts.hostname or "").encode("idna").decode()
         make_net_address(host, parts.port or 0, feed_id_from_bytes(bytes(32)))
     except ValueError as error:
-        raise fault from error
+        raise invalid from error
     if parts.netloc != text or "@" in text:
-        raise fault
+        raise invalid
     return host, parts.port

@@ -3,7 +3,7 @@
 from lichen.node.app import App, Place
 from lichen.node.apps import METHOD, PAGE
 from lichen.node.page import OWN_PAGES
-from lichen.web.framing import FRAME_WATCHES
+from lichen.web.frame import FRAME_WATCHES
 from lichen.web.pages import PAGES, WATCHES
 from lichen.words import N_
 

@@ -27,7 +27,7 @@ from lichen.store.saving import saving
 from lichen.web import limits
 from lichen.web.access import Access
 from lichen.web.data.api import api_routes
-from lichen.web.data.fetching import answer_fetch
+from lichen.web.data.git import answer_fetch
 from lichen.web.data.tokens import opens_feed
 from lichen.web.data.twins import (
     NOWHERE,
@@ -35,14 +35,13 @@ from lichen.web.data.twins import (
     answer_twin,
     ask_for_token,
     bearer_of,
-    fault_response,
+    error_response,
     has_twin,
     twin_path,
 )
-from lichen.web.forms import Sending, read_form
-from lichen.web.framing import Framing
+from lichen.web.forms import FormDeduplicator, answer_form, read_form
+from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
-from lichen.web.insisting import answer_form
 from lichen.web.live import Live
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
@@ -62,22 +61,22 @@ class Application:
         self,
         apps: Sequence[App],
         access: Access,
-        framing: Framing,
+        frames: FrameBuilder,
         renderer: Renderer,
         live: Live,
         port: int,
     ) -> None:
         self._access = access
-        self._framing = framing
+        self._frames = frames
         self._renderer = renderer
         self._live = live
-        self._sending = Sending()
+        self._forms = FormDeduplicator()
         routes = [
             Route("/enter/{token}", self._enter),
             Route("/static/{digest}/{file:path}", self._static),
             Route("/live", self._listen),
             Route("/leave", self._leave, methods=["POST"]),
-            *api_routes(framing.visit),
+            *api_routes(frames.visit),
         ]
         pages = [(page, app) for app in apps for page in app.pages]
         found = [
@@ -95,9 +94,9 @@ class Application:
         self.starlette = Starlette(
             routes=routes,
             exception_handlers={
-                HTTPException: self._show_http_fault,
-                ClientDisconnect: _answer_nobody,
-                Exception: self._show_own_fault,
+                HTTPException: self._show_http_error,
+                ClientDisconnect: _handle_disconnect,
+                Exception: self._show_internal_error,
             },
         )
         # Redirects would reveal which pages exist to a client without a session.
@@ -109,11 +108,11 @@ class Application:
 
     async def _enter(self, request: Request) -> Response:
         """Exchange a one-time link for a session cookie."""
-        visit = self._framing.visit(request)
+        visit = self._frames.visit(request)
         if request.method == "HEAD":
             return Response(media_type="text/html")  # a prefetch must not use up the link
         value = self._access.use_link(request.path_params["token"])
-        if value is None and self._is_let_in(request):
+        if value is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
         if value is None:
             return await self._show(Shown("web/closed.html", {"is_stale": True}, 403), visit)
@@ -134,8 +133,8 @@ class Application:
 
     async def _leave(self, request: Request) -> Response:
         """End a session: this browser's, or with ``others`` all but this one's."""
-        if not self._is_let_in(request):
-            return await self._closed(request)
+        if not self._is_signed_in(request):
+            return await self._signed_out(request)
         fields, _ = await read_form(request)
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
@@ -144,25 +143,25 @@ class Application:
                     self._access.end_others(cookie)
                 await writes.done(with_desk=False)
             except StoreError as error:
-                visit = self._framing.visit(request)
-                return await self._show(_fault_page(error, visit), visit, request)
+                visit = self._frames.visit(request)
+                return await self._show(_error_page(error, visit), visit, request)
             return RedirectResponse("/settings", HTTPStatus.SEE_OTHER)
         self._access.end_session(cookie)
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
         response.delete_cookie(self._access.cookie)
         return response
 
-    def _is_let_in(self, request: Request) -> bool:
+    def _is_signed_in(self, request: Request) -> bool:
         return self._access.is_session(request.cookies.get(self._access.cookie))
 
-    async def _closed(self, request: Request) -> Response:
+    async def _signed_out(self, request: Request) -> Response:
         """Show the signed-out page, retaining a form's input."""
         typed: Mapping[str, str] = {}
         if request.method == "POST":
             typed, _ = await read_form(request)
         data = {"is_stale": False, "typed": typed, "back_to": _path_of(request)}
         return await self._show(
-            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._framing.visit(request)
+            Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._frames.visit(request)
         )
 
     # Pages
@@ -173,23 +172,23 @@ class Application:
                 return await self._fetch(page, app, request)
             if page.is_feed and page.method == "GET" and "token" in request.query_params:
                 return await self._feed(page, app, request)
-            if not self._is_let_in(request):
-                return await self._closed(request)
+            if not self._is_signed_in(request):
+                return await self._signed_out(request)
             fields: Mapping[str, str] = {}
             uploads: Mapping[str, Upload] = {}
             is_form = page.method == "POST"
             if is_form:
                 fields, uploads = await read_form(request)
-            visit = self._framing.visit(request, fields, uploads)
+            visit = self._frames.visit(request, fields, uploads)
             seen = visit.for_app(app.name)
             try:
                 answer = await (
-                    self._sending.answer(
+                    self._forms.answer(
                         request.url.path,
                         fields,
                         uploads,
                         lambda: answer_form(
-                            visit, _path_of(request), lambda: _take_form(page, seen)
+                            visit, _path_of(request), lambda: _handle_form(page, seen)
                         ),
                     )
                     if is_form
@@ -198,7 +197,7 @@ class Application:
             except (ApiError, StoreError) as error:
                 if isinstance(error, StoreError):
                     visit.service.store.faults.note_fault(error)
-                answer = _fault_page(error, visit)
+                answer = _error_page(error, visit)
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
@@ -210,14 +209,14 @@ class Application:
         return endpoint
 
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
-        visit = self._framing.visit(request)
+        visit = self._frames.visit(request)
         answer = await answer_fetch(page, app, visit, request)
         assert not isinstance(answer, Shown), "the frame tells of private things"
         return answer if isinstance(answer, Response) else await self._show(answer, visit)
 
     async def _feed(self, page: Page, app: App, request: Request) -> Response:
         """Answer a feed reader. It never gets a page, since the frame shows private data."""
-        visit = self._framing.visit(request)
+        visit = self._frames.visit(request)
         if not opens_feed(visit.service.store.local, request.scope["path"], visit.query["token"]):
             refusal = visit.words.gettext("The token is missing, wrong or revoked.")
             return PlainTextResponse(f"{refusal}\n", HTTPStatus.UNAUTHORIZED)
@@ -225,18 +224,18 @@ class Application:
             answer = await page.function(visit.for_app(app.name))
             if isinstance(answer, Sent):
                 return _sent(answer, request)
-            fault = ApiError("not-found", N_("This page does not exist."))
+            api_error = ApiError("not-found", N_("This page does not exist."))
         except (ApiError, StoreError) as error:
-            fault = _noted(error, visit)
-        told = visit.words.tell(fault.message)
-        return PlainTextResponse(f"{told}\n", STATUSES.get(fault.slug, 500))
+            api_error = _as_api_error(error, visit)
+        text = visit.words.tell(api_error.message)
+        return PlainTextResponse(f"{text}\n", STATUSES.get(api_error.slug, 500))
 
     def _twin(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
-            visit = self._framing.visit(request)
+            visit = self._frames.visit(request)
             given = bearer_of(request, visit.query.get("token"))
             token = find_token(visit.service.store.local, given or "", visit.now)
-            if token is None and (given is not None or not self._is_let_in(request)):
+            if token is None and (given is not None or not self._is_signed_in(request)):
                 return ask_for_token(visit)
             try:
                 if token is not None:
@@ -244,7 +243,7 @@ class Application:
                 reads_private = token is None or token.allows(READ_PRIVATE)
                 return await answer_twin(page, app, visit, reads_private=reads_private)
             except (ApiError, StoreError) as error:
-                return fault_response(_noted(error, visit), visit)
+                return error_response(_as_api_error(error, visit), visit)
 
         return endpoint
 
@@ -258,16 +257,16 @@ class Application:
         if isinstance(answer, Download):
             return _download(answer, request)
         path = _path_of(request) if request is not None else ""
-        frame = await self._framing.frame(visit, path, answer.data.get("faces"))
+        frame = await self._frames.frame(visit, path, answer.data.get("faces"))
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
         return Response(html, answer.status, media_type="text/html")
 
-    async def _show_http_fault(self, request: Request, error: Exception) -> Response:
+    async def _show_http_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for an HTTP status."""
         assert isinstance(error, HTTPException), "it is registered for these"
-        visit = self._framing.visit(request)
+        visit = self._frames.visit(request)
         words = visit.words
-        told = {
+        texts = {
             404: (words.gettext("This page does not exist."), words.gettext("Go back to Home.")),
             405: (
                 words.gettext("This page does not accept forms."),
@@ -282,11 +281,11 @@ class Application:
                 words.gettext("Free up disk space, then go back and send it again."),
             ),
         }.get(error.status_code)
-        message, hint = told or (
+        message, hint = texts or (
             words.gettext("This form could not be read."),
             words.gettext("Go back and send it again."),
         )
-        if not self._is_let_in(request):
+        if not self._is_signed_in(request):
             # Do not reveal which pages exist.
             return await self._show(
                 Shown("web/closed.html", {"is_stale": False}, HTTPStatus.UNAUTHORIZED), visit
@@ -294,10 +293,10 @@ class Application:
         data = {"message": message, "hint": hint}
         return await self._show(Shown("web/fault.html", data, error.status_code), visit, request)
 
-    async def _show_own_fault(self, request: Request, error: Exception) -> Response:
+    async def _show_internal_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for a bug. The details are in the process's log."""
-        visit = self._framing.visit(request)
-        if not self._is_let_in(request):
+        visit = self._frames.visit(request)
+        if not self._is_signed_in(request):
             return await self._show(Shown("web/closed.html", {"is_stale": False}, 500), visit)
         data = {
             "message": visit.words.gettext("This is a bug in Lichen."),
@@ -311,7 +310,7 @@ class Application:
         """Send a static file. Its path contains a digest, so it may be cached forever."""
         file = self._renderer.assets.find(**request.path_params)
         # Do not reveal which apps are installed to a client without a session.
-        is_open = "/" not in request.path_params["file"] or self._is_let_in(request)
+        is_open = "/" not in request.path_params["file"] or self._is_signed_in(request)
         if file is None or not is_open:
             raise HTTPException(404)
         body = await asyncio.to_thread(file.read_bytes)
@@ -320,16 +319,16 @@ class Application:
 
     async def _listen(self, request: Request) -> Response:
         """Open the stream of server-sent events for a page."""
-        if not self._is_let_in(request):
+        if not self._is_signed_in(request):
             return Response("closed\n", HTTPStatus.UNAUTHORIZED, media_type="text/plain")
         if request.method == "HEAD":
             return Response(media_type="text/event-stream")
         if self._live.is_full:
             return Response("later\n", HTTPStatus.SERVICE_UNAVAILABLE, media_type="text/plain")
         asked = request.query_params.getlist("watch")
-        questions = self._live.questions(asked, self._framing.visit(request))
+        questions = self._live.questions(asked, self._frames.visit(request))
         response = StreamingResponse(
-            self._live.events(questions, lambda: self._is_let_in(request)),
+            self._live.events(questions, lambda: self._is_signed_in(request)),
             media_type="text/event-stream",
             headers={"cache-control": "no-store", "x-accel-buffering": "no"},
         )
@@ -390,7 +389,7 @@ def _advice_on_size(request: Request, words: Words) -> str:
     return words.gettext("Go back: your browser still has what you typed. Make it shorter.")
 
 
-async def _take_form(page: Page, visit: Visit) -> Answer:
+async def _handle_form(page: Page, visit: Visit) -> Answer:
     """Handle a form and, unless it is shown again, wait until its changes are saved.
 
     A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
@@ -402,7 +401,7 @@ async def _take_form(page: Page, visit: Visit) -> Answer:
     return answer
 
 
-def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
+def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     """Convert an error to ApiError. A store error is also recorded by the store."""
     if isinstance(error, ApiError):
         return error
@@ -410,14 +409,14 @@ def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     return store_fault(error)
 
 
-def _fault_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
-    fault = store_fault(error) if isinstance(error, StoreError) else error
-    message, hint = fault.told(visit.words)
+def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
+    api_error = store_fault(error) if isinstance(error, StoreError) else error
+    message, hint = api_error.told(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
-    return Shown("web/fault.html", data, STATUSES.get(fault.slug, 500))
+    return Shown("web/fault.html", data, STATUSES.get(api_error.slug, 500))
 
 
-async def _answer_nobody(_request: Request, _error: Exception) -> Response:
+async def _handle_disconnect(_request: Request, _error: Exception) -> Response:
     """End a request whose client disconnected while sending a form."""
     return Response(status_code=HTTPStatus.BAD_REQUEST)
 

@@ -17,7 +17,7 @@ from lichen.web import limits
 from lichen.web.text.files import read_mark
 
 
-class Shelf:
+class PageFiles:
     """The peer's files as its pages see them. Thread-safe."""
 
     def __init__(self, service: Service) -> None:
@@ -59,12 +59,12 @@ class Shelf:
 
 async def watch_files(visit: OwnVisit) -> JsonValue:
     """Return ``{type}`` for each of the files in ``of`` that has arrived."""
-    told: dict[str, JsonValue] = {}
+    arrived: dict[str, JsonValue] = {}
     for mark in visit.query.get("of", "").split(",")[: limits.FILES_WATCHED_MAX]:
         try:
             facts = await asyncio.to_thread(facts_of, visit.service.blobs, *read_mark(mark))
         except ValueError:
             continue
         if facts is not None:
-            told[mark] = {"type": facts.type} | ({"isTall": True} if facts.is_tall else {})
-    return told
+            arrived[mark] = {"type": facts.type} | ({"isTall": True} if facts.is_tall else {})
+    return arrived

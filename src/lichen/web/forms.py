@@ -11,6 +11,7 @@ import hashlib
 import secrets
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Mapping
+from http import HTTPStatus
 
 import msgspec
 from starlette.datastructures import UploadFile
@@ -18,12 +19,14 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.types import Message, Receive
 
-from lichen.node.page import Answer, Moved, Upload
+from lichen.node.key_guard import KeyRefused
+from lichen.node.page import Answer, Moved, OwnVisit, Shown, Upload
 from lichen.web import limits
 
 ONCE_FIELD = "once"
+PRIVATE_LINK_FIELD = "private-link"
 TOO_LARGE = 413
-NO_ROOM = 507
+DISK_FULL = 507
 
 
 def draw_once() -> str:
@@ -31,7 +34,7 @@ def draw_once() -> str:
     return secrets.token_urlsafe(12)
 
 
-class Sending:
+class FormDeduplicator:
     """The responses to the forms of this run, by a digest of their content."""
 
     __slots__ = ("_answers",)
@@ -87,8 +90,8 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     uploads: dict[str, Upload] = {}
     has_files = request.headers.get("content-type", "").startswith("multipart/")
     bytes_max = limits.BODY_BYTES_MAX if has_files else limits.TYPED_BYTES_MAX
-    told = request.headers.get("content-length", "")
-    if told.isdecimal() and int(told) > bytes_max:
+    length = request.headers.get("content-length", "")
+    if length.isdecimal() and int(length) > bytes_max:
         raise HTTPException(TOO_LARGE)  # before reading any of it
     body = Request(request.scope, _limited(request.receive, bytes_max))
     try:
@@ -108,7 +111,7 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
                         place = f"{name} {number}"
                     uploads[place] = await _read_upload(value, value.size or 0)
     except OSError as error:
-        raise HTTPException(NO_ROOM) from error
+        raise HTTPException(DISK_FULL) from error
     except HTTPException as error:
         if "maximum size" not in error.detail:
             raise
@@ -149,3 +152,24 @@ def _limited(receive: Receive, bytes_max: int) -> Receive:
         return message
 
     return receive_some
+
+
+async def answer_form(
+    visit: OwnVisit, path: str, handle: Callable[[], Awaitable[Answer]]
+) -> Answer:
+    """Handle a form, or ask for confirmation if it would publish a private file's key.
+
+    The confirmation page holds the whole form and sends it again, so apps need not know of this.
+    """
+    guard = visit.service.key_guard
+    if visit.form.get(PRIVATE_LINK_FIELD) == "publish":
+        guard.allow()  # not revoked here: a post may be held and signed later
+    if PRIVATE_LINK_FIELD in visit.form or visit.uploads:  # uploads cannot be sent again
+        return await handle()
+    question = Shown("web/insist.html", {"typed": visit.form, "path": path}, HTTPStatus.FORBIDDEN)
+    before = guard.refusal_count
+    try:
+        answer = await handle()
+    except KeyRefused:
+        return question
+    return question if isinstance(answer, Shown) and guard.refusal_count > before else answer

@@ -11,9 +11,7 @@ BODY_BYTES_MAX = UPLOAD_BYTES_MAX + TYPED_BYTES_MAX  # a picture with its text
 FORM_FIELDS_MAX = 100  # our largest form has a dozen
 ONCE_MAX = 1_000  # forms remembered, so that one sent twice counts once
 WATCHES_PER_PAGE_MAX = 40  # a page has four or five, and one for each place
-NUMBER_S_MAX = (
-    0.3  # a page waits this long for its navigation counters; late ones arrive live
-)
+NUMBER_S_MAX = 0.3  # a page waits this long for its navigation counters; late ones arrive live
 PAGES_LIVE_MAX = 200  # pages with live updates at once; more get 503
 LIVE_CALM_S_MIN = 0.05  # the shortest interval between updates: nobody reads faster
 LIVE_FLOOD_S_MIN = 1.0  # the same while messages arrive by the hundred

@@ -37,7 +37,7 @@ class Live:
         self._is_flood = False
         self._is_closed = False
         self._open_count = 0
-        service.hub.listen(self._hear)
+        service.hub.listen(self._on_notice)
         service.shell.copies.on_change = self._change
 
     @property
@@ -65,10 +65,10 @@ class Live:
         return found
 
     async def events(
-        self, questions: Mapping[str, tuple[Watch, Visit]], is_let_in: Callable[[], bool]
+        self, questions: Mapping[str, tuple[Watch, Visit]], is_signed_in: Callable[[], bool]
     ) -> AsyncIterator[bytes]:
         """Yield the events of one stream until it is closed or its session ends."""
-        told: dict[str, bytes] = {}
+        sent: dict[str, bytes] = {}
         loop = asyncio.get_running_loop()
         is_polled = any(watch.is_polled for watch, _visit in questions.values())
         self._open_count += 1
@@ -80,13 +80,13 @@ class Live:
                 await self._folded()
                 for text, (watch, visit) in questions.items():
                     answer = await ask(watch, visit)
-                    if self._is_closed or not is_let_in():
+                    if self._is_closed or not is_signed_in():
                         return
-                    if answer is not None and told.get(text) != answer:
-                        told[text] = answer
+                    if answer is not None and sent.get(text) != answer:
+                        sent[text] = answer
                         yield encode_event(text, answer)
-                while not await _is_set_soon(changed, _patience_s(is_unsettled)):
-                    if not is_let_in():
+                while not await _is_set_soon(changed, _timeout_s(is_unsettled)):
+                    if not is_signed_in():
                         return
                     if is_unsettled:
                         break  # even if it has just settled: send the final state
@@ -108,7 +108,7 @@ class Live:
         with suppress(TimeoutError):
             await asyncio.wait_for(folded, limits.LIVE_FOLD_S_MAX)
 
-    def _hear(self, notice: Notice) -> None:
+    def _on_notice(self, notice: Notice) -> None:
         self._is_flood = notice.topic == FLOOD
         self._change()
 
@@ -131,15 +131,15 @@ async def ask(watch: Watch, visit: Visit) -> bytes | None:
     return None
 
 
-def _patience_s(is_unsettled: bool) -> float:
+def _timeout_s(is_unsettled: bool) -> float:
     """Return how long to wait for a change before polling or pinging."""
     return limits.LIVE_FLOOD_S_MIN if is_unsettled else limits.PING_S
 
 
-async def _is_set_soon(event: asyncio.Event, patience_s: float) -> bool:
+async def _is_set_soon(event: asyncio.Event, timeout_s: float) -> bool:
     """Wait for an event until a timeout, and return whether it is set."""
     with suppress(TimeoutError):
-        async with asyncio.timeout(patience_s):
+        async with asyncio.timeout(timeout_s):
             await event.wait()
     return event.is_set()
 

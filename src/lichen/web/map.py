@@ -55,6 +55,13 @@ class _Ring(msgspec.Struct, frozen=True):
     def place(self, number: int) -> Point:
         return self.at(self.turn + number * math.tau / self.places)
 
+    def take_place(self, wanted: int, free: set[int]) -> Point:
+        number = wanted % self.places
+        while number not in free:
+            number = (number + self.stride) % self.places
+        free.remove(number)
+        return self.place(number)
+
     def at(self, angle: float) -> Point:
         return (
             MIDDLE[0] + self.width * math.cos(angle),
@@ -124,7 +131,7 @@ def draw_map(
     own: FeedId,
     links: Sequence[Neighbour],
     asleep: Sequence[Neighbour],
-    door: Sequence[FeedId],
+    nearby: Sequence[FeedId],
 ) -> Plan | None:
     """Lay out the links, the unconnected addresses and the nearby peers. None if all are empty.
 
@@ -132,7 +139,7 @@ def draw_map(
     """
     linked = _by_feed(links, {own})
     absent = _by_feed(asleep, {own, *linked})
-    waiting = dict.fromkeys(feed for feed in door if feed not in {own, *linked, *absent})
+    waiting = dict.fromkeys(feed for feed in nearby if feed not in {own, *linked, *absent})
     if not linked and not absent and not waiting:
         return None
     drawn = [*_in_order(linked), *_in_order(absent)][:NODES_MAX]
@@ -142,7 +149,7 @@ def draw_map(
         _draw(each, place, busiest, is_asleep=each.feed not in linked)
         for each, place in zip(drawn, _places(drawn), strict=True)
     ]
-    spores = _spores(sorted(waiting, key=_order)[:SPORES_MAX])
+    spores = _spores(sorted(waiting, key=_digest)[:SPORES_MAX])
     wobble = Wobble(_digest(own))
     return Plan(
         nodes=tuple(nodes),
@@ -188,12 +195,8 @@ def _digest(feed: FeedId) -> bytes:
     return hashlib.blake2b(b"lichen map 1" + feed.encode(), digest_size=32).digest()
 
 
-def _order(feed: FeedId) -> bytes:
-    return _digest(feed)
-
-
 def _in_order(rows: dict[FeedId, Neighbour]) -> list[Neighbour]:
-    return [rows[feed] for feed in sorted(rows, key=_order)]
+    return [rows[feed] for feed in sorted(rows, key=_digest)]
 
 
 def _places(drawn: Sequence[Neighbour]) -> list[Point]:
@@ -208,11 +211,7 @@ def _places(drawn: Sequence[Neighbour]) -> list[Point]:
 
 def _settle(feed: FeedId, ring: _Ring, free: set[int]) -> Point:
     digest = _digest(feed)
-    number = digest[0] % ring.places
-    while number not in free:
-        number = (number + ring.stride) % ring.places
-    free.remove(number)
-    x, y = ring.place(number)
+    x, y = ring.take_place(digest[0], free)
     return (
         round(x + (digest[1] / 127.5 - 1) * JITTER, 1),
         round(y + (digest[2] / 127.5 - 1) * JITTER, 1),
@@ -223,11 +222,7 @@ def _spores(feeds: Sequence[FeedId]) -> list[Spore]:
     free = set(range(_SPORES.places))
     found: list[Spore] = []
     for feed in feeds:
-        number = _digest(feed)[0] % _SPORES.places
-        while number not in free:
-            number = (number + _SPORES.stride) % _SPORES.places
-        free.remove(number)
-        x, y = _SPORES.place(number)
+        x, y = _SPORES.take_place(_digest(feed)[0], free)
         found.append(Spore(feed, round(x, 1), round(y, 1)))
     return found
 

@@ -22,12 +22,12 @@ from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
 from lichen.web.app import TAKEN, WEB_APP
 from lichen.web.application import Application
-from lichen.web.framing import Framing
+from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
 from lichen.web.live import Live
-from lichen.web.neighbours import is_own
-from lichen.web.places import Places
+from lichen.web.navigation import Places
 from lichen.web.rendering import Renderer
+from lichen.web.socket_owner import is_own
 from lichen.words import N_
 
 HOST = "127.0.0.1"
@@ -51,7 +51,7 @@ class WebServer:
         self.application = Application(
             apps=apps,
             access=self.access,
-            framing=Framing(service, Places(apps, self._live)),
+            frames=FrameBuilder(service, Places(apps, self._live)),
             renderer=Renderer(apps),
             live=self._live,
             port=self.port,
@@ -108,11 +108,13 @@ class _Server(uvicorn.Server):
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         """Abort unfinished streams and downloads, for which uvicorn would print tracebacks."""
-        timer = asyncio.get_running_loop().call_later(limits.SHUTDOWN_S_MAX, self._hang_up)
+        timer = asyncio.get_running_loop().call_later(
+            limits.SHUTDOWN_S_MAX, self._abort_connections
+        )
         await super().shutdown(sockets)
         timer.cancel()
 
-    def _hang_up(self) -> None:
+    def _abort_connections(self) -> None:
         for connection in list(self.server_state.connections):
             connection.transport.abort()
 

@@ -16,7 +16,7 @@ from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.writing import change_trust
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
-from lichen.web.data.onlooker import PublicOnlooker
+from lichen.web.data.readonly import PublicScriptPeer
 
 MAIN, FIX = "refs/heads/main", "refs/heads/fix"
 
@@ -134,7 +134,7 @@ def test_a_public_token_does_not_undo_a_private_block(
         await house.receive()
         while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (no event tells it)
             await asyncio.sleep(0.01)
-        seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
+        seen = await open_mirror(PublicScriptPeer(house.service, APP), made.repo)
         assert other.id not in seen.decided.pushed
 
     visit(scene)

@@ -13,7 +13,7 @@ import pytest
 
 from lichen.node.paths import segment_of
 from lichen.people.circle import circle_of
-from lichen.web.data.onlooker import PublicOnlooker
+from lichen.web.data.readonly import PublicScriptPeer
 
 
 async def text(house: Any, path: str) -> str:
@@ -69,7 +69,7 @@ def test_a_mute_hides_until_it_ends(
         assert "My secret" in await text(house, "/moderation")
         for each in (f"{thread}?hidden", f"/people/{segment_of(anna.id)}"):
             assert "Zebra" in await text(house, each)
-        public = circle_of(PublicOnlooker(house.service, house.service.apps[0]), house.own)
+        public = circle_of(PublicScriptPeer(house.service, house.service.apps[0]), house.own)
         assert public == public.showing_all()
         monkeypatch.setattr("lichen.people.circle.time", SimpleNamespace(time=lambda: 4.2e9))
         assert [each for each in places if "Zebra" not in await text(house, each)] == []

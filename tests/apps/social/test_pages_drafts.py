@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from lichen.node.paths import segment_of
-from lichen.web.forms import Sending
+from lichen.web.forms import FormDeduplicator
 
 Visit = Callable[[Any], None]
 
@@ -24,7 +24,7 @@ def form_of(page: str) -> dict[str, str]:
 
 def restart(house: Any) -> None:
     """Forget which forms were answered, as a restart of the peer does."""
-    house.server.application._sending = Sending()
+    house.server.application._sending = FormDeduplicator()
 
 
 def test_two_forms_keep_two_drafts_and_both_are_found(visit: Visit) -> None:

@@ -17,8 +17,8 @@ from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.store.views.cursors import ViewProgress
-from lichen.web.data.onlooker import PublicOnlooker
-from lichen.web.framing import folding_state
+from lichen.web.data.readonly import PublicScriptPeer
+from lichen.web.frame import folding_state
 from lichen.words import words_for
 
 Visit = Callable[[Any], None]
@@ -225,7 +225,7 @@ def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> 
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
 
         app = next(each for each in house.service.apps if each.name == "social")
-        seen = await answer_question(PublicOnlooker(house.service, app), "marzipan")
+        seen = await answer_question(PublicScriptPeer(house.service, app), "marzipan")
         assert isinstance(seen, Asked)
         assert seen.has_private is None, "a token for public data learns nothing"
 

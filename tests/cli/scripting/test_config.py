@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from lichen.cli import settings
-from lichen.cli.commands.scripting.configuring import DEFAULTS
-from lichen.cli.commands.scripting.redacting import redact
+from lichen.cli.commands.peer.redaction import redact
+from lichen.cli.commands.scripting.config import DEFAULTS
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
@@ -168,9 +168,9 @@ def test_a_choice_that_the_file_cannot_take_gives_a_warning(home: Path, capfdbin
     write(home, b"hops = 1")
     (home / "config.toml.new").mkdir()
     session = Session(Output(is_json=False), {"home": home})
-    session.keep_choice("hops", 1)
+    session.save_to_config("hops", 1)
     assert not capfdbinary.readouterr().err
-    session.keep_choice("hops", 3)
+    session.save_to_config("hops", 3)
     assert b"may undo this change of hops" in capfdbinary.readouterr().err
 
 

@@ -24,7 +24,7 @@ FD_MAX = 256
 WAIT_S_MAX = 60.0
 """Nothing here takes long; what takes longer than this does not come at all."""
 _PREPARED = (
-    "lichen.cli.commands.peer.serving",
+    "lichen.cli.commands.peer.start",
     "lichen.node.service",
     "lichen.node.client",
     "lichen.node.api.methods",

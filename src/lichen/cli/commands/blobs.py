@@ -8,9 +8,9 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, section, usage_error, whole_path
-from lichen.cli.commands.files import refuse_existing, whole_file
+from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group, usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.files import atomic_file, refuse_existing
 from lichen.cli.session import Session, number_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -30,7 +30,7 @@ WAIT_S_DEFAULT = 30.0
         "lichen blob add lichen.jpg",
         "convert lichen.png -resize 800x jpg:- | lichen blob add -",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("file", type=click.Path(allow_dash=True))
 async def add_command(session: Session, file: str) -> None:
@@ -49,7 +49,7 @@ async def add_command(session: Session, file: str) -> None:
 
 
 async def _add(session: Session, file: Path) -> None:
-    path = whole_path(file, must_exist=True)
+    path = absolute_path(file, must_exist=True)
     async with session.client() as client:
         blob = await client.call("blobs.addFile", {"path": path})
         size = await client.call("blobs.size", blob)
@@ -62,7 +62,7 @@ async def _add(session: Session, file: Path) -> None:
         "lichen blob get '&47DE…=.sha256' -o lichen.jpg",
         "lichen blob get '&47DE…=.sha256' | file -",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("blob", metavar="ID")
 @click.option(
@@ -90,7 +90,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
             async for piece in pieces:
                 session.out.document(piece)
             return
-        with whole_file(output) as file:
+        with atomic_file(output) as file:
             size = sum([file.write(piece) async for piece in pieces])
     session.out.value(
         {"id": found, "file": str(output), "size": size},
@@ -104,7 +104,7 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
         "lichen blob want '&47DE…=.sha256'",
         "lichen blob want --wait 0 '&47DE…=.sha256'",
     ),
-    exits=(*OPENS_DATA, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.UNREACHABLE),
 )
 @click.argument("blob", metavar="ID")
 @click.option(
@@ -134,7 +134,7 @@ async def want_command(session: Session, blob: str, wait_s: float) -> int:
 @command(
     "has",
     examples=("lichen blob has '&47DE…=.sha256' && echo here",),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("blob", metavar="ID")
 async def has_command(session: Session, blob: str) -> int:
@@ -152,7 +152,7 @@ async def has_command(session: Session, blob: str) -> int:
 @command(
     "pin",
     examples=("lichen blob pin '&47DE…=.sha256'", "lichen blob pin --end '&47DE…=.sha256'"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("blob", metavar="ID")
 @click.option("--end", "is_end", is_flag=True, help=_("Pin it no longer."))
@@ -167,7 +167,7 @@ async def pin_command(session: Session, blob: str, is_end: bool) -> None:
 @command(
     "room",
     examples=("lichen blob room", "lichen blob room --quota 10"),
-    exits=OPENS_DATA,
+    exits=DATA_EXITS,
 )
 @click.option(
     "--quota",
@@ -182,7 +182,7 @@ async def room_command(session: Session, quota: float | None) -> None:
     ones are never deleted, nor are private ones that you opened or got from people you follow.
     """
     asked: dict[str, JsonValue] = {} if quota is None else {"quota": int(quota * 10**9)}
-    told = await session.call("blobs.room", asked)
+    usage = await session.call("blobs.room", asked)
     kinds = {
         "own": _("Yours"),
         "pinned": _("Pinned"),
@@ -193,14 +193,14 @@ async def room_command(session: Session, quota: float | None) -> None:
     }
     lines = [
         _("{taken} of {quota} taken").format(
-            taken=WORDS.size(int(number_member(told, "total"))),
-            quota=WORDS.size(int(number_member(told, "quota"))),
+            taken=WORDS.size(int(number_member(usage, "total"))),
+            quota=WORDS.size(int(number_member(usage, "quota"))),
         )
     ]
     for kind, label in kinds.items():
-        if size := int(number_member(told, "kinds", kind, "size")):
+        if size := int(number_member(usage, "kinds", kind, "size")):
             lines.append(f"  {label}: {WORDS.size(size)}")
-    session.out.value(told, "\n".join(lines))
+    session.out.value(usage, "\n".join(lines))
 
 
 def _parse_blob(text: str) -> BlobId:
@@ -214,7 +214,7 @@ def _parse_blob(text: str) -> BlobId:
     return typed
 
 
-blob_command = section(
+blob_command = command_group(
     "blob",
     _("Store, fetch and read pictures."),
     add_command,

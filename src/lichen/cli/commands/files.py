@@ -2,8 +2,6 @@
 
 import asyncio
 import contextlib
-import gzip
-import os
 import shlex
 import shutil
 import sys
@@ -11,22 +9,21 @@ import tempfile
 import time
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, BinaryIO, cast
+from typing import TYPE_CHECKING, BinaryIO
 
 import click
 
 from lichen.cli import settings
-from lichen.cli.command import OPENS_DATA, command, usage_error, whole_path
+from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.files import atomic_file, refuse_existing
+from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output
-from lichen.cli.pause import warn_of_pause
 from lichen.cli.session import Session, list_member, member, number_member, text_member, with_counts
 from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.node.errors import cannot_write
 from lichen.node.logs import log
-from lichen.store.disk import flush, flush_folder
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -44,7 +41,7 @@ REFUSALS_SHOWN_MAX = 10
         "ssb-server log | lichen import -",
         "ssh pub lichen export | lichen import -",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID, Exit.WRONG_KEY),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID, Exit.WRONG_KEY),
     sets=(*settings.COMMON, settings.VERIFY),
 )
 @click.argument("files", type=click.Path(path_type=Path), nargs=-1, required=True)
@@ -64,12 +61,12 @@ async def import_command(
     addresses and settings. It is only read. After an interruption, the same command continues.
     """
     found = [
-        path if path == _STDIN else Path(whole_path(path, must_exist=not path.is_dir()))
+        path if path == _STDIN else Path(absolute_path(path, must_exist=not path.is_dir()))
         for path in files
     ]
     named_home = session.named_home
     for folder in filter(Path.is_dir, found):
-        from lichen.cli.commands.carrying.moving import prepare_import  # noqa: PLC0415 (slow)
+        from lichen.cli.commands.migration import prepare_import  # noqa: PLC0415 (slow)
 
         session = await prepare_import(session, folder)
     request: dict[str, JsonValue] = {"noViews": no_views, "verify": session.settings.verify}
@@ -86,10 +83,10 @@ async def import_command(
                     last = record
             total.add(last, str(path) if len(found) > 1 else "")
     code = _report_import(session.out, total, meter)
-    warn_of_pause(session.out, last)
+    warn_if_paused(session.out, last)
     if any(map(Path.is_dir, found)):
         start = shlex.join(["lichen", "start", *named_home])
-        session.out.words(_("Run: {command}").format(command=start))
+        session.out.info(_("Run: {command}").format(command=start))
     return code
 
 
@@ -110,8 +107,8 @@ async def import_news(session: Session, folder: Path) -> None:
                 meter.show(last, str(folder), 0)
     total.add(last, "")
     if total.counts["read"]:
-        out.words(total.summary)
-    for words in (*total.told[:REFUSALS_SHOWN_MAX], *total.notes):
+        out.info(total.summary)
+    for words in (*total.rejections[:REFUSALS_SHOWN_MAX], *total.notes):
         warn_or_log(out, words)
 
 
@@ -145,7 +142,7 @@ class _Total:
         names = ("read", "accepted", "duplicates", "refused", "cut", "forks")
         self.counts = dict.fromkeys((*names, "blobs", "damagedBlobs", "addresses", "skipped"), 0)
         self.unaudited = 0
-        self.told: list[str] = []
+        self.rejections: list[str] = []
         self.notes: list[str] = []
         self.is_damaged = False
 
@@ -170,7 +167,7 @@ class _Total:
             self.counts[name] += int(number_member(last, name))
         self.unaudited = int(number_member(last, "unaudited"))
         place = f"{file}: " if file else ""
-        self.told += [place + _refusal_words(each) for each in list_member(last, "rejected")]
+        self.rejections += [place + _refusal_words(each) for each in list_member(last, "rejected")]
         unreadable = list_member(last, "unreadable")
         self.is_damaged |= bool(unreadable or self.counts["damagedBlobs"])
         for each in unreadable[:REFUSALS_SHOWN_MAX]:
@@ -185,12 +182,12 @@ class _Meter:
 
     def __init__(self, out: Output) -> None:
         self._out = out
-        self._began = time.monotonic()
+        self._started_at = time.monotonic()
 
     @property
     def elapsed_s(self) -> float:
         """Return the seconds since the start, never 0."""
-        return max(time.monotonic() - self._began, 1e-6)
+        return max(time.monotonic() - self._started_at, 1e-6)
 
     def show(self, record: JsonValue, file: str, before: int) -> None:
         """Show a progress record. ``before`` counts the messages of earlier files."""
@@ -216,16 +213,16 @@ class _Meter:
 def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
     read, refused, cut = total.counts["read"], total.counts["refused"], total.counts["cut"]
     if not out.is_json:
-        told = total.told[:REFUSALS_SHOWN_MAX]
-        for refusal in told:
-            out.words(refusal)
-        if refused > len(told):
-            out.words(
-                _("and {count} more rejected").format(count=WORDS.number(refused - len(told)))
+        shown = total.rejections[:REFUSALS_SHOWN_MAX]
+        for refusal in shown:
+            out.info(refusal)
+        if refused > len(shown):
+            out.info(
+                _("and {count} more rejected").format(count=WORDS.number(refused - len(shown)))
             )
         out.end_progress()
         out.text(total.summary)
-        out.words(
+        out.info(
             _("{rate} messages per second").format(rate=WORDS.number(round(read / meter.elapsed_s)))
         )
         if cut:
@@ -234,9 +231,9 @@ def _report_import(out: Output, total: _Total, meter: _Meter) -> int:
                 "{count} feeds were cut off before an invalid signature",
                 cut,
             )
-            out.words(words.format(count=WORDS.number(cut)))
+            out.info(words.format(count=WORDS.number(cut)))
         elif total.unaudited:
-            out.words(_unaudited_words(total.unaudited))
+            out.info(_unaudited_words(total.unaudited))
         for note in total.notes:
             out.warning(note)
     if not (refused or cut or total.counts["forks"] or total.is_damaged):
@@ -280,7 +277,7 @@ def _refusal_words(refusal: JsonValue) -> str:
         "lichen export | grep gathering",
         "lichen export --sqlite public.db",
     ),
-    exits=OPENS_DATA,
+    exits=DATA_EXITS,
 )
 @click.argument("file", type=click.Path(path_type=Path), required=False)
 @click.option("--force", is_flag=True, help=_("Replace the file if it exists."))
@@ -307,7 +304,7 @@ async def export_command(session: Session, file: Path | None, force: bool, sqlit
         return
     if not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
-    with whole_file(file, is_packed=file.suffix == ".gz") as opened:
+    with atomic_file(file, is_packed=file.suffix == ".gz") as opened:
         async with session.client() as client:
             count = await (_write_database if sqlite else _write_lines)(client, opened)
     session.out.value(
@@ -341,35 +338,3 @@ async def _messages(client: "Client") -> AsyncIterator[JsonValue]:
         if isinstance(item, dict):
             item.pop("audited", None)
         yield item
-
-
-@contextlib.contextmanager
-def whole_file(path: Path, *, is_packed: bool = False) -> Iterator[BinaryIO]:
-    """Open a new file that appears at ``path`` only once it is complete and on disk.
-
-    ``is_packed`` compresses it with gzip. Raises ApiError.
-    """
-    scratch = path.with_name(f".{path.name}.{os.getpid()}.new")
-    try:
-        with scratch.open("xb") as file:
-            if is_packed:
-                with gzip.open(file, "wb") as packed:
-                    yield cast("BinaryIO", packed)
-            else:
-                yield file
-            file.flush()
-            flush(file.fileno())
-        scratch.replace(path)
-        flush_folder(path.parent)
-    except OSError as error:
-        raise cannot_write(path, error) from error
-    finally:
-        with contextlib.suppress(OSError):
-            scratch.unlink()
-
-
-def refuse_existing(path: Path, hint: str) -> None:
-    """Raise a usage error with this hint if the file exists."""
-    with contextlib.suppress(OSError):  # the write will report the error
-        if path.exists():
-            raise usage_error(_("The file {path} already exists.").format(path=path), hint)

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, section, usage_error
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.pause import pause_words
+from lichen.cli.notices import pause_words
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.message import FeedId
@@ -30,7 +30,7 @@ SECRET_BYTES_MAX = 64 * 1024
 @command(
     "import",
     examples=("lichen identity import ~/.ssb/secret",),
-    exits=(*OPENS_DATA, Exit.WRONG_KEY),
+    exits=(*DATA_EXITS, Exit.WRONG_KEY),
 )
 @click.argument("secret_file", metavar="SECRETFILE", type=click.Path(path_type=Path))
 async def import_command(session: Session, secret_file: Path) -> None:
@@ -53,10 +53,10 @@ async def import_command(session: Session, secret_file: Path) -> None:
         },
         identity.id,
     )
-    session.out.words(_("Imported into {path}.").format(path=secret))
+    session.out.info(_("Imported into {path}.").format(path=secret))
     if is_guarded:
-        session.out.words(_("Publishing waits until two peers have been asked for this feed."))
-    session.out.words(_("Next: lichen start, then lichen connect ADDRESS"))
+        session.out.info(_("Publishing waits until two peers have been asked for this feed."))
+    session.out.info(_("Next: lichen start, then lichen connect ADDRESS"))
 
 
 async def take_identity(session: Session, identity: "Identity") -> bool:
@@ -99,7 +99,7 @@ async def _set_aside(session: Session) -> Path:
     return set_identity_aside(session.home, FeedId(own))
 
 
-identity_command = section("identity", _("Import an existing identity."), import_command)
+identity_command = command_group("identity", _("Import an existing identity."), import_command)
 
 
 @command(

@@ -35,7 +35,7 @@ async def list_rows(
             session.out.table(header, [row(each, names) for each in found])
         elif needs_peer and not client.is_live:
             next_step = _("Next: {command}").format(command="lichen start")
-            session.out.words(_("No peer is running here.") + " " + next_step)
+            session.out.info(_("No peer is running here.") + " " + next_step)
         else:
-            session.out.words(empty)
+            session.out.info(empty)
     return bool(found)

@@ -74,9 +74,9 @@ async def storage_command(session: Session, limit: int, per_feed: int | None) ->
     else:
         out.text(_("There is no limit per feed."))
     out.flush()
-    _tell_unused(out, found)
+    _report_unused(out, found)
     if feeds:
-        out.words(_("To remove a feed: lichen block ID --remove"))
+        out.info(_("To remove a feed: lichen block ID --remove"))
 
 
 def _row(feed: JsonValue, names: Names) -> tuple[str, ...]:
@@ -104,13 +104,13 @@ def report_space(out: Output, answer: JsonValue) -> None:
     words = _("Log and indexes took {before}, and take {after} now.")
     out.value(answer, words.format(before=before, after=after))
     out.flush()
-    _tell_unused(out, answer)
+    _report_unused(out, answer)
 
 
-def _tell_unused(out: Output, answer: JsonValue) -> None:
+def _report_unused(out: Output, answer: JsonValue) -> None:
     if number_member(answer, "unusedBytes"):
         words = _("{size} of it is unused. To give it back: lichen compact")
-        out.words(words.format(size=size_member(answer, "unusedBytes")))
+        out.info(words.format(size=size_member(answer, "unusedBytes")))
 
 
 def limited_words(answer: JsonValue) -> str:

@@ -15,7 +15,7 @@ from lichen.rooms.relay.visitor import Visitor
 from lichen.wire.events import EndCall
 
 
-class Audience:
+class Subscribers:
     """The subscribers to one kind of stream. A peer has at most one stream of each kind."""
 
     def __init__(self) -> None:
@@ -28,7 +28,7 @@ class Audience:
             visitor.perform(EndCall(self.calls[visitor]))
         self.calls[visitor] = call
 
-    async def tell(self, items: Sequence[bytes]) -> None:
+    async def send(self, items: Sequence[bytes]) -> None:
         """Send items to all subscribers that are members."""
         listeners = [each for each in self.calls.items() if each[0].is_member]
         for number, (visitor, call) in enumerate(listeners, 1):
@@ -42,9 +42,9 @@ class Attendants:
 
     def __init__(self) -> None:
         self.present: set[FeedId] = set()
-        self._told: set[FeedId] = set()
-        self._notices = Audience()
-        self._lists = Audience()
+        self._reported: set[FeedId] = set()
+        self._notices = Subscribers()
+        self._lists = Subscribers()
 
     def update(self, visitor: Visitor) -> None:
         """Add a peer to the list or remove it, according to its state."""
@@ -81,16 +81,18 @@ class Attendants:
 
     def _state_for(self, visitor: Visitor) -> bytes:
         # The state as of the last batch, so that the next batch applies to every subscriber.
-        return orjson.dumps({"type": "state", "ids": [*self._told] if visitor.is_member else []})
+        return orjson.dumps(
+            {"type": "state", "ids": [*self._reported] if visitor.is_member else []}
+        )
 
     def _list_for(self, visitor: Visitor) -> bytes:
         return orjson.dumps([*self.present] if visitor.is_member else [])
 
     def stream_ended(self, visitor: Visitor, call: int) -> None:
         """Unsubscribe a call."""
-        for audience in (self._notices, self._lists):
-            if audience.calls.get(visitor) == call:
-                del audience.calls[visitor]
+        for subscribers in (self._notices, self._lists):
+            if subscribers.calls.get(visitor) == call:
+                del subscribers.calls[visitor]
 
     def forget(self, visitor: Visitor) -> None:
         """Drop a peer that is gone."""
@@ -98,13 +100,16 @@ class Attendants:
         self._lists.calls.pop(visitor, None)
         self.announce(visitor, is_here=False)
 
-    async def keep_noticing(self) -> None:
+    async def send_changes_forever(self) -> None:
         """Send arrivals and departures until cancelled."""
         while await self._notices.has_news.wait():
             self._notices.has_news.clear()
-            changes = {"left": self._told - self.present, "joined": self.present - self._told}
-            self._told = set(self.present)
-            await self._notices.tell(
+            changes = {
+                "left": self._reported - self.present,
+                "joined": self.present - self._reported,
+            }
+            self._reported = set(self.present)
+            await self._notices.send(
                 [
                     orjson.dumps({"type": kind, "id": feed})
                     for kind, feeds in changes.items()
@@ -113,9 +118,9 @@ class Attendants:
             )
             await asyncio.sleep(limits.NOTICES_S)
 
-    async def keep_listing(self) -> None:
+    async def send_lists_forever(self) -> None:
         """Send the full list when it has changed, until cancelled."""
         while await self._lists.has_news.wait():
             self._lists.has_news.clear()
-            await self._lists.tell([orjson.dumps([*self.present])])
+            await self._lists.send([orjson.dumps([*self.present])])
             await asyncio.sleep(limits.LISTS_S)

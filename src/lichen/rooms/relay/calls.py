@@ -60,23 +60,23 @@ def _manifest(*_call: object) -> object:
 
 def _metadata(room: "Room", visitor: Visitor, _event: CallReceived) -> object:
     room.review(visitor.id)
-    policy = room.book.settings.policy
+    policy = room.db.settings.policy
     features = ["tunnel", "room2", "httpAuth", "httpInvite"]
     if policy.mode is Mode.OPEN:
         features.append("room1")
     if policy.mode is not Mode.RESTRICTED:
         features.append("alias")
-    if policy.may_invite(room.book.members.role(visitor.id)):
+    if policy.may_invite(room.db.members.role(visitor.id)):
         features.append("createInvite")
-    return {"name": room.book.settings.name, "membership": visitor.is_member, "features": features}
+    return {"name": room.db.settings.name, "membership": visitor.is_member, "features": features}
 
 
 def _is_room(room: "Room", *_call: object) -> object:
-    return {"name": room.book.settings.name, "description": room.book.settings.policy.description}
+    return {"name": room.db.settings.name, "description": room.db.settings.policy.description}
 
 
 def _use_open_code(room: "Room", *_call: object) -> bool:
-    if room.book.settings.policy.mode is not Mode.OPEN:
+    if room.db.settings.policy.mode is not Mode.OPEN:
         raise ApiError("refused", N_("this room is not open: ask a member for an invite"))
     return True
 
@@ -101,7 +101,7 @@ def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
     target = room.visitors.get(feed)
     if target is None or target is visitor or not target.is_member or target.has_left:
         raise ApiError("unreachable", N_("could not connect to: {feed}", feed=feed))
-    room.tunnels.open(visitor, event.call, target, room.book.settings.policy.tunnels)
+    room.tunnels.open(visitor, event.call, target, room.db.settings.policy.tunnels)
 
 
 def _ping(_room: "Room", visitor: Visitor, event: CallReceived) -> None:
@@ -113,12 +113,12 @@ def _ping(_room: "Room", visitor: Visitor, event: CallReceived) -> None:
 
 async def _register_alias(room: "Room", visitor: Visitor, event: CallReceived) -> str:
     name, signature = _texts(event, 2)
-    await room.book.write(room.book.aliases.register, name, visitor.id, signature)
+    await room.db.write(room.db.aliases.register, name, visitor.id, signature)
     return f"{room.site.url}/{name}"
 
 
 async def _revoke_alias(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
-    await room.book.write(room.book.aliases.revoke, _texts(event, 1)[0], visitor.id)
+    await room.db.write(room.db.aliases.revoke, _texts(event, 1)[0], visitor.id)
     return True
 
 
@@ -126,11 +126,11 @@ def _list_aliases(room: "Room", visitor: Visitor, event: CallReceived) -> list[s
     (feed,) = _texts(event, 1)
     if not visitor.is_member or not is_feed_id(feed):
         return []
-    return [each.name for each in room.book.aliases.all(feed) if room.book.aliases.find(each.name)]
+    return [each.name for each in room.db.aliases.all(feed) if room.db.aliases.find(each.name)]
 
 
 async def _create_invite(room: "Room", visitor: Visitor, _event: CallReceived) -> str:
-    return room.site.invite_link(await room.book.write(room.book.invites.create, visitor.id))
+    return room.site.invite_link(await room.db.write(room.db.invites.create, visitor.id))
 
 
 def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
@@ -139,7 +139,7 @@ def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
 
 async def _sign_out(room: "Room", visitor: Visitor, _event: CallReceived) -> bool:
     room.challenges.withdraw(visitor.id)
-    await room.book.write(room.book.sessions.end_all, visitor.id)
+    await room.db.write(room.db.sessions.end_all, visitor.id)
     return True
 
 

@@ -14,7 +14,7 @@ from lichen.node.keyring import Keyring
 from lichen.node.logs import log
 from lichen.node.net.links import Handshakes, Link
 from lichen.rooms import limits
-from lichen.rooms.book import Book
+from lichen.rooms.database import ServerDatabase
 from lichen.rooms.relay.attendants import Attendants
 from lichen.rooms.relay.calls import METHODS, now_ms
 from lichen.rooms.relay.challenges import Challenges
@@ -38,8 +38,8 @@ from lichen.wire.packets import missing_method
 class Room(Server):
     """Owns the links of all visitors (``LinkOwner``). A key has one connection, the newest."""
 
-    def __init__(self, book: Book, keyring: Keyring) -> None:
-        super().__init__(book)
+    def __init__(self, db: ServerDatabase, keyring: Keyring) -> None:
+        super().__init__(db)
         self.visitors: dict[FeedId, Visitor] = {}
         self.attendants = Attendants()
         self.tunnels = Tunnels(keyring.id)
@@ -47,13 +47,13 @@ class Room(Server):
         self._keyring = keyring
         self._handshakes = Handshakes()
         self._handshakes.strangers_max = limits.HANDSHAKES_MAX
-        self._unweighed_bytes = 0
-        self.spawn(self.attendants.keep_noticing())
-        self.spawn(self.attendants.keep_listing())
+        self._unchecked_bytes = 0
+        self.spawn(self.attendants.send_changes_forever())
+        self.spawn(self.attendants.send_lists_forever())
 
     def welcome(self) -> Visitor:
         """Return the protocol object for a new socket."""
-        visitor = Visitor(self, self._keyring.open_connection(None))
+        visitor = Visitor(self, self._keyring.open_connection(None), self.count_bytes)
         self._handshakes.begin(visitor)
         return visitor
 
@@ -81,10 +81,10 @@ class Room(Server):
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Add a member by an invite, and update their connection if it is open."""
-        await self.book.write(self.book.invites.claim, key, feed)
+        await self.db.write(self.db.invites.claim, key, feed)
         self.review(feed)
 
-    async def apply_book(self) -> None:
+    async def apply_database(self) -> None:
         """Review every connection."""
         for number, feed in enumerate(list(self.visitors), 1):
             self.review(feed)
@@ -96,13 +96,13 @@ class Room(Server):
         visitor = self.visitors.get(feed)
         if visitor is None:
             return
-        if not self.book.members.may_connect(feed):
+        if not self.db.members.may_connect(feed):
             self._dismiss(visitor, "blocked")
             return
-        policy = self.book.settings.policy
+        policy = self.db.settings.policy
         visitor.allow_calls(policy.tunnels + limits.OTHER_CALLS_MAX)
         visitor.limit_rate(policy.kilobytes * 1000)
-        if visitor.is_member != policy.is_member(self.book.members.role(feed)):
+        if visitor.is_member != policy.is_member(self.db.members.role(feed)):
             visitor.is_member = not visitor.is_member
             self.attendants.membership_changed(visitor)
             for end in [end for end in visitor.ends.values() if end.call > 0]:
@@ -111,27 +111,27 @@ class Room(Server):
     def tick(self, now: float) -> None:
         """Check stalled tunnels, pings and silent peers."""
         self.tunnels.check_stalls(now)
-        self._weigh()
+        self._check_buffers()
         for visitor in self.visitors.values():
             if visitor.ball and visitor.serves_at is not None and now >= visitor.serves_at:
                 visitor.serves_at = None
                 visitor.ball.serve()
                 visitor.send_json(visitor.ball.call, [b"%d" % now_ms()])
-            silent_s = 0 if visitor.holds else now - visitor.heard_at
+            silent_s = 0 if visitor.holds else now - visitor.received_at
             if silent_s > limits.SILENT_S and not visitor.test_call:
                 visitor.test_call = visitor.call("whoami", CallKind.ASYNC)  # any reply will do
-                visitor.heard_at = now - limits.SILENT_S
+                visitor.received_at = now - limits.SILENT_S
             elif silent_s > limits.SILENT_S_MAX:
                 visitor.abort("idle")
 
     def count_bytes(self, count: int) -> None:
         """Count received bytes, and check the total of the buffers when enough have arrived."""
-        self._unweighed_bytes += count
-        if self._unweighed_bytes > limits.WEIGH_BYTES:
-            self._weigh()
+        self._unchecked_bytes += count
+        if self._unchecked_bytes > limits.BUFFER_CHECK_BYTES:
+            self._check_buffers()
 
-    def _weigh(self) -> None:
-        self._unweighed_bytes = 0
+    def _check_buffers(self) -> None:
+        self._unchecked_bytes = 0
         held = {each: size for each in self.visitors.values() if (size := each.buffered_bytes)}
         total = sum(held.values())
         while total > limits.BUFFERED_BYTES_MAX:
@@ -141,12 +141,12 @@ class Room(Server):
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a peer if it may connect. In a full room, a member evicts a non-member."""
-        members = self.book.members
+        members = self.db.members
         if peer == self.site.id or not members.may_connect(peer):
             return False
         if peer in self.visitors:
             self._dismiss(self.visitors[peer], "replaced")
-        elif len(self.visitors) >= self.book.settings.policy.connections:
+        elif len(self.visitors) >= self.db.settings.policy.connections:
             strangers = (each for each in self.visitors.values() if not members.role(each.id))
             if members.role(peer) is None or (stranger := next(strangers, None)) is None:
                 link.abort("too-many-connections")
@@ -169,7 +169,7 @@ class Room(Server):
         if isinstance(event, ItemsReceived) and end is not None:
             self.tunnels.pass_on(end, event)
             return
-        visitor.frames.spend(1, visitor.heard_at)
+        visitor.frames.spend(1, visitor.received_at)
         if isinstance(event, CallReceived):
             self._serve(visitor, event)
         elif isinstance(event, ItemsReceived):
@@ -189,7 +189,7 @@ class Room(Server):
         method = METHODS.get(event.name)
         if method is None or method.kind is not event.kind:
             visitor.perform(EndCall(event.call, missing_method(event.name)))
-        elif method.is_costly and not visitor.costly.take(visitor.heard_at):
+        elif method.is_costly and not visitor.costly.take(visitor.received_at):
             visitor.perform(EndCall(event.call, "too many calls: try again in a minute"))
         else:
             try:

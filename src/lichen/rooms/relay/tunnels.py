@@ -10,25 +10,11 @@ from time import monotonic
 
 from lichen.feed.message import FeedId
 from lichen.rooms import limits
-from lichen.rooms.relay.visitor import Visitor
+from lichen.rooms.relay.visitor import End, Visitor
 from lichen.wire.events import BodyType, CallKind, EndCall, ItemsReceived, SendItems
 
 TOO_SLOW = "the other end of the tunnel reads too slowly"
 GONE = "the other end of the tunnel has left the room"
-
-
-class End:
-    """One end of a tunnel. Its call is negative at the origin and positive at the target."""
-
-    __slots__ = ("call", "excess_bytes", "other", "visitor")
-
-    def __init__(self, visitor: Visitor, call: int) -> None:
-        self.visitor = visitor
-        self.call = call
-        self.other = self
-        self.excess_bytes = 0
-        """Sent from here since the receiver's queue became full."""
-        visitor.ends[call] = self
 
 
 class Tunnels:

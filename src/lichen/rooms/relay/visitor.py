@@ -3,32 +3,43 @@
 import asyncio
 from collections.abc import Callable, Hashable, Sequence
 from time import monotonic
-from typing import TYPE_CHECKING
 
 import orjson
 
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingBall
-from lichen.node.net.links import Link
+from lichen.node.net.links import Link, LinkOwner
 from lichen.rooms import limits
-from lichen.rooms.allowance import Allowance
+from lichen.rooms.token_bucket import TokenBucket
 from lichen.wire.connection import Connection
 from lichen.wire.errors import LocalProtocolError
 from lichen.wire.events import BodyType, CallKind, Command, EndCall, OpenCall, SendItems
 
-if TYPE_CHECKING:
-    from lichen.rooms.relay.room import Room
-    from lichen.rooms.relay.tunnels import End
-
 _TOO_FAST = "too-fast"
+
+
+class End:
+    """One end of a tunnel. Its call is negative at the origin and positive at the target."""
+
+    __slots__ = ("call", "excess_bytes", "other", "visitor")
+
+    def __init__(self, visitor: "Visitor", call: int) -> None:
+        self.visitor = visitor
+        self.call = call
+        self.other = self
+        self.excess_bytes = 0
+        """Sent from here since the receiver's queue became full."""
+        visitor.ends[call] = self
 
 
 class Visitor(Link):
     """A peer that has dialled the room, member or not."""
 
-    def __init__(self, room: "Room", connection: Connection) -> None:
-        super().__init__(room, connection, is_client=False)
-        self.heard_at = now = monotonic()
+    def __init__(
+        self, owner: LinkOwner, connection: Connection, count_bytes: Callable[[int], None]
+    ) -> None:
+        super().__init__(owner, connection, is_client=False)
+        self.received_at = now = monotonic()
         self.is_member = False
         self.is_announced = False
         """Whether it has asked to be listed. This counts only while it is a member."""
@@ -39,13 +50,13 @@ class Visitor(Link):
         self.ball: PingBall | None = None
         self.serves_at: float | None = None
         self.test_call = 0
-        self.frames = Allowance(limits.FRAMES_PER_S, limits.FRAMES_BURST, now)
-        self.costly = Allowance(limits.COSTLY_PER_S, limits.COSTLY_BURST, now)
+        self.frames = TokenBucket(limits.FRAMES_PER_S, limits.FRAMES_BURST, now)
+        self.costly = TokenBucket(limits.COSTLY_PER_S, limits.COSTLY_BURST, now)
         self.holds: set[Hashable] = set()
-        self._bytes: Allowance | None = None
-        self._unhurried = Allowance(limits.BULK_BYTES_PER_S, limits.BULK_BYTES_BURST, now)
+        self._bytes: TokenBucket | None = None
+        self._below_bulk = TokenBucket(limits.BULK_BYTES_PER_S, limits.BULK_BYTES_BURST, now)
         self._bulk_until = now
-        self._count_bytes: Callable[[int], None] = room.count_bytes
+        self._count_bytes = count_bytes
         self._last_call = 0
 
     @property
@@ -64,16 +75,16 @@ class Visitor(Link):
         if not bytes_per_s:
             self._bytes = None
         elif self._bytes is None or self._bytes.per_s != bytes_per_s:
-            self._bytes = Allowance(bytes_per_s, bytes_per_s, monotonic())
+            self._bytes = TokenBucket(bytes_per_s, bytes_per_s, monotonic())
 
     def data_received(self, data: bytes) -> None:
         """Handle bytes, and pause reading if the peer exceeds a rate limit."""
-        self.heard_at = now = monotonic()
+        self.received_at = now = monotonic()
         super().data_received(data)
         wait_s = self.frames.spend(0, now)
         if self._bytes is not None:
             wait_s = max(wait_s, self._bytes.spend(len(data), now))
-        if not self._unhurried.take(now, len(data)):
+        if not self._below_bulk.take(now, len(data)):
             self._bulk_until = now + limits.BULK_S
         if now < self._bulk_until and len(data) < limits.GATHER_BYTES:
             wait_s = max(wait_s, limits.GATHER_S)
@@ -91,7 +102,7 @@ class Visitor(Link):
         """Resume reading unless another reason remains."""
         self.holds.discard(reason)
         if not self.holds:
-            self.heard_at = monotonic()
+            self.received_at = monotonic()
             self.resume_reading()
 
     def perform(self, command: Command) -> None:

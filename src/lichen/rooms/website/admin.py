@@ -43,13 +43,13 @@ def _number(text: str, most: int = 10**9) -> int:
 
 def _subject(visit: Visit) -> FeedId:
     feed = parse_feed(visit.form.get("id", ""))
-    if visit.role is not Role.ADMIN and moderates(visit.book.members.role(feed)):
+    if visit.role is not Role.ADMIN and moderates(visit.db.members.role(feed)):
         raise ApiError("refused", _NOT_ALLOWED)
     return feed
 
 
 def _change_invites(visit: Visit) -> str | None:
-    form, invites = visit.form, visit.book.invites
+    form, invites = visit.form, visit.db.invites
     if "revoke" in form:
         invites.revoke(_number(form["revoke"]), _whose(visit))
         return None
@@ -58,11 +58,11 @@ def _change_invites(visit: Visit) -> str | None:
 
 
 def _change_aliases(visit: Visit) -> None:
-    visit.book.aliases.revoke(visit.form.get("revoke", ""), _whose(visit))
+    visit.db.aliases.revoke(visit.form.get("revoke", ""), _whose(visit))
 
 
 def _change_members(visit: Visit) -> None:
-    form, members = visit.form, visit.book.members
+    form, members = visit.form, visit.db.members
     role = next((each for each in Role if each == form.get("role")), None)
     if "remove" in form:
         members.remove(_subject(visit))
@@ -74,29 +74,29 @@ def _change_members(visit: Visit) -> None:
 
 def _change_bans(visit: Visit) -> None:
     if "remove" in visit.form:
-        visit.book.members.unban(_subject(visit))
+        visit.db.members.unban(_subject(visit))
     else:
-        visit.book.members.ban(_subject(visit), visit.form.get("comment", ""))
+        visit.db.members.ban(_subject(visit), visit.form.get("comment", ""))
 
 
 def _change_notices(visit: Visit) -> None:
-    visit.book.notices.put(*(visit.form.get(key, "") for key in ("name", "language", "text")))
+    visit.db.notices.put(*(visit.form.get(key, "") for key in ("name", "language", "text")))
 
 
 def _change_settings(visit: Visit) -> None:
-    visit.book.settings.change(visit.form)
+    visit.db.settings.change(visit.form)
 
 
 _PARTS = {
     "invites": Part(
-        N_("Invites"), set(Role), lambda at: at.book.invites.all(_whose(at)), _change_invites
+        N_("Invites"), set(Role), lambda at: at.db.invites.all(_whose(at)), _change_invites
     ),
     "aliases": Part(
-        N_("Aliases"), set(Role), lambda at: at.book.aliases.all(_whose(at)), _change_aliases
+        N_("Aliases"), set(Role), lambda at: at.db.aliases.all(_whose(at)), _change_aliases
     ),
-    "members": Part(N_("Members"), _STAFF, lambda at: at.book.members.all(), _change_members),
-    "bans": Part(N_("Bans"), _STAFF, lambda at: at.book.members.bans(), _change_bans),
-    "notices": Part(N_("Notices"), _STAFF, lambda at: at.book.notices.all(), _change_notices),
+    "members": Part(N_("Members"), _STAFF, lambda at: at.db.members.all(), _change_members),
+    "bans": Part(N_("Bans"), _STAFF, lambda at: at.db.members.bans(), _change_bans),
+    "notices": Part(N_("Notices"), _STAFF, lambda at: at.db.notices.all(), _change_notices),
     "settings": Part(N_("Settings"), [Role.ADMIN], lambda _at: (), _change_settings),
 }
 
@@ -129,7 +129,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
     if visit.role is None:
         return RedirectResponse("/login", 303)
     name, wanted = _chosen(visit), visit.query.get("q", "").strip()
-    rows = await visit.book.write(_find, visit, _PARTS[name], wanted.casefold())  # may be many
+    rows = await visit.db.write(_find, visit, _PARTS[name], wanted.casefold())  # may be many
     page = _number(visit.query.get("page", "1"))
     end = page * limits.ROWS_PER_PAGE
     is_room = visit.site.kind == ROOM
@@ -142,12 +142,12 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
         wanted=wanted,
         page_number=page,
         has_more=len(rows) > end,
-        problem=visit.tell(error) if error else "",
+        problem=visit.describe(error) if error else "",
         typed=visit.form if error else {},
         is_saved="saved" in visit.query,
         code=code,
         member=visit.member,
-        figures={"members": visit.book.members.count(), **visit.server.figures()},
+        figures={"members": visit.db.members.count(), **visit.server.figures()},
         quotas={key: text for key, text in QUOTAS.items() if is_room or key not in ROOM_QUOTAS},
     )
 
@@ -158,7 +158,7 @@ async def change(visit: Visit) -> Response:
         return RedirectResponse("/login", 303)
     name = _chosen(visit)
     try:
-        code = await visit.book.write(_PARTS[name].change, visit)
+        code = await visit.db.write(_PARTS[name].change, visit)
     except ApiError as error:
         return await show(visit, error)
     return await show(visit, code=code) if code else RedirectResponse(f"/admin/{name}?saved", 303)

@@ -11,9 +11,9 @@ from starlette.routing import Route
 
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
-from lichen.rooms.allowance import Allowance
 from lichen.rooms.server import Server
-from lichen.rooms.website import admin, monitoring, public, signing_in
+from lichen.rooms.token_bucket import TokenBucket
+from lichen.rooms.website import admin, login, monitoring, public
 from lichen.rooms.website.visit import ASSETS, STATUS, Visit, no_page
 from lichen.words import N_
 
@@ -34,7 +34,7 @@ class Website:
 
     def __init__(self, server: Server, metrics_token: str | None) -> None:
         self._server = server
-        self._clients: dict[str, Allowance] = {}
+        self._clients: dict[str, TokenBucket] = {}
         metrics = partial(monitoring.metrics, metrics_token)
         self._cheap = (public.claim, monitoring.health, metrics, _static)
         pages: list[tuple[str, str, Page]] = [
@@ -44,9 +44,9 @@ class Website:
             ("POST", public.CLAIM_PATH, public.claim),
             ("POST", "/create-invite", public.create_invite),
             ("GET", "/notice/{name}", public.notice),
-            ("GET", "/login", signing_in.begin),
-            ("POST", "/login", signing_in.finish),
-            ("POST", "/logout", signing_in.sign_out),
+            ("GET", "/login", login.begin),
+            ("POST", "/login", login.finish),
+            ("POST", "/logout", login.sign_out),
             ("GET", "/admin", admin.show),
             ("GET", "/admin/{part}", admin.show),
             ("POST", "/admin/{part}", admin.change),
@@ -86,7 +86,7 @@ class Website:
                 visit.identify()  # the session may have ended while the body was read
             return await page(visit)
         except ApiError as error:
-            status, words = STATUS.get(error.slug, 503), visit.tell(error)
+            status, words = STATUS.get(error.slug, 503), visit.describe(error)
             if visit.wants_json or page in self._cheap:
                 return JSONResponse({"status": "error", "error": words}, status)
             return await visit.show("fault.html", status, problem=words)
@@ -96,7 +96,7 @@ class Website:
         if host not in self._clients:
             if len(self._clients) >= limits.CLIENTS_MAX:
                 del self._clients[next(iter(self._clients))]
-            self._clients[host] = Allowance(limits.PAGES_PER_S, limits.PAGES_BURST, now)
+            self._clients[host] = TokenBucket(limits.PAGES_PER_S, limits.PAGES_BURST, now)
         if not self._clients[host].take(now):
             raise ApiError("limit", N_("Too many requests. Try again in a minute."))
 

@@ -24,7 +24,7 @@ async def metrics(token: str | None, visit: Visit) -> Response:
     if not secrets.compare_digest(sent.encode("latin-1"), f"Bearer {token}".encode()):
         return Response(status_code=401, headers={"www-authenticate": "Bearer"})
     prefix = f"lichen_{visit.site.kind}"
-    figures = {"members": visit.book.members.count(), **visit.server.figures()}
+    figures = {"members": visit.db.members.count(), **visit.server.figures()}
     values: dict[str, float] = {f"{prefix}_{name}": value for name, value in figures.items()}
     values["process_resident_memory_bytes"] = psutil.Process().memory_info().rss
     values["process_cpu_seconds_total"] = time.process_time()

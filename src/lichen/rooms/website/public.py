@@ -5,8 +5,8 @@ from starlette.responses import RedirectResponse, Response
 
 from lichen.feed.uris import ActionUri, encode_uri
 from lichen.node.errors import ApiError
-from lichen.rooms.book.invites import key_of
-from lichen.rooms.book.notices import choose_notice
+from lichen.rooms.database.invites import key_of
+from lichen.rooms.database.notices import choose_notice
 from lichen.rooms.policy import parse_feed
 from lichen.rooms.website.visit import Visit, no_page, successful
 from lichen.words import N_
@@ -32,7 +32,7 @@ async def home(visit: Visit) -> Response:
 async def join(visit: Visit) -> Response:
     """Show an invite without using it."""
     code = visit.query.get("invite") or visit.query.get("token", "")
-    visit.book.invites.check(key_of(code))
+    visit.db.invites.check(key_of(code))
     facts = {"invite": code, "postTo": visit.site.url + CLAIM_PATH}
     if visit.wants_json:
         return successful(**facts)
@@ -51,13 +51,13 @@ async def claim(visit: Visit) -> Response:
 
 async def create_invite(visit: Visit) -> Response:
     """Give an invite to a visitor of an open server."""
-    link = visit.site.invite_link(await visit.book.write(visit.book.invites.create, None))
+    link = visit.site.invite_link(await visit.db.write(visit.db.invites.create, None))
     return successful(url=link) if visit.wants_json else RedirectResponse(link, 303)
 
 
 async def alias(visit: Visit) -> Response:
     """Show the owner of an alias and how to reach them."""
-    found = visit.book.aliases.find(visit.request.path_params["name"].lower().removesuffix("/"))
+    found = visit.db.aliases.find(visit.request.path_params["name"].lower().removesuffix("/"))
     if found is None:
         raise no_page()
     facts = {
@@ -75,7 +75,7 @@ async def alias(visit: Visit) -> Response:
 async def notice(visit: Visit) -> Response:
     """Show a notice in the language that was chosen, or that the browser prefers."""
     name = visit.request.path_params["name"]
-    versions = [each for each in visit.book.notices.all() if each.name == name]
+    versions = [each for each in visit.db.notices.all() if each.name == name]
     if not versions:
         raise no_page()
     wanted = visit.query.get("language") or visit.request.headers.get("accept-language", "")

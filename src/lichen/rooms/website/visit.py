@@ -33,7 +33,7 @@ class Visit:
 
     def __init__(self, server: Server, request: Request) -> None:
         self.server = server
-        self.book = server.book
+        self.db = server.db
         self.site = server.site
         self.request = request
         self.query = request.query_params
@@ -46,8 +46,8 @@ class Visit:
 
     def identify(self) -> None:
         """Look up who is signed in, and in which role."""
-        self.member = self.book.sessions.owner(self.cookie(SESSION))
-        self.role = None if self.member is None else self.book.members.role(self.member)
+        self.member = self.db.sessions.owner(self.cookie(SESSION))
+        self.role = None if self.member is None else self.db.members.role(self.member)
 
     @property
     def form(self) -> dict[str, str]:
@@ -76,7 +76,7 @@ class Visit:
         )
         return response
 
-    def tell(self, error: ApiError) -> str:
+    def describe(self, error: ApiError) -> str:
         """Return an error as text in the visitor's language."""
         return " ".join(error.told(self.words)).strip()
 
@@ -84,9 +84,9 @@ class Visit:
         """Render a page."""
         data |= {
             "site": self.site,
-            "policy": self.book.settings.policy,
-            "server_name": self.book.settings.name,
-            "notice_names": self.book.notices.names(),
+            "policy": self.db.settings.policy,
+            "server_name": self.db.settings.name,
+            "notice_names": self.db.notices.names(),
             "role": self.role,
             "moderates": moderates(self.role),
         }

@@ -22,8 +22,8 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.operating.health import health_of
 from lichen.node.operating.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.node.page import OwnVisit
-from lichen.web.data.fetching import read_body
-from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json_response
+from lichen.web.data.git import read_body
+from lichen.web.data.twins import ask_for_token, bearer_of, error_response, json_response
 from lichen.words import N_
 
 PUBLIC_METHODS = frozenset({"whoami", "get", "createLogStream", "createUserStream"})
@@ -79,8 +79,8 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
         method = _method(visit, name)
         token.require(scope_for(name, args))
         items = method.run(OwnCall(visit.service, args))
-    except ApiError as fault:
-        return fault_response(fault, visit)
+    except ApiError as error:
+        return error_response(error, visit)
     is_valid = watch_token(visit.service.store.local, token)
     return _Answer(items, visit, is_valid, is_stream=method.kind == "source")
 
@@ -158,8 +158,8 @@ class _Answer(Response):
                         await send({**piece, "body": _line(item)})
                         if (count := count + 1) % ITEMS_PER_TURN == 0:
                             await asyncio.sleep(0)
-        except ApiError as fault:
-            return fault_response(fault, self._visit)
+        except ApiError as error:
+            return error_response(error, self._visit)
         return None
 
     async def _begin(self, send: Send, first: Item = None) -> None:

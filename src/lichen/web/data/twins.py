@@ -26,7 +26,7 @@ from lichen.node.meeting.friend_links import GivenLink
 from lichen.node.net.runs import encode_for_program
 from lichen.node.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.store.log import Stored
-from lichen.web.data.onlooker import Onlooker, PublicOnlooker, refuse_private
+from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer, refuse_private
 from lichen.words import N_
 
 STATUSES = {
@@ -67,7 +67,7 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
         refuse_private()
     seen = msgspec.structs.replace(
         visit.for_app(app.name),
-        peer=(Onlooker if reads_private else PublicOnlooker)(visit.service, app),
+        peer=(ScriptPeer if reads_private else PublicScriptPeer)(visit.service, app),
         query={name: value for name, value in visit.query.items() if name != "token"},
         # The token of a feed would outlive that of the script.
         feed_url=lambda path: visit.origin + path,
@@ -99,19 +99,19 @@ def bearer_of(request: Request, otherwise: str | None = None) -> str | None:
     return token.strip() if scheme.lower() == "bearer" else otherwise
 
 
-def fault_response(fault: ApiError, visit: Visit) -> Response:
+def error_response(error: ApiError, visit: Visit) -> Response:
     """Return an error as JSON."""
-    return json_response(fault, visit, STATUSES.get(fault.slug, 500))
+    return json_response(error, visit, STATUSES.get(error.slug, 500))
 
 
 def ask_for_token(visit: Visit) -> Response:
     """Answer a script that has no valid token."""
-    fault = ApiError(
+    error = ApiError(
         "refused",
         N_("The token is missing, wrong, expired or revoked."),
         N_("Create a token under Settings, Your data."),
     )
-    response = json_response(fault, visit, HTTPStatus.UNAUTHORIZED)
+    response = json_response(error, visit, HTTPStatus.UNAUTHORIZED)
     response.headers["www-authenticate"] = "Bearer"
     return response
 

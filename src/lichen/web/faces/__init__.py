@@ -8,10 +8,9 @@ aid and proves nothing: an attacker can search for keys that look alike.
 import math
 from functools import lru_cache
 
-from lichen.web.faces.canvas import Canvas
 from lichen.web.faces.colours import PALETTES
 from lichen.web.faces.forms import FORMS, Traits
-from lichen.web.faces.shapes import Wobble
+from lichen.web.faces.shapes import Canvas, Wobble
 
 FACES_MAX = 1024
 """Faces in the cache: about 5 MB."""

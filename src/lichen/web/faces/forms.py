@@ -8,9 +8,8 @@ from collections.abc import Callable
 
 import msgspec
 
-from lichen.web.faces.canvas import Canvas
 from lichen.web.faces.colours import Palette, mix, shade
-from lichen.web.faces.shapes import cell, closed, patch, polar
+from lichen.web.faces.shapes import Canvas, cell, closed, patch, polar
 
 
 class Traits(msgspec.Struct, frozen=True):

@@ -1,12 +1,11 @@
 """The pages about the peer itself: network, settings, status, data and files."""
 
 from lichen.node.page import Page, Watch
-from lichen.web.copies import watch_copies
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
+from lichen.web.frame import watch_copies
 from lichen.web.pages import data, invites, rooms
 from lichen.web.pages.files import add_files, show_blob, show_face
-from lichen.web.pages.guide import show_guide
 from lichen.web.pages.network import (
     allow_lan,
     disconnect_peer,
@@ -18,7 +17,7 @@ from lichen.web.pages.network import (
 )
 from lichen.web.pages.publishing import allow_publishing, show_publishing
 from lichen.web.pages.settings import save_settings, show_settings
-from lichen.web.pages.status import show_status, trust_peer, watch_views
+from lichen.web.pages.status import show_guide, show_status, trust_peer, watch_views
 
 _WITH_ATOM = ("/people/{feed}", "/channel/{channel:path}", "/thread/{message}")
 

@@ -14,7 +14,7 @@ from lichen.node.errors import ApiError
 from lichen.node.operating import tokens
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.saving import saving
-from lichen.web.data.onlooker import Onlooker
+from lichen.web.data.readonly import ScriptPeer
 from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
 from lichen.words import N_
@@ -29,24 +29,24 @@ async def show_data(visit: OwnVisit) -> Answer:
     return _show(visit)
 
 
-def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Shown:
+def _show(visit: OwnVisit, error: ApiError | None = None, token: str = "") -> Shown:
     local, log = visit.service.store.local, visit.peer.log
     last = local.setting(BACKUP)
     folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
         "last_backup": last,
         "is_backing_up": visit.peer.lock(BACKUP).locked(),
-        "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
+        "typed": {"folder": folder, "name": "", **(visit.form if error else {})},
         "own_count": log.received(visit.peer.id),
         "count": log.count(),
-        "tokens": [] if isinstance(visit.peer, Onlooker) else tokens.all_tokens(local),
+        "tokens": [] if isinstance(visit.peer, ScriptPeer) else tokens.all_tokens(local),
         "now_s": visit.now,
         "new_token": token,
         "origin": visit.origin,
         "done": visit.query.get("done", ""),
-        "fault": fault,
+        "fault": error,
     }
-    return Shown("web/data.html", data, 400 if fault else 200)
+    return Shown("web/data.html", data, 400 if error else 200)
 
 
 async def act_on_data(visit: OwnVisit) -> Answer:
@@ -65,8 +65,8 @@ async def act_on_data(visit: OwnVisit) -> Answer:
             await tokens.revoke_token(local, form.get("digest", ""))
         else:
             return Moved(PATH)
-    except ApiError as fault:
-        return _show(visit, fault)
+    except ApiError as error:
+        return _show(visit, error)
     return Moved(f"{PATH}?done={act}#{act}")
 
 

@@ -72,15 +72,15 @@ async def add_files(visit: OwnVisit) -> Answer:
     lists the recordings that contain a location.
     """
     is_private = bool(visit.form.get("private"))
-    told: dict[str, JsonValue]
+    result: dict[str, JsonValue]
     try:
         made = await attach_files(visit, is_private=is_private)
-        told = {"markdown": made.text}
+        result = {"markdown": made.text}
         if made.located:
-            told["located"] = list(made.located)
+            result["located"] = list(made.located)
     except ApiError as error:
-        told = {"fault": " ".join(filter(None, error.told(visit.words)))}
-    return Sent(msgspec.json.encode(told), "application/json")
+        result = {"fault": " ".join(filter(None, error.told(visit.words)))}
+    return Sent(msgspec.json.encode(result), "application/json")
 
 
 def _no_such_address(visit: OwnVisit) -> ApiError:

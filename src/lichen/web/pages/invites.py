@@ -44,12 +44,12 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         if not may_act or (question and not visit.form.get("confirmed")):
             return Shown("web/join.html", data | question)
         joined = await finish(joining.join(visit.service, invite))
-    except ApiError as fault:
+    except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
                 if page.retry_invite and page.path == back_of(visit):
-                    return await page.retry_invite(visit.for_app(app.name), text, fault)
-        return Shown("web/join.html", data | {"fault": fault}, 400)
+                    return await page.retry_invite(visit.for_app(app.name), text, error)
+        return Shown("web/join.html", data | {"fault": error}, 400)
     if isinstance(invite, invites.PeerAddress) and joined.kind != "room":
         return Moved(back_of(visit))
     return Moved(f"{back_of(visit)}?{urlencode({'joined': joined.kind, 'peer': joined.peer})}")
@@ -78,7 +78,7 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
     }
 
 
-async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
+async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answer:
     """Show the form for a friend link, or explain that there is no place to meet yet."""
     service = visit.service
     suggested = await inviting.friends_aliases(service)
@@ -93,9 +93,9 @@ async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answe
         "suggested": suggested,
         "faces": await visit.peer.faces(named),
         "typed": dict(visit.form),
-        "fault": fault,
+        "fault": error,
     }
-    return Shown("web/inviting.html", data, 400 if fault else 200)
+    return Shown("web/inviting.html", data, 400 if error else 200)
 
 
 async def invite_friend(visit: OwnVisit) -> Answer:
@@ -108,8 +108,8 @@ async def invite_friend(visit: OwnVisit) -> Answer:
     }
     try:
         made = await OfflineClient(visit.service).call("invite.friend", options)
-    except ApiError as fault:
-        return await show_inviting(visit, fault)
+    except ApiError as error:
+        return await show_inviting(visit, error)
     assert isinstance(made, dict), "it answers with the link"
     return Moved(f"/network/invite/{segment_of(str(made['id']))}")
 

@@ -29,7 +29,7 @@ LINKS_SHOWN_MIN = 5
 """The latest friend links are shown even if they are used or expired."""
 PUBS_SHOWN_MAX = 5
 """Announced pubs that are not connected; ``lichen peers --why`` lists more."""
-FAULT_CHARACTERS_MAX = 200
+REASON_CHARACTERS_MAX = 200
 """The length limit for a reason. Lichen's own are one sentence."""
 
 
@@ -59,7 +59,7 @@ class AddressRow(msgspec.Struct, frozen=True):
     advice: str = ""
 
 
-class DoorRow(msgspec.Struct, frozen=True):
+class NearbyRow(msgspec.Struct, frozen=True):
     """A peer on the local network that is not connected."""
 
     peer: FeedId
@@ -70,7 +70,7 @@ class DoorRow(msgspec.Struct, frozen=True):
 async def show_network(visit: OwnVisit) -> Answer:
     """Show the connections, the nearby peers and the address book."""
     service = visit.service
-    links, attempts, door = rows_of(visit)
+    links, attempts, nearby = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
     staged, given, joined = (
         _staged(visit),
@@ -82,7 +82,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     brought = {each.peer: each.brought for each in choices.links}
     pubs = _pubs(visit, choices)
     advice = reasons.advice_for(service.shell.core, choices)
-    feeds = {row.peer for rows in (links, addresses, pubs, door, staged) for row in rows}
+    feeds = {row.peer for rows in (links, addresses, pubs, nearby, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
@@ -92,7 +92,7 @@ async def show_network(visit: OwnVisit) -> Answer:
         {
             "links": links,
             "addresses": addresses,
-            "door": door,
+            "door": nearby,
             "pubs": pubs,
             "brought": brought,
             # These are functions so that JSON twins omit them: reasons reveal private follows and
@@ -115,7 +115,7 @@ async def show_network(visit: OwnVisit) -> Answer:
                 service.keyring.id,
                 [Neighbour(row.peer, row.way, row.met, brought.get(row.peer, 0)) for row in links],
                 [Neighbour(row.peer, "", row.met) for row in addresses],
-                [row.peer for row in door],
+                [row.peer for row in nearby],
             ),
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
@@ -136,8 +136,8 @@ def _why(choice: Choice | None, words: Words) -> str:
     """Return why a peer is connected or not, omitting attempts, which its row shows."""
     if choice is None:
         return ""
-    is_told = choice.why in {"dialling", "failed", choice.last_error}
-    reason = [] if is_told else [reasons.REASONS[choice.why]]
+    is_in_row = choice.why in {"dialling", "failed", choice.last_error}
+    reason = [] if is_in_row else [reasons.REASONS[choice.why]]
     return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
 
 
@@ -151,7 +151,7 @@ def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
             met=_met(each.source, visit.words),
             failures=each.misses,
             next_s=None if each.next_at is None else began_s + each.next_at,
-            fault=fault_words(each.last_error, visit.words),
+            fault=describe_failure(each.last_error, visit.words),
             is_dialling=each.why == "dialling",
         )
         for each in choices.candidates
@@ -177,7 +177,7 @@ def _given(visit: OwnVisit) -> list[GivenLink]:
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
 
 
-def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:
+def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
     """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
@@ -190,7 +190,7 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             since_s=visit.now - (loop_now - peer.since_s),
             received=peer.messages_received,
             sent=peer.messages_sent,
-            fault=fault_words(peer.last_error, visit.words),
+            fault=describe_failure(peer.last_error, visit.words),
         )
         for peer in status.peers
         if peer.peer not in visit.service.rooms.joined
@@ -203,27 +203,27 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             met=_met(entry.source, visit.words),
             failures=entry.failures,
             next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
-            fault=fault_words(entry.last_error, visit.words),
+            fault=describe_failure(entry.last_error, visit.words),
             is_dialling=entry.is_dialling,
             advice=visit.words.tell(next_step(entry.last_error or "", entry.address)),
         )
         for entry in status.addresses
         if entry.peer not in connected
     ]
-    door = [
-        DoorRow(seen.peer, seen.address, seen.is_verified)
+    nearby = [
+        NearbyRow(seen.peer, seen.address, seen.is_verified)
         for seen in status.staged
         if seen.peer not in connected
     ]
-    return links, addresses, door
+    return links, addresses, nearby
 
 
-def fault_words(reason: str | None, words: Words) -> str:
+def describe_failure(reason: str | None, words: Words) -> str:
     """Translate the reason why a connection failed or ended."""
     if not reason:
         return ""
     # An unknown reason may be untrusted text from the peer.
-    return clean_line(words.tell(FAILURES.get(reason, reason)), FAULT_CHARACTERS_MAX)
+    return clean_line(words.tell(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
 
 
 def _source(source: str, address: str) -> str:

@@ -8,7 +8,7 @@ exists. A pause (``node/pause.py``) is explained and ended here, too.
 from lichen.node.client import OfflineClient
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.pause import SENTENCES, method_for
-from lichen.web.framing import waiting_state
+from lichen.web.frame import waiting_state
 
 OVERRIDE_WORDS = SENTENCES["guard"]
 """The sentence that the user must type, as for ``lichen allow-publishing``."""

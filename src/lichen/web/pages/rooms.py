@@ -22,7 +22,7 @@ _ACTS = {
 
 
 async def show_room(
-    visit: OwnVisit, fault: ApiError | None = None, done: JsonValue = None
+    visit: OwnVisit, error: ApiError | None = None, done: JsonValue = None
 ) -> Answer:
     """Show a room; ``done`` is the answer to a sign-in or sign-out."""
     room, asked = _room(visit), visit.query.get("from", "")
@@ -37,10 +37,10 @@ async def show_room(
         "version": _version(visit),
         "faces": await visit.peer.faces(each.peer for each in everybody[first:end]),
         "typed": dict(visit.form),
-        "fault": fault,
+        "fault": error,
         "done": done,
     }
-    return Shown("web/room.html", data, 400 if fault else 200)
+    return Shown("web/room.html", data, 400 if error else 200)
 
 
 async def watch_room(visit: OwnVisit) -> JsonValue:
@@ -56,8 +56,8 @@ async def act_in_room(visit: OwnVisit) -> Answer:
     args = room.id, visit.form.get("alias", ""), bool(visit.form.get("publish"))
     try:
         done = await OfflineClient(visit.service).call(_ACTS[act], *args) if act in _ACTS else None
-    except ApiError as fault:
-        return await show_room(visit, fault)
+    except ApiError as error:
+        return await show_room(visit, error)
     if act.startswith("sign-"):
         return await show_room(visit, done=done)  # a form may not redirect to another site
     return Moved("/network" if act == "leave" else f"/network/room/{segment_of(room.id)}")

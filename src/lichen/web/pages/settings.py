@@ -10,7 +10,7 @@ from lichen.node.net.blob_room import quota_of
 from lichen.node.net.transports.proxying import find_problem, set_proxy
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
 from lichen.web.access import SESSIONS_SETTING
-from lichen.web.framing import CHOICES, LANGUAGE_SETTING
+from lichen.web.frame import CHOICES, LANGUAGE_SETTING
 from lichen.words import LANGUAGES, N_
 
 STEPS_OFFERED = (1, 2, 3)
@@ -23,7 +23,7 @@ async def show_settings(visit: OwnVisit) -> Answer:
     return await _show(visit)
 
 
-async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
+async def _show(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     service, local = visit.service, visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
     room = await OfflineClient(service).call("blobs.room")
@@ -44,14 +44,14 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
             "proxy": service.route.shown,
             "proxy_problem": problem
             and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
-            "proxy_fault": proxy_fault,
-            "proxy_typed": visit.form["proxy"] if proxy_fault else "",
+            "proxy_fault": proxy_error,
+            "proxy_typed": visit.form["proxy"] if proxy_error else "",
             "room": room,
             "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
             "is_saved": "saved" in visit.query,
         },
-        status=400 if proxy_fault else 200,
+        status=400 if proxy_error else 200,
     )
 
 

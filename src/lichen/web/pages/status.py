@@ -1,11 +1,11 @@
-"""The Status page: the doctor's findings and the progress of the views."""
+"""The Status page, with the doctor's findings and the progress of the views, and the guide."""
 
 from lichen import __version__
 from lichen.feed.canonical import JsonValue
 from lichen.node.api.doctor import TITLES, examine
 from lichen.node.client import OfflineClient
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.web.pages.network import fault_words
+from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 
 REMEDIES = {
@@ -40,7 +40,7 @@ async def show_status(visit: OwnVisit) -> Answer:
             "feeds": len(service.store.log.clock()),
             "started_s": service.started_at,
             "closed": [
-                (fault_words(reason, visit.words), count)
+                (describe_failure(reason, visit.words), count)
                 for reason, count in service.shell.close_reasons.items()
             ],
         },
@@ -57,3 +57,8 @@ async def watch_views(visit: OwnVisit) -> JsonValue:
     """Return a version that changes as the views progress."""
     progress = visit.service.store.views.progress()
     return {"version": digest_of([view.folded for view in progress])}
+
+
+async def show_guide(_visit: OwnVisit) -> Answer:
+    """Show what to know before the first message."""
+    return Shown("web/guide.html")

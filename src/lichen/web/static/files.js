@@ -1,8 +1,8 @@
-// Pictures and other files in composers: by button, drag and drop, and paste. Without this module they
-// are added when the form is sent.
+// Attach pictures and other files in composers: by button, drag and drop, or paste. Without this
+// module they are added when the form is sent.
 //
-// A file goes to the peer at once, which answers the Markdown that stands for it. The text says all:
-// what is listed below it is read from it, and what is typed there is written into it.
+// A file is uploaded at once, and the peer returns its Markdown. The text is the only state: the
+// list below it is derived from it, and edits in the list are written back to it.
 
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
@@ -14,8 +14,8 @@ const boxOf = (element) => element.closest?.("form")?.querySelector("[data-files
 const textOf = (box) => box.closest("form").elements.text;
 const isPicture = ([, sign, label]) => sign === "!" && !PLAYED.test(label);
 
-// How much room a message needs for what it says of the files in a text, beside the text itself: it is
-// signed as JSON with two spaces for each level, and "mentions" stands on the second one.
+// The size that a text's files add to its message, besides the text itself. Messages are signed as
+// JSON with two spaces per level, and "mentions" is on the second level.
 export function unitsBeside(text) {
   const mentions = [...text.matchAll(FILE)].map(([, , label, link]) => ({
     link,
@@ -39,7 +39,7 @@ function write(text, value) {
   text.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
-// Lists the files that a text links. A field that somebody types in stays as it is.
+// Lists the files that a text links. A field that is being edited is left unchanged.
 function list(box) {
   const shown = box.querySelector("[data-list]");
   const kept = new Map([...shown.children].filter(({ dataset }) => dataset.link).map((item) => [item.dataset.link, item]));
@@ -114,7 +114,7 @@ function insert(text, markdown) {
 let turn = Promise.resolve();
 const add = (box, files) => (turn = turn.then(() => addInTurn(box, files)));
 
-// One file after the other; the form is not sent meanwhile.
+// Uploads one file at a time. The form cannot be sent meanwhile.
 async function addInTurn(box, files) {
   const state = box.querySelector("[data-state]");
   const buttons = [...box.closest("form").querySelectorAll("button:not([type=button], [disabled])")];
@@ -149,7 +149,7 @@ function prepare() {
 document.addEventListener("change", ({ target }) => {
   if (!target.matches("[data-files] input[type=file]") || !target.files.length) return;
   const files = [...target.files];
-  target.value = ""; // they do not go out with the form once more
+  target.value = ""; // do not send them again with the form
   add(boxOf(target), files);
 });
 document.addEventListener("input", ({ target }) => {
@@ -164,7 +164,7 @@ document.addEventListener("click", ({ target }) => {
 document.addEventListener("paste", (event) => {
   const box = boxOf(event.target);
   const { files, types } = event.clipboardData;
-  // Of a text that was copied from an office program there is a picture as well.
+  // Text copied from an office program comes with a picture of it as well.
   if (!box || !files.length || types.includes("text/plain")) return;
   event.preventDefault();
   add(box, [...files]);
@@ -173,7 +173,7 @@ document.addEventListener("paste", (event) => {
 const hasFiles = (event) => event.dataTransfer?.types.includes("Files");
 document.addEventListener("dragover", (event) => {
   if (!hasFiles(event)) return;
-  event.preventDefault(); // beside a composer, too: else the browser leaves the page for the file
+  event.preventDefault(); // outside a composer too, or the browser would open the file
   const box = boxOf(event.target);
   event.dataTransfer.dropEffect = box ? "copy" : "none";
   mark(box);

@@ -1,9 +1,9 @@
-// What is typed in a form with data-keep is kept: by the peer, and in this browser while the peer does
-// not answer. Without this module it is kept whenever the form is sent.
+// Saves the text of a form with data-keep as a draft: on the peer, or in this browser while the
+// peer does not respond. Without this module the draft is saved when the form is sent.
 //
-// The form's field "draft" names the place where its words are kept. A window holds a lock on its
-// place. One that was given the same words while another still writes there begins anew elsewhere,
-// and takes them over when the other is closed, if nothing was typed here until then.
+// The form's field "draft" names the place where the draft is stored, and a window holds a lock on
+// its place. A second window that is given the same draft starts a new one, and takes over the
+// original when the first window closes, unless something has been typed in the meantime.
 
 const SAVE_MS = 1000;
 const RETRY_MS = 2000;
@@ -25,10 +25,10 @@ function bodyOf(form) {
   return new URLSearchParams(fields).toString();
 }
 
-// Gives a draft to the peer. Returns the response, null if the peer does not answer.
+// Sends a draft to the peer. Returns the response, or null if the peer does not respond.
 const send = (body) => fetch(DRAFTS, { method: "POST", body: new URLSearchParams(body) }).catch(() => null);
 
-// The browser's own memory. It may be full or switched off; then the peer's has to do.
+// The browser's storage may be full or disabled; then only the peer has the draft.
 
 function remember(key, body) {
   try {
@@ -43,7 +43,7 @@ function forget(key, body) {
   try {
     if (localStorage.getItem(key) === body) localStorage.removeItem(key);
   } catch {
-    // Nothing was remembered.
+    // Nothing was stored.
   }
 }
 
@@ -55,10 +55,10 @@ function remembered(form) {
   }
 }
 
-// A page that one goes back to may be as it was, without what was typed since.
+// After going back, the page may be a cached one without what was typed since.
 const isBack = performance.getEntriesByType("navigation")[0]?.type === "back_forward";
 
-// Gives the peer what earlier pages could not, and returns the form, anew if that belongs in it.
+// Sends the drafts that earlier pages could not, and returns the form, reloaded if one is its own.
 async function catchUp(form, isOld) {
   let isBehind = isOld;
   for (const [key, body] of remembered(form)) {
@@ -68,7 +68,7 @@ async function catchUp(form, isOld) {
     const isShown = wordsOf(form).every(({ name, value }) => value === left.get(name));
     if (isShown || purposeOf(left.get("draft")) !== purposeOf(form.elements.draft.value)) continue;
     if (isKept) isBehind = true;
-    else if (!isTouched(form)) fill(form, left); // too long for the peer, say
+    else if (!isTouched(form)) fill(form, left); // for example, too long for the peer
   }
   if (!isBehind || isInUse(form)) return form;
   // While a page that one goes back to still loads, the browser would answer from its cache.
@@ -98,7 +98,7 @@ function fill(form, left) {
   form.elements.draft.value = left.get("draft");
 }
 
-// Takes the lock of a place until this page is closed. Tells whether it was free.
+// Takes the lock of a place until this page is closed. Returns whether it was free.
 function take(place) {
   return new Promise((resolve) => {
     if (!navigator.locks) return resolve(true);
@@ -112,7 +112,7 @@ function take(place) {
 // Waits for the lock of a place, and holds it until this page is closed if it is still wanted then.
 const hold = (place, isWanted) => navigator.locks.request(PREFIX + place, () => isWanted() && new Promise(() => {}));
 
-// Notes the place that this tab writes to; tells whether its page before this one did.
+// Records this tab's place, and returns whether the tab's previous page had the same one.
 function isOfThisTab(place) {
   try {
     const before = sessionStorage.getItem(PREFIX);
@@ -138,13 +138,13 @@ function keep(form) {
   let isSettled = false;
   let isSent = false;
   let held = null; // the button of a form that waits for the peer
-  let last = settle(); // one step after the other
+  let last = settle(); // steps run one at a time
 
   async function settle() {
     form.elements.was?.remove();
     const place = form.elements.draft.value;
     const isOwn = isOfThisTab(place);
-    // A busy browser is slow to grant a free lock, so time alone does not tell that it is held.
+    // A busy browser is slow to grant a free lock, so a timeout does not prove that it is held.
     if (await take(place)) return (isSettled = true);
     return new Promise((resolve) => {
       const late = setTimeout(() => resolve(beginAnew(isOwn)), isOwn ? OWN_LOCK_MS : LOCK_MS);
@@ -159,7 +159,7 @@ function keep(form) {
   }
 
   function beginAnew(isOwn) {
-    // Where empty means "no name", and in a tab that was doubled, what is shown stays.
+    // The text stays where empty would mean "no name", and in a duplicated tab.
     const isNew = form.elements.text && !form.dataset.drafts && !isOwn && !isTouched(form);
     if (isNew) for (const field of wordsOf(form)) field.value = field.defaultValue = "";
     kept = isTouched(form) ? null : textOf(form);
@@ -188,7 +188,7 @@ function keep(form) {
     if (!isSent && textOf(form) !== kept && (await give()) === null) soon(save, RETRY_MS);
   }
 
-  // A form goes out once the peer has its words: then nothing hangs on whether its answer arrives.
+  // Sends the form once the peer has the draft, so that a lost response loses nothing.
   async function pass() {
     if (isSent) return;
     if (held === null) return save();
@@ -229,7 +229,7 @@ function keep(form) {
   });
   addEventListener("pageshow", ({ persisted }) => {
     if (!persisted) return;
-    // Somebody has gone back to this very page, and may have written on at its place in the meantime.
+    // The user has come back to this page, and may have continued its draft elsewhere meanwhile.
     isSent = false;
     moveAway(form);
   });

@@ -1,7 +1,7 @@
 // Keyboard shortcuts. Each one uses a link or a button of the page, which Tab reaches as well.
 //
-// j and k move the focus over articles and the items of lists. Within the one that has it, o, r and l
-// click the element with that letter as its data-key.
+// j and k move the focus over articles and list items. Within the focused one, o, r and l click the
+// element that has that letter as its data-key.
 
 const SECOND_KEY_MS = 2000;
 const ITEMS = "main article:not(.gap), main .list > li:not(:has(article))";
@@ -16,7 +16,7 @@ const isShown = (element) => element.checkVisibility?.() ?? element.offsetParent
 const composer = () => document.querySelector("main .composer textarea");
 const current = () => document.activeElement.closest(ITEMS);
 
-// From the focus if it is in sight, else from where the page is scrolled to.
+// Starts from the focus if it is visible, otherwise from the scroll position.
 function move(step) {
   const items = [...document.querySelectorAll(ITEMS)].filter(isShown);
   const edge = parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop);
@@ -116,7 +116,7 @@ document.addEventListener("keydown", (event) => {
   act();
 });
 
-// Whoever chose Reply types next, and those letters must not count as shortcuts.
+// After Reply the user types next, and those letters must not count as shortcuts.
 function enterComposer() {
   if (new URLSearchParams(location.search).has("answer") && /^#(reply|write)$/.test(location.hash)) composer()?.focus();
 }

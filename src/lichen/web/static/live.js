@@ -1,20 +1,20 @@
-// Open pages hear of what is new. Without this module every page works; it only has to be reloaded.
+// Live updates. Without this module every page works, but has to be reloaded.
 //
-// An element with data-watch="NAME?ARGUMENTS" asks a question of the peer, which answers again
-// whenever the answer has changed:
-//   null                         the element is hidden; one that has a part [data-done] and is in sight
-//                                shows that instead of its part [data-during]
-//   a number                     the element says it; 0 hides it
-//   {text, mood}                 [data-text] (or the element) says the text, [data-mood] shows it
-//   {version}, for data-refresh  when it is not the element's data-version, the element is fetched
-//                                anew with the page, unless somebody is at work in it. The value of
+// An element with data-watch="NAME?ARGUMENTS" subscribes to a watch of the peer, which sends its
+// result whenever that changes:
+//   null                         the element is hidden; a visible one with a part [data-done] shows
+//                                that instead of its part [data-during]
+//   a number                     the element shows it; 0 hides the element
+//   {text, mood}                 [data-text] (or the element) shows the text, [data-mood] the mood
+//   {version}, for data-refresh  if it differs from the element's data-version, the element is
+//                                fetched again with the page, unless it is in use. The value of
 //                                data-refresh may name the page. If the element has [data-part]
-//                                elements with ids, only those are renewed, each by the same rule
+//                                elements with ids, only those are replaced, each by the same rule
 //
-// Elements with data-each="NAME" and data-id="ID" ask one question of all their ids. The answer says
-// of each id: null, it is settled (the element goes, or says its data-settled); {text, title}, what
-// became of it; {type}, a file has come, which is shown in its place; nothing, it is as it was.
-// After {text, mayChange} the element goes on listening.
+// Elements with data-each="NAME" and data-id="ID" share one watch for all their ids. The result for
+// an id is null if it is settled (the element is removed, or shows its data-settled); {text, title}
+// for its outcome; {type} if a file has arrived, which replaces the element; or absent if nothing
+// has changed. After {text, mayChange} the element stays subscribed.
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -38,8 +38,8 @@ function openLine() {
   line.addEventListener("error", lose);
 }
 
-// A line that broke is opened anew until it holds, unless this browser is let in no more. Only where
-// nothing answers at all is the peer gone.
+// Reopens a broken stream until it works, unless this browser is signed out. The peer counts as
+// offline only if nothing responds at all.
 async function lose() {
   closeLine();
   const response = await fetch("/live", { method: "HEAD" }).catch(() => null);
@@ -63,8 +63,8 @@ function closeLine() {
   line = null;
 }
 
-// A browser has six connections to a peer for all its tabs, and a line takes one: a tab that is out
-// of sight gives its line back. When it is seen again, it is told how things stand.
+// A browser has six connections to a peer for all its tabs, and a stream takes one. So a hidden tab
+// closes its stream, and gets the current state when it is visible again.
 document.addEventListener("visibilitychange", () => (document.hidden ? closeLine() : openLine()));
 addEventListener("pagehide", closeLine);
 addEventListener("pageshow", openLine);
@@ -89,7 +89,7 @@ function settle(element, told) {
   if (!told?.mayChange) delete element.dataset.each;
 }
 
-// A file that has come: a picture, a player, or what saves it.
+// The element for a file that has arrived: a picture, a player or a download link.
 function fileFrom({ src, label, embedded }, { type, isTall }) {
   const tag = embedded !== undefined && { image: "img", audio: "audio", video: "video" }[type.split("/")[0]];
   const made = document.createElement(tag || "a");
@@ -113,7 +113,7 @@ function say(element, answer) {
     element.textContent = answer > 99 ? "99+" : answer;
     return;
   }
-  // What was told of stays in sight when it is over, so that nothing that is being read moves.
+  // A visible notice stays when it is finished, so that the text being read does not move.
   const done = element.querySelector("[data-done]");
   if (done && !element.hidden) {
     if (answer === null) element.style.minBlockSize = `${element.getBoundingClientRect().height}px`;
@@ -130,12 +130,12 @@ function say(element, answer) {
   }
 }
 
-// Somebody is at work in what has the focus, and in a field that says something else than it came with.
+// An element is in use if it has the focus or contains an edited field.
 const isInUse = (element) =>
   element.contains(document.activeElement) ||
   [...element.querySelectorAll("input, textarea")].some(({ value, defaultValue }) => value !== defaultValue);
 
-const newest = new Map(); // by the id of an element, the version that the peer told last
+const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();
 
 function partsOf(element) {
@@ -164,13 +164,13 @@ async function refresh(element, version) {
   if (newest.get(id) !== version) refresh(document.getElementById(id), newest.get(id));
 }
 
-// A part that was left as it is for somebody at work is renewed when they go on.
+// A part that was skipped because it was in use is refreshed when it loses the focus.
 document.addEventListener("focusout", ({ target }) => {
   const element = target.closest("[data-part]")?.closest("[data-refresh]");
   if (element?.dataset.version === "") refresh(element, newest.get(element.id));
 });
 
-// Relative times, in the words of the page's language, as the peer itself writes them.
+// Relative times in the page's language, as the peer writes them.
 
 const MINUTE_S = 60;
 const HOUR_S = 3600;

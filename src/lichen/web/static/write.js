@@ -1,9 +1,9 @@
-// How much room is left for what is typed. Without this module the preview says it.
+// Shows how many more characters fit into the message. Without this module the preview does.
 
 import { unitsBeside } from "./files.js";
 
-// A message is signed as JSON, where some characters take more room than one, and a channel is a
-// line of its own. The base holds the channel that the page came with.
+// A message is signed as JSON, where some characters count as several, and a channel is a line of
+// its own. The base size includes the channel that the page came with.
 const lineOf = (name) => (name.trim() ? JSON.stringify(name.trim().replace(/^#/, "")).length + 17 : 0);
 const warningOf = (words) => (words.trim() ? JSON.stringify(words.trim()).length + 24 : 0);
 

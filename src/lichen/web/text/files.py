@@ -53,7 +53,7 @@ def show_files(markup: str, key: MsgId | None, files: Files, words: Words) -> st
         blob, unbox = opened_path(path)
         facts = files.find(blob, unbox)
         if facts is None:
-            return _awaited(path, label, words, is_embedded=is_picture, is_asked=blob in asked)
+            return _placeholder(path, label, words, is_embedded=is_picture, is_asked=blob in asked)
         return (_shown if is_picture else _saved)(path, label, facts, words)
 
     return _FILE.sub(show, markup)
@@ -114,27 +114,27 @@ def _shown(path: str, label: str, facts: Facts, words: Words) -> str:
 
 def _saved(path: str, label: str, facts: Facts, words: Words) -> str:
     """Return a link to a file that is not shown inline, with its download name."""
-    said = html.escape(label, quote=False)
+    escaped = html.escape(label, quote=False)
     if is_shown(facts.type) and facts.type not in RARELY_PLAYED:
-        return f'<a href="{path}">{said}</a>'
+        return f'<a href="{path}">{escaped}</a>'
     size = html.escape(words.size(facts.size))
     return (
-        f'<a class="file" href="{path}" download="{html.escape(label)}">{said}</a>'
+        f'<a class="file" href="{path}" download="{html.escape(label)}">{escaped}</a>'
         f' <span class="hint">{size}</span>'
     )
 
 
-def _awaited(path: str, label: str, words: Words, *, is_embedded: bool, is_asked: bool) -> str:
+def _placeholder(path: str, label: str, words: Words, *, is_embedded: bool, is_asked: bool) -> str:
     """Return the placeholder for a missing file, with its description and state."""
     label = _without_kind(label)
-    said = html.escape(label, quote=False)
+    escaped = html.escape(label, quote=False)
     if is_embedded:
         asked = words.gettext("Not here yet. Connected peers are being asked for it.")
         state = asked if is_asked else words.gettext("This file is not here.")
-        shown = f"<b>{said}</b> <span>{html.escape(state)}</span>"
+        shown = f"<b>{escaped}</b> <span>{html.escape(state)}</span>"
     else:
         state = words.gettext("not here yet")
-        shown = f'{said} <span class="hint">({html.escape(state)})</span>'
+        shown = f'{escaped} <span class="hint">({html.escape(state)})</span>'
     if not is_asked:
         shown += f' <a href="{path}">{html.escape(words.gettext("Get it"))}</a>'
     kind, embedded = ("pic", " data-embedded") if is_embedded else ("file", "")

@@ -17,7 +17,6 @@ from markdown_it.token import Token
 
 from lichen.text.parser import Parser, has_room_for_tables, make_text
 from lichen.text.pieces import readable_pieces
-from lichen.text.reading import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
 
 PICTURES_MAX = 16
@@ -38,6 +37,13 @@ ATTRIBUTES = {"a": {"href"}, "img": {"src", "alt", "loading"}, "ol": {"start"}}
 MENTION_CLASS = "at"
 SIDED = frozenset({"blockquote", "ol", "table", "ul"})
 """Blocks whose layout follows their script. The style sheet does that for paragraphs."""
+LINES_MAX = 15
+"""The most lines shown in full. A collapsed text shows 12, so expanding always adds a few."""
+LINE_CHARACTERS = {"wide": 70, "narrow": 34}
+"""Latin letters in a line of a post, in a wide window and on a phone."""
+PICTURE_LINES = 8
+"""The lines that each picture after the first counts as. A single one never collapses a text."""
+
 
 _cleaner = nh3.Cleaner(
     tags=set(TAGS),
@@ -56,7 +62,8 @@ _TURNING = re.compile("[\u202a-\u202e]")
 _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-\U0001efff]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _HEADING = re.compile(r"<(/?)h([3-6])>")
-_SPACES = re.compile(r"\s+")
+_TAG = re.compile(r"<(?:/t[dh]>\n|[^>]*>)")
+_BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
 
 
 def render(text: str, links: Links, *, is_piece: bool = False) -> str:
@@ -95,16 +102,22 @@ def plain(text: str) -> str:
     return f"<p>{'<br>'.join(lines)}</p>"
 
 
-def first_words(text: str, characters: int) -> str:
-    """Return the start of a text on one line, without markup."""
-    # Parse only as much as can be shown.
-    blocks = blocks_of(_readable(text)[: 4 * characters + 400])
-    words = _SPACES.sub(" ", " ".join(blocks)).strip()
-    if len(words) <= characters:
-        return words
-    cut = words[: characters - 1]
-    at_space = cut.rfind(" ")
-    return (cut[:at_space] if at_space > characters // 2 else cut).rstrip() + "…"
+def folded_at(markup: str) -> str:
+    """Return the widest layout in which a text is collapsed: ``wide``, ``narrow`` or "".
+
+    Lines are estimated here, so that a page needs no script and does not shift after loading.
+    """
+    text = _TAG.sub("", markup)
+    lines = [
+        len(line) if line.isascii() else 2 * len(line) - len(_BROAD.sub("", line))
+        for line in text.split("\n")
+        if line
+    ]
+    others = PICTURE_LINES * max(0, markup.count("<img ") - 1) + markup.count("<p>") // 3
+    for page, characters in LINE_CHARACTERS.items():
+        if others + sum(-(-length // characters) for length in lines) > LINES_MAX:
+            return page
+    return ""
 
 
 def _readable(text: str) -> str:
@@ -130,15 +143,15 @@ def _direct_blocks(state: StateCore) -> None:
                 token.attrSet("dir", "auto")
 
 
-def _lead_links(state: StateCore) -> None:
+def _rewrite_links(state: StateCore) -> None:
     """Rewrite the target of every link and image."""
     links = cast("Links", state.env["links"])
     for token in state.tokens:
         if token.type == "inline":
-            token.children = _led(token.children or [], links, state.env["pictures"])
+            token.children = _rewritten(token.children or [], links, state.env["pictures"])
 
 
-def _led(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
+def _rewritten(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
     led: list[Token] = []
     depth = 0
     for token in tokens:
@@ -186,7 +199,7 @@ class _PageParser(Parser):
         super().__init__(has_tables=has_tables)
         self.core.ruler.push("lower_headings", _lower_headings)
         self.core.ruler.push("direct_blocks", _direct_blocks)
-        self.core.ruler.push("lead_links", _lead_links)
+        self.core.ruler.push("rewrite_links", _rewrite_links)
 
 
 _PARSER = _PageParser(has_tables=True)

@@ -19,8 +19,8 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
     """Return ``_`` and ``ngettext`` for the templates of a language. Values are escaped."""
 
     def gettext(text: str, /, **values: object) -> Markup:
-        told = words.gettext(text)
-        return Markup(told) % values if values else _filled(told)  # noqa: S704 (our own catalogue)
+        translated = words.gettext(text)
+        return Markup(translated) % values if values else _filled(translated)  # noqa: S704 (our own catalogue)
 
     def counted(one: str, many: str, n: int, /, **values: object) -> Markup:
         return ngettext(words, one, many, n, **values)
@@ -30,15 +30,15 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
 
 def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
     """Return the plural form for a number, which fills ``%(num)s``."""
-    told, num = words.ngettext(one, many, n), words.number(n)
+    translated, num = words.ngettext(one, many, n), words.number(n)
     if not values:
-        return _filled(told, num=num)
-    return Markup(told) % {"num": num, **values}  # noqa: S704 (our own catalogue)
+        return _filled(translated, num=num)
+    return Markup(translated) % {"num": num, **values}  # noqa: S704 (our own catalogue)
 
 
 @lru_cache(TEXTS_KEPT_MAX)
-def _filled(told: str, **values: str) -> Markup:
-    return Markup(told) % values  # noqa: S704 (our own catalogue)
+def _filled(translated: str, **values: str) -> Markup:
+    return Markup(translated) % values  # noqa: S704 (our own catalogue)
 
 
 def escape(value: object) -> Markup:

@@ -6,10 +6,10 @@ import click
 
 from lichen.apps.activity import telling
 from lichen.apps.activity.rules import DEFAULT, FOLLOWED, KINDS, MUTED
-from lichen.cli.command import OPENS_DATA, command, limit_option, usage_error
+from lichen.cli.command import DATA_EXITS, command, limit_option, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.output import Output
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, member, number_member, text_member
@@ -32,7 +32,7 @@ LIMIT_DEFAULT = 30
         "lichen activity --kind mention --json | jq -r .text",
         "lichen activity --mute-thread %Zk3p",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.option("--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("Only this kind."))
 @click.option("--unread", is_flag=True, help=_("Only what is unread."))
@@ -68,7 +68,7 @@ async def activity_command(
     async with session.client() as client:
         if chosen:
             ((state, text),) = chosen
-            key = await resolve(client, text, MESSAGE)
+            key = await resolve_id(client, text, MESSAGE)
             answer = await client.call("activity.setThread", {"id": key, "state": state})
             session.out.value(answer, _thread_lines(answer))
         elif lists_threads:
@@ -105,7 +105,7 @@ async def _show_items(
     elif any(counts.values()):
         out.words(_("Unread: {summary}").format(summary=telling.summary(WORDS, counts)))
         out.words(_("Next: lichen activity --mark-read"))
-    await tell_missing(out, client)
+    await warn_if_incomplete(out, client)
 
 
 async def _show_threads(out: Output, client: "Client") -> None:

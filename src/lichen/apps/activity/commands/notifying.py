@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.terminal import clean_block
@@ -23,7 +23,7 @@ from lichen.node.errors import ApiError
         "lichen notify            # show the command, and whether it failed",
         "lichen notify --off",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("arguments", metavar="[-- PROGRAM [ARGUMENT]...]", nargs=-1)
 @click.option("--test", "is_test", is_flag=True, help=_("Run the program once now."))

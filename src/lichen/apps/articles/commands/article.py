@@ -4,12 +4,12 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.attaching import with_files
-from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.attachments import attach_files
+from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.naming import Way, mention_option, parse_mentions, say
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.mentions import PostMethod, mention_option, parse_mentions, publish_with_mentions
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import (
     attach_option,
     check_files,
@@ -35,7 +35,7 @@ _FAULTS = {
 }
 
 
-@command("list", examples=("lichen article list", "lichen article list --json"), exits=OPENS_DATA)
+@command("list", examples=("lichen article list", "lichen article list --json"), exits=DATA_EXITS)
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List articles, last received first."""
@@ -43,7 +43,7 @@ async def list_command(session: Session, since: Since) -> None:
         found = since.keep([each async for each in client.source("articles.list")], "timestamp")
         names = Names(client)
         await names.learn(text_member(each, "author") for each in found)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     for article in found:
         session.out.value(article, _head(article, names))
     if not found:
@@ -53,13 +53,15 @@ async def list_command(session: Session, since: Since) -> None:
 @command(
     "show",
     examples=("lichen article show %Kwa6Ey", "lichen article show %Kwa6Ey | less"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID, Exit.LIMIT),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID, Exit.LIMIT),
 )
 @click.argument("message", metavar="ID")
 async def show_command(session: Session, message: str) -> None:
     """Print the Markdown of an article. A running peer asks others for a missing text."""
     async with session.client() as client:
-        found = await client.call("articles.get", {"id": await resolve(client, message, MESSAGE)})
+        found = await client.call(
+            "articles.get", {"id": await resolve_id(client, message, MESSAGE)}
+        )
         article, names = member(found, "article"), Names(client)
         await names.learn([text_member(article, "author")])
     if fault := _FAULTS.get(text_member(found, "state")):
@@ -73,7 +75,7 @@ async def show_command(session: Session, message: str) -> None:
 @command(
     "publish",
     examples=('lichen article publish "A clay oven" < oven.md',),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.LIMIT),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.LIMIT),
 )
 @click.argument("title")
 @click.option("--summary", metavar="TEXT", help=_("Shown in lists; by default the first words."))
@@ -99,7 +101,7 @@ async def publish_command(
         request: dict[str, JsonValue] = {
             "title": title,
             "summary": summary,
-            "text": await with_files(
+            "text": await attach_files(
                 session.out,
                 client,
                 text,
@@ -111,7 +113,9 @@ async def publish_command(
             "people": await parse_mentions(client, mentions),
             "dryRun": is_dry_run,
         }
-        answer = await say(session, client, request, is_piped=True, way=Way("articles.publish"))
+        answer = await publish_with_mentions(
+            session, client, request, is_piped=True, way=PostMethod("articles.publish")
+        )
     report_published(session.out, answer, _("Manyverse may not show articles."))
 
 
@@ -121,7 +125,7 @@ def _head(article: JsonValue, names: Names) -> str:
     return f"{time}  {names.name(text_member(article, 'author'))}  {title}  {short_id(key)}"
 
 
-article_command = section(
+article_command = command_group(
     "article",
     _("Articles: public texts that are longer than a post."),
     list_command,

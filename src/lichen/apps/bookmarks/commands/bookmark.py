@@ -3,17 +3,17 @@
 import click
 
 from lichen.apps.bookmarks.commands.lines import show_lines
-from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.ids import MESSAGE, resolve_id
 from lichen.cli.session import Session, member
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 
 
-@command("list", examples=("lichen bookmark list",), exits=OPENS_DATA)
+@command("list", examples=("lichen bookmark list",), exits=DATA_EXITS)
 @since_option
 async def list_command(session: Session, since: Since) -> None:
     """List your bookmarks, the one added last first."""
@@ -36,13 +36,13 @@ async def remove_command(session: Session, message: str) -> None:
 
 async def _set(session: Session, message: str, done: str, *, removes: bool) -> None:
     async with session.client() as client:
-        key = await resolve(client, message, MESSAGE)
+        key = await resolve_id(client, message, MESSAGE)
         answer = await client.call("bookmarks.set", {"id": key, "remove": removes})
     same = _("Nothing to change; nothing was published.")
     session.out.value(answer, same if member(answer, "already") else done)
 
 
-bookmark_command = section(
+bookmark_command = command_group(
     "bookmark",
     _("Bookmarks: encrypted notes in your feed that only you can read."),
     list_command,

@@ -1,8 +1,8 @@
 """Lists of messages, and the messages of tags in a few words."""
 
-from lichen.cli.app import Content, Naming
-from lichen.cli.folding import tell_missing
+from lichen.cli.app import Content, NameLookup
 from lichen.cli.ids import Names
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since
 from lichen.cli.terminal import clean_line, short_id
@@ -11,7 +11,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
 
 
-def tag_line(content: Content, _author: str, _names: Naming) -> str:
+def tag_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell which message somebody tags."""
     key = content.get("message")
     if not is_msg_id(key):
@@ -28,7 +28,7 @@ async def show_lines(session: Session, method: str, options: JsonValue, since: S
         lines = since.keep([each async for each in client.source(method, options)], "timestamp")
         names = Names(client)
         await names.learn(filter(None, (text_member(line, "author") for line in lines)))
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     for line in lines:
         author, reason = text_member(line, "author"), REASONS[text_member(line, "state")]
         title = clean_line(text_member(line, "title")) or WORDS.tell(reason)

@@ -3,17 +3,17 @@
 import click
 
 from lichen.apps.bookmarks.commands.lines import show_lines
-from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.ids import MESSAGE, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import report_published
 from lichen.cli.session import Session, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 
 
 @command("list", examples=("lichen tag list", "lichen tag list %Kwa6Ey"), exits=FINDS)
@@ -21,9 +21,9 @@ FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
 async def list_command(session: Session, message: str | None) -> None:
     """List your tags and those that others used lately, or the tags of a message."""
     async with session.client() as client:
-        key = None if message is None else await resolve(client, message, MESSAGE)
+        key = None if message is None else await resolve_id(client, message, MESSAGE)
         found = [each async for each in client.source("tags.list", {"id": key})]
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     for tag in found:
         name, count = clean_line(text_member(tag, "name")), int(number_member(tag, "count"))
         session.out.value(tag, f"{text_member(tag, 'id')}  {name} ({count})")
@@ -57,12 +57,12 @@ async def remove_command(session: Session, message: str, tag: str) -> None:
 
 async def _set(session: Session, message: str, tag: str, *, removes: bool) -> None:
     async with session.client() as client:
-        key = await resolve(client, message, MESSAGE)
+        key = await resolve_id(client, message, MESSAGE)
         answer = await client.call("tags.set", {"id": key, "tag": tag, "remove": removes})
     report_published(session.out, answer, "")
 
 
-tag_command = section(
+tag_command = command_group(
     "tag",
     _("Tags: public labels that anybody can add to a message."),
     list_command,

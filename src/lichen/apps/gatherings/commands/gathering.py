@@ -1,10 +1,10 @@
 """``gathering``: the commands of gatherings under one word."""
 
 from lichen.apps.gatherings.commands import reading, writing
-from lichen.cli.command import section
+from lichen.cli.command import command_group
 from lichen.cli.words import _
 
-gathering_command = section(
+gathering_command = command_group(
     "gathering",
     _("Gatherings: public events with a time, a place and attendees."),
     reading.list_command,

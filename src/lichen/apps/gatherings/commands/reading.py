@@ -3,10 +3,10 @@
 import click
 
 from lichen.apps.gatherings import times
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.output import Output
 from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.since import Since, since_option
@@ -14,7 +14,7 @@ from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 
 
 @command(
@@ -38,10 +38,10 @@ async def list_command(
     Times are in the time zone of this computer. Gatherings without a date are only in "newest".
     """
     async with session.client() as client:
-        key = None if after is None else await resolve(client, after, MESSAGE)
+        key = None if after is None else await resolve_id(client, after, MESSAGE)
         asked: dict[str, JsonValue] = {"list": which, "limit": limit, "after": key}
         found = await since.page(client, "gatherings.list", asked, "startMs")
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.words(_("No gatherings in this list. Announce one: lichen gathering new"))
@@ -57,13 +57,15 @@ async def list_command(
 async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
-        one = await client.call("gatherings.get", {"id": await resolve(client, gathering, MESSAGE)})
+        one = await client.call(
+            "gatherings.get", {"id": await resolve_id(client, gathering, MESSAGE)}
+        )
         host, names = text_member(one, "host"), Names(client)
         editors, attendees = (
             [str(feed) for feed in list_member(one, role)] for role in ("editors", "attendees")
         )
         await names.learn([host, *editors, *attendees])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     span, local_span = (
         times.tell_span(WORDS, _time(one, "startMs"), _time(one, "endMs"), zone)
         for zone in (text_member(one, "zone"), times.local_zone())
@@ -103,7 +105,7 @@ async def reminders_command(session: Session, before: str | None, dismiss: bool)
     asked: list[JsonValue] = [{"before": before, "dismiss": dismiss}] if before or dismiss else []
     async with session.client() as client:
         found = list_member(await client.call("gatherings.reminders", *asked))
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.words(_("No reminder is due."))
@@ -122,10 +124,10 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
     Without ID: the upcoming ones and those of the last 30 days. Those you attend have an alarm.
     """
     async with session.client() as client:
-        key = None if gathering is None else await resolve(client, gathering, MESSAGE)
+        key = None if gathering is None else await resolve_id(client, gathering, MESSAGE)
         asked: JsonValue = {"id": key, "attending": attending, "language": WORDS.language}
         text = "".join([str(part) async for part in client.source("gatherings.calendar", asked)])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     if session.out.is_json:
         session.out.line_of_json({"calendar": text})
     else:

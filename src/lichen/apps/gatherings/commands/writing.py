@@ -7,9 +7,9 @@ import click
 
 from lichen.apps.gatherings import times
 from lichen.apps.gatherings.content import END, START, parse_fields
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.ids import MESSAGE, resolve_id
 from lichen.cli.output import Output
 from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
 from lichen.cli.session import Session, member, text_member
@@ -17,7 +17,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.node.times import local_zone
 
-PUBLISHES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+PUBLISHES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 _OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
@@ -138,7 +138,7 @@ async def _write(
         asked["description"] = read_stdin(encoding)
     async with session.client() as client:
         if "id" in options:
-            asked["id"] = await resolve(client, text_member(options, "id"), MESSAGE)
+            asked["id"] = await resolve_id(client, text_member(options, "id"), MESSAGE)
         if picture:
             attached = await client.call("blobs.attach", {"path": picture})
             asked["image"] = member(attached, "link")

@@ -1,10 +1,10 @@
 """``git``: the commands of repositories under one word."""
 
 from lichen.apps.git.commands import issue, keeping, making, pr, reading
-from lichen.cli.command import section
+from lichen.cli.command import command_group
 from lichen.cli.words import _
 
-git_command = section(
+git_command = command_group(
     "git",
     _(
         "Git repositories without a host. REPO is a URL, an id or its beginning, a name, or a "

@@ -8,8 +8,8 @@ import click
 
 from lichen.apps.git.commands.issue_text import issue_lines, state_of, written
 from lichen.apps.git.commands.shared import EXITS, repo_meant
-from lichen.cli.command import LichenCommand, command, limit_option, section
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.command import LichenCommand, command, command_group, limit_option
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
@@ -101,7 +101,7 @@ async def list_command(
     asked |= {"repo": repo_meant(repo), "pulls": above is not None and above.info_name == "pr"}
     async with session.client() as client:
         if asked["assignee"]:
-            asked["assignee"] = await resolve(client, str(asked["assignee"]), FEED)
+            asked["assignee"] = await resolve_id(client, str(asked["assignee"]), FEED)
         found: list[Any] = await since.page(client, "git.issues.list", asked, "createdMs")
         names = Names(client)
         await names.learn(each["author"] for each in found)
@@ -187,7 +187,7 @@ async def assign_command(
 ) -> None:
     """Add or remove assignees, as a maintainer."""
     async with session.client() as client:
-        people = {await resolve(client, each, FEED): not remove for each in who}
+        people = {await resolve_id(client, each, FEED): not remove for each in who}
     await publish(session, "edit", {**asked, "assignees": people})
 
 
@@ -220,6 +220,6 @@ def for_pulls(shared: LichenCommand) -> LichenCommand:
     return made
 
 
-issue_command = section(
+issue_command = command_group(
     "issue", _("Issues. ID is an id or its beginning."), new_command, comment_command, *SHARED
 )

@@ -13,7 +13,7 @@ import click
 
 from lichen.apps.git.commands.shared import local_git
 from lichen.apps.git.issues.content import title_of
-from lichen.cli.app import Content, Naming
+from lichen.cli.app import Content, NameLookup
 from lichen.cli.command import usage_error
 from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
@@ -123,16 +123,16 @@ def _changes(change: dict[str, Any], names: Names) -> Iterator[str]:
         yield f"{_('Assignees')}: {'-+'[is_set]}{names.name(feed)}"
 
 
-def issue_line(content: Content, _author: str, _names: Naming) -> str:
+def issue_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell that somebody opens an issue, and below it the title."""
     return f"{_('opens an issue')}\n{title_of(content)}"
 
 
-def pull_request_line(content: Content, _author: str, _names: Naming) -> str:
+def pull_request_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell that somebody opens a pull request, and below it the title."""
     return f"{_('opens a pull request')}\n{title_of(content)}"
 
 
-def issue_edit_line(_content: Content, _author: str, _names: Naming) -> str:
+def issue_edit_line(_content: Content, _author: str, _names: NameLookup) -> str:
     """Tell that somebody changes an issue."""
     return _("changes an issue or pull request")

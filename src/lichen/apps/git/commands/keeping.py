@@ -7,7 +7,7 @@ import click
 from lichen.apps.git.commands.shared import EXITS, repo_meant, tell
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -50,7 +50,7 @@ async def sync_command(
     async with session.client() as client:
         if replicas and not client.is_live:
             raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))
-        asked["authors"] = [await resolve(client, each, FEED) for each in authors]
+        asked["authors"] = [await resolve_id(client, each, FEED) for each in authors]
         if replicas:
             session.out.words(_("Waiting for other peers to confirm their copies…"))
         state: Any = None

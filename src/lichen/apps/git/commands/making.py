@@ -12,7 +12,7 @@ from lichen.apps.git.commands.shared import EXITS, helper_environment, local_git
 from lichen.apps.git.remote.checks import check_version
 from lichen.apps.git.running import find_git
 from lichen.cli.command import command, usage_error
-from lichen.cli.ids import FEED, resolve
+from lichen.cli.ids import FEED, resolve_id
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import _
@@ -56,7 +56,7 @@ async def create_command(
     if name is None:
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
-        readers: list[JsonValue] = [await resolve(client, each, FEED) for each in to]
+        readers: list[JsonValue] = [await resolve_id(client, each, FEED) for each in to]
         recps = readers if is_private or to else None
         repo = await client.call(
             "git.create", {"name": name, "description": description, "recps": recps}

@@ -10,7 +10,7 @@ from lichen.apps.git.commands import issue
 from lichen.apps.git.commands.issue import id_argument, text_options
 from lichen.apps.git.commands.shared import EXITS, local_git, repo_meant, tell
 from lichen.apps.git.running import find_git
-from lichen.cli.command import command, section, usage_error
+from lichen.cli.command import command, command_group, usage_error
 from lichen.cli.session import Session, text_member
 from lichen.cli.terminal import clean_block, clean_line
 from lichen.cli.words import _
@@ -145,7 +145,7 @@ async def merge_command(session: Session, **asked: str | None) -> None:
     session.out.value(done, "\n".join(lines))
 
 
-pr_command = section(
+pr_command = command_group(
     "pr",
     _("Pull requests. ID is an id or its beginning."),
     *(new_command, comment_command, review_command, ready_command),

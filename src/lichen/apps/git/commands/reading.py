@@ -6,7 +6,7 @@ import click
 
 from lichen.apps.git.commands.shared import EXITS, repo_meant, tell
 from lichen.cli.command import command, limit_option
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
@@ -29,7 +29,7 @@ async def _read(
     """Return the items of a method and the names of their people; with ``--json`` print them."""
     async with session.client() as client:
         if asked.get("owner"):
-            asked["owner"] = await resolve(client, str(asked["owner"]), FEED)
+            asked["owner"] = await resolve_id(client, str(asked["owner"]), FEED)
         items: list[Any] = await since.page(client, method, asked, field)
         names = Names(client)
         await names.learn(item[person] for item in items)
@@ -143,7 +143,7 @@ async def who_command(
     asked: dict[str, JsonValue] = {"repo": repo_meant(repo), "threshold": threshold}
     async with session.client() as client:
         for option, given in people.items():
-            asked[option] = [await resolve(client, each, FEED) for each in given]
+            asked[option] = [await resolve_id(client, each, FEED) for each in given]
         who: Any = await client.call("git.who", asked)
         roles = dict.fromkeys(who["pushers"], _("does not count"))
         roles |= dict.fromkeys(who["added"], _("added by you"))

@@ -6,14 +6,14 @@ import sysconfig
 
 from lichen.apps.git.content import listed
 from lichen.apps.git.running import find_git
-from lichen.cli.command import OPENS_DATA, usage_error
+from lichen.cli.command import DATA_EXITS, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session, member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.words import parse_phrase
 
-EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
 
 
 def local_git(*arguments: str) -> str | None:

@@ -9,10 +9,10 @@ from lichen.apps.groups.commands.joining import (
 )
 from lichen.apps.groups.commands.reading import list_command, show_command
 from lichen.apps.groups.commands.writing import write_command
-from lichen.cli.command import section
+from lichen.cli.command import command_group
 from lichen.cli.words import _
 
-group_command = section(
+group_command = command_group(
     "group",
     _("Private groups: only their members can read what is written in them."),
     list_command,

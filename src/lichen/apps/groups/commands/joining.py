@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve
-from lichen.cli.private_groups import called, find_group, find_invitation
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.private_groups import find_group, find_invitation, group_label
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
@@ -18,7 +18,7 @@ from lichen.words import parse_phrase
 if TYPE_CHECKING:
     from lichen.node.client import Client
 
-CHANGES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+CHANGES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 
 text_option = click.option(
     "--text", metavar="TEXT", default="", help=_("A few words for those whom you invite.")
@@ -142,13 +142,13 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
 
 
 async def _feeds(client: "Client", people: Iterable[str]) -> list[JsonValue]:
-    return [await resolve(client, who, FEED) for who in people]
+    return [await resolve_id(client, who, FEED) for who in people]
 
 
 async def _tell_members(session: Session, client: "Client", group: JsonValue) -> None:
     """Say who can read what is written in a group."""
     refs, names = [str(each) for each in list_member(group, "members")], Names(client)
     await names.learn(refs)
-    session.out.words(called(group, names))
+    session.out.words(group_label(group, names))
     words = _("Members: {people}").format(people=", ".join(map(names.name, refs)))
     session.out.words(words)

@@ -4,11 +4,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.private_groups import called, find_group
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
+from lichen.cli.private_groups import find_group, group_label
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.since import Since, since_option
@@ -50,7 +50,7 @@ async def list_command(session: Session, declined: bool) -> None:
         if not groups and not invitations:
             session.out.words(_("You are in no group yet."))
             session.out.words(_("Next: lichen group new NAME"))
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
 
 
 def _invitation(invitation: JsonValue, names: Names) -> str:
@@ -69,7 +69,7 @@ def _invitation(invitation: JsonValue, names: Names) -> str:
 def _summary(group: JsonValue, names: Names) -> str:
     """Return a group in two lines: when, which and how much is new; the last words."""
     last = member(group, "last")
-    head = called(group, names)
+    head = group_label(group, names)
     if last is not None:
         head = f"{local_time(number_member(last, 'timestamp'))}  {head}"
     unread = int(number_member(group, "unread"))
@@ -87,7 +87,7 @@ def _summary(group: JsonValue, names: Names) -> str:
         "lichen group show family %Kwa6Ey       # one thread",
         "lichen group show family --json | jq -r .messages[0].text",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("thread", metavar="[ID]", required=False)
@@ -111,7 +111,7 @@ async def show_command(
             await _show_members(session, client, found, names)
             is_empty = await _show_threads(session, client, request, names, since)
         else:
-            request["root"] = await resolve(client, thread, MESSAGE)
+            request["root"] = await resolve_id(client, thread, MESSAGE)
             is_empty = True
             async for message in client.source("groups.messages", request):
                 is_empty = False
@@ -120,7 +120,7 @@ async def show_command(
                     session.out.value(message, _message(message, names, session))
         if is_empty:
             session.out.words(_("Nothing is written there yet."))
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     return Exit.NOT_FOUND if is_empty else Exit.DONE
 
 
@@ -128,7 +128,7 @@ async def _show_members(session: Session, client: "Client", group: JsonValue, na
     members = list_member(await client.call("groups.members", {"group": text_member(group, "id")}))
     refs = [text_member(each, name) for each in members for name in ("id", "invitedBy")]
     await names.learn(filter(None, refs))
-    session.out.words(called(group, names))
+    session.out.words(group_label(group, names))
     for each in members:
         line, by = names.name(text_member(each, "id")), text_member(each, "invitedBy")
         if by:

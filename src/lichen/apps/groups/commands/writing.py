@@ -4,10 +4,9 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.again import giving_back
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.naming import mention_option
+from lichen.cli.mentions import mention_option
 from lichen.cli.private_groups import write_to_group
 from lichen.cli.publishing import (
     attach_option,
@@ -17,6 +16,7 @@ from lichen.cli.publishing import (
     encoding_option,
     read_stdin,
 )
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session
 from lichen.cli.words import _
 
@@ -29,7 +29,7 @@ from lichen.cli.words import _
         'lichen group write family --root %Kwa6Ey "I will be late"   # reply',
         'lichen group write family --attach oven.jpg --describe "A clay oven"',
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("text", default="")
@@ -72,7 +72,7 @@ async def write_command(
     words += [word for each in descriptions for word in ("--describe", each)]
     words += ["-"] if is_piped else ["--", body] if body.startswith("-") else [body]
     piped = body if is_piped else None
-    with giving_back(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
+    with offer_retry(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
         await write_to_group(
             session,
             group,

@@ -9,10 +9,10 @@ import msgspec
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.telling import ADVICE, tell_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
-from lichen.cli.command import OPENS_DATA, command, limit_option, section
+from lichen.cli.command import DATA_EXITS, command, command_group, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group
 from lichen.cli.session import Session, list_member, text_member
 from lichen.cli.since import Since, since_option
@@ -21,7 +21,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _STATES = {
     "claimed": _("claimed"),
@@ -45,7 +45,7 @@ async def list_command(session: Session) -> None:
         own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
         accounts = msgspec.convert(found, list[Account])
         await names.learn(feed for each in accounts for feed in each.balances)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     if not found:
         session.out.words(_("No accounts yet. Propose one: lichen market account new"))
     elif session.out.is_json:
@@ -78,8 +78,8 @@ async def show_command(
     """Show the balances and the statement of an account."""
     async with session.client() as client:
         asked: JsonValue = {
-            "id": await resolve(client, key, MESSAGE),
-            "after": after and await resolve(client, after, MESSAGE),
+            "id": await resolve_id(client, key, MESSAGE),
+            "after": after and await resolve_id(client, after, MESSAGE),
             "limit": limit,
         }
         plain = await client.call("market.accounts.statement", asked)
@@ -90,7 +90,7 @@ async def show_command(
         statement, names, out = msgspec.convert(plain, Statement), Names(client), session.out
         account = statement.account
         await names.learn(account.balances)
-        await tell_missing(out, client)
+        await warn_if_incomplete(out, client)
     if out.is_json:
         out.line_of_json(plain)
         return
@@ -131,7 +131,7 @@ async def new_command(
     """
     async with session.client() as client:
         asked: JsonValue = {
-            "people": [await resolve(client, each, FEED) for each in people],
+            "people": [await resolve_id(client, each, FEED) for each in people],
             "group": group and text_member(await find_group(client, group), "id"),
             "limit": limit,
             "name": name,
@@ -202,10 +202,10 @@ async def correct_command(session: Session, **given: str | None) -> None:
 
 async def _write(session: Session, act: str, given: dict[str, str | None]) -> None:
     async with session.client() as client:
-        key = await resolve(client, given.pop("key") or "", MESSAGE)
+        key = await resolve_id(client, given.pop("key") or "", MESSAGE)
         asked: dict[str, JsonValue] = {**given, "id": key, "language": WORDS.language}
         if person := given.get("person"):
-            asked["person"] = await resolve(client, person, FEED)
+            asked["person"] = await resolve_id(client, person, FEED)
         written = await client.call(f"market.accounts.{act}", asked)
     session.out.value(written, text_member(written, "id"))
     if text_member(written, "state") == "confirmed":
@@ -254,7 +254,7 @@ def _told(account: Account, value: Decimal | None) -> str:
 
 
 COMMANDS = (
-    section(
+    command_group(
         "account",
         _("Keep count of hours, credit or money with neighbours."),
         list_command,

@@ -4,10 +4,10 @@ from lichen.apps.market.accounts import commands as accounts
 from lichen.apps.market.deals import commands as deals
 from lichen.apps.market.export import commands as export
 from lichen.apps.market.offers import commands as offers
-from lichen.cli.command import section
+from lichen.cli.command import command_group
 from lichen.cli.words import _
 
-market_command = section(
+market_command = command_group(
     "market",
     _("Market: offers, needs, deals and accounts."),
     *offers.COMMANDS,

@@ -8,16 +8,16 @@ from lichen.apps.market.accounts.telling import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, read_amount
 from lichen.apps.market.deals import telling
 from lichen.apps.market.deals.content import parse_due
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _note_option = click.option(
     "--note", "text", metavar="TEXT", help=_("A note for the other person.")
@@ -53,8 +53,8 @@ async def accept_command(
     The deal is private. It binds you both when the other person agrees.
     """
     async with session.client() as client:
-        typed["offer"] = await resolve(client, offer, MESSAGE)
-        typed["witnesses"] = [await resolve(client, each, FEED) for each in witnesses]
+        typed["offer"] = await resolve_id(client, offer, MESSAGE)
+        typed["witnesses"] = [await resolve_id(client, each, FEED) for each in witnesses]
         written = await client.call("market.accept", {**typed, "language": WORDS.language})
     key = text_member(written, "id")
     session.out.value(written, key)
@@ -93,7 +93,7 @@ async def deal_command(
     if due and not act:
         raise usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
-        key, names = await resolve(client, deal, MESSAGE), Names(client)
+        key, names = await resolve_id(client, deal, MESSAGE), Names(client)
         step: JsonValue = {"id": key, "act": act, "text": text, "due": due}
         if act and member(await client.call("market.step", step), "already"):
             session.out.words(_("Nothing to change; nothing was published."))
@@ -115,8 +115,8 @@ async def deal_command(
 async def pay_command(session: Session, deal: str, account: str | None, may_round: bool) -> None:
     """Enter the price of a deal in an account, or confirm that entry."""
     async with session.client() as client:
-        key = await resolve(client, deal, MESSAGE)
-        book = await resolve(client, account, MESSAGE) if account else None
+        key = await resolve_id(client, deal, MESSAGE)
+        book = await resolve_id(client, account, MESSAGE) if account else None
         entry = await client.call("market.pay", {"id": key, "account": book, "round": may_round})
     session.out.value(entry, _payment(entry))
 
@@ -147,7 +147,9 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
 async def history_command(session: Session, since: Since, offer: str) -> None:
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
-        thing = await client.call("market.thing", {"offer": await resolve(client, offer, MESSAGE)})
+        thing = await client.call(
+            "market.thing", {"offer": await resolve_id(client, offer, MESSAGE)}
+        )
         moves, names = since.keep(list_member(thing, "moves"), "atMs"), Names(client)
         assert isinstance(thing, dict), "a thing is an object"
         thing["moves"] = moves

@@ -5,11 +5,11 @@ from pathlib import Path
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command
-from lichen.cli.commands.files import refuse_existing, whole_file
+from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.files import atomic_file, refuse_existing
+from lichen.cli.ids import MESSAGE, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -22,7 +22,7 @@ from lichen.feed.canonical import JsonValue
         "lichen market export due due.ics",
         "lichen market export all",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("what", type=click.Choice(["entries", "deals", "due", "all"], case_sensitive=False))
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
@@ -40,11 +40,11 @@ async def export_command(
     if file and not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
-        key = None if account is None else await resolve(client, account, MESSAGE)
+        key = None if account is None else await resolve_id(client, account, MESSAGE)
         asked: JsonValue = {"what": what, "account": key, "language": WORDS.language}
         pieces = client.source("market.export", asked)
         if file:
-            with whole_file(file) as opened:
+            with atomic_file(file) as opened:
                 os.fchmod(opened.fileno(), 0o600)
                 async for piece in pieces:
                     opened.write(str(piece).encode())
@@ -54,7 +54,7 @@ async def export_command(
         else:
             async for piece in pieces:
                 session.out.document(str(piece))
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
 
 
 COMMANDS = (export_command,)

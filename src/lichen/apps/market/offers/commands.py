@@ -9,10 +9,10 @@ import msgspec
 
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import tell_offer
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import check_files, dry_run_option
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.since import Since, since_option
@@ -20,7 +20,7 @@ from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue, encode_compact
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _KIND = click.option(
     "--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("The kind of thing.")
@@ -85,13 +85,13 @@ async def nearby_command(
     """List what people in your circles have and need, the newest first."""
     out = session.out
     async with session.client() as client:
-        key = None if after is None else await resolve(client, after, MESSAGE)
+        key = None if after is None else await resolve_id(client, after, MESSAGE)
         asked = {**options, "words": " ".join(words), "after": key}
         found = await since.page(client, "market.nearby", asked, "createdMs")
         due = [each async for each in client.source("market.expiring")]
         names = Names(client)
         await names.learn([text_member(each, "author") for each in found])
-        await tell_missing(out, client)
+        await warn_if_incomplete(out, client)
     for each in found:
         out.value(each, _summary(each, names))
     if not found:
@@ -109,10 +109,10 @@ async def nearby_command(
 async def offer_command(session: Session, key: str) -> None:
     """Show an offer or need, and what matches it."""
     async with session.client() as client:
-        one = await client.call("market.offer", {"id": await resolve(client, key, MESSAGE)})
+        one = await client.call("market.offer", {"id": await resolve_id(client, key, MESSAGE)})
         matches, names = list_member(one, "matches"), Names(client)
         await names.learn([text_member(each, "author") for each in (one, *matches)])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     offer, told = _read(one)
     facts = {_("Category"): told["kind"], _("First day"): told["start"], _("Picture"): offer.image}
     lines = [_summary(one, names), offer.id]
@@ -180,7 +180,7 @@ async def _write(session: Session, method: str, options: dict[str, JsonValue]) -
     async with session.client() as client:
         for name in ("id", "replaces"):
             if options.get(name) is not None:
-                asked[name] = await resolve(client, text_member(options, name), MESSAGE)
+                asked[name] = await resolve_id(client, text_member(options, name), MESSAGE)
         if picture:
             attached = await client.call("blobs.attach", {"path": str(Path.cwd() / picture)})
             asked["image"] = member(attached, "link")

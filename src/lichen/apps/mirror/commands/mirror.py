@@ -9,16 +9,16 @@ import click
 from lichen.apps.mirror import telling
 from lichen.apps.mirror.commands import SUMMARY
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX
-from lichen.cli.app import Content, Naming
-from lichen.cli.command import OPENS_DATA, command, section
+from lichen.cli.app import Content, NameLookup
+from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 
-EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 MEGABYTE = 10**6
 MEGABYTES = click.IntRange(0, BYTES_MAX // MEGABYTE)
 people_argument = click.argument("who", metavar="ID...", nargs=-1, required=True)
@@ -47,7 +47,7 @@ async def remove_command(session: Session, who: Sequence[str], is_list: bool) ->
 
 async def _change(session: Session, method: str, who: Sequence[str], *, is_list: bool) -> None:
     async with session.client() as client:
-        ids: list[JsonValue] = [await resolve(client, each, FEED) for each in who]
+        ids: list[JsonValue] = [await resolve_id(client, each, FEED) for each in who]
         answer = await client.call(method, {"ids": ids, "list": is_list})
     same = _("Nothing to change; nothing was published.")
     session.out.value(answer, _("Your choice is saved.") if member(answer, "changed") else same)
@@ -58,7 +58,7 @@ async def _change(session: Session, method: str, who: Sequence[str], *, is_list:
 async def list_command(session: Session, who: str | None) -> None:
     """Show what is mirrored here, or somebody's published list."""
     async with session.client() as client:
-        owner, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        owner, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
         entries: list[Any] = [each async for each in client.source("mirror.list", {"id": owner})]
         status: Any = {"lists": []} if owner else await client.call("mirror.quota")
         await names.learn(entry["id"] for entry in entries)
@@ -107,7 +107,7 @@ async def publish_command(session: Session, daily: bool | None, dry_run: bool) -
 async def copies_command(session: Session, who: str | None) -> None:
     """Show who holds a copy of your feed, or of another one."""
     async with session.client() as client:
-        feed, names = None if who is None else await resolve(client, who, FEED), Names(client)
+        feed, names = None if who is None else await resolve_id(client, who, FEED), Names(client)
         copies: Any = await client.call("mirror.copies", {"id": feed})
         await names.learn(holder["id"] for holder in copies["holders"])
     lines = [telling.copies_text(WORDS, copies)]
@@ -133,7 +133,7 @@ async def quota_command(
     session.out.value(status, "\n".join(telling.status_lines(WORDS, status)))
 
 
-def mirror_line(_content: Content, _author: str, _names: Naming) -> str:
+def mirror_line(_content: Content, _author: str, _names: NameLookup) -> str:
     """Tell that somebody has changed their list."""
     return _("updates their list of mirrored feeds")
 
@@ -146,4 +146,4 @@ _COMMANDS = (
     copies_command,
     quota_command,
 )
-mirror_command = section("mirror", SUMMARY, *_COMMANDS)
+mirror_command = command_group("mirror", SUMMARY, *_COMMANDS)

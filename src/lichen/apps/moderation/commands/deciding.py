@@ -2,14 +2,14 @@
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import ANY, FEED, resolve
+from lichen.cli.ids import ANY, FEED, resolve_id
 from lichen.cli.session import Session, member
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
-EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 word_option = click.option("--word", metavar="TEXT", help=_("A word, phrase or #channel."))
 
 
@@ -47,7 +47,9 @@ async def unmute_command(session: Session, what: str | None, word: str | None) -
 async def unblock_command(session: Session, who: str) -> None:
     """End a block. A private one ends privately, and an earlier follow returns."""
     async with session.client() as client:
-        answer = await client.call("moderation.unblock", {"id": await resolve(client, who, FEED)})
+        answer = await client.call(
+            "moderation.unblock", {"id": await resolve_id(client, who, FEED)}
+        )
     report_choice(session, answer)
 
 
@@ -63,6 +65,6 @@ async def _mute(
     if (what is None) == (options["word"] is None):
         raise usage_error(_("Give either an id or --word."))
     async with session.client() as client:
-        subject = None if what is None else await resolve(client, what, ANY)
+        subject = None if what is None else await resolve_id(client, what, ANY)
         answer = await client.call(method, {**options, "id": subject})
     report_choice(session, answer)

@@ -7,7 +7,7 @@ import click
 
 from lichen.apps.moderation.commands.deciding import EXITS, report_choice
 from lichen.cli.command import command, usage_error
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.terminal import clean_line, short_id
@@ -50,7 +50,7 @@ async def hidden_command(
     if (always_show if who is None else threshold) is not None:
         raise usage_error(_("Give an id with --always-show, and none with --threshold."))
     async with session.client() as client:
-        feed = None if who is None else await resolve(client, who, FEED)
+        feed = None if who is None else await resolve_id(client, who, FEED)
         method, is_on = ("setShown", always_show) if feed else ("setThreshold", threshold)
         if is_on is None:
             await _show_hidden(session, client, feed)
@@ -74,7 +74,7 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
     A subscription is private, and hides nobody you follow.
     """
     async with session.client() as client:
-        feed, names = await resolve(client, who, FEED), Names(client)
+        feed, names = await resolve_id(client, who, FEED), Names(client)
         if subscribe is not None:
             answer = await client.call("moderation.setList", {"id": feed, "on": subscribe})
             report_choice(session, answer)

@@ -5,10 +5,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
+from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session, list_member, member, number_member, text_member
 from lichen.cli.since import Since, since_option
@@ -32,7 +32,7 @@ LIMIT_DEFAULT = 30
         "lichen private --mark-read                # all conversations",
         "lichen private --json | jq -r .last.text",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("people", metavar="[NAME]...", nargs=-1)
 @limit_option(LIMIT_DEFAULT)
@@ -61,9 +61,9 @@ async def private_command(
         else:
             found = await _show_all(session, client, limit, since)
         if found and is_marking:
-            feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
+            feeds: list[JsonValue] = [await resolve_id(client, who, FEED) for who in people]
             await client.call("private.markRead", {"people": feeds} if feeds else {})
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
@@ -84,7 +84,7 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
 async def _show_one(
     session: Session, client: "Client", people: Sequence[str], limit: int, since: Since
 ) -> bool:
-    feeds: list[JsonValue] = [await resolve(client, who, FEED) for who in people]
+    feeds: list[JsonValue] = [await resolve_id(client, who, FEED) for who in people]
     request: JsonValue = {"people": feeds, "limit": limit}
     names, is_empty = Names(client), True
     async for message in client.source("private.messages", request):

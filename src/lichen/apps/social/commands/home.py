@@ -4,10 +4,10 @@ import click
 import msgspec
 
 from lichen.apps.social.reading.reasons import FILTERS, Reason
-from lichen.cli.command import OPENS_DATA, command, limit_option, usage_error
+from lichen.cli.command import DATA_EXITS, command, limit_option, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
 from lichen.cli.ids import Names
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.output import Output
 from lichen.cli.publishing import report_published
 from lichen.cli.rendering import show_messages
@@ -26,7 +26,7 @@ before_option = click.option(
 @command(
     "home",
     examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
-    exits=OPENS_DATA,
+    exits=DATA_EXITS,
 )
 @click.option(
     "--show",
@@ -48,13 +48,13 @@ async def home_command(session: Session, since: Since, **options: JsonValue) -> 
             if not out.is_json and (root := member(each, "root")):
                 await show_messages(out, names, [root])
         _end(out, answer, is_empty=not member(answer, "threads"))
-        await tell_missing(out, client)
+        await warn_if_incomplete(out, client)
 
 
 @command(
     "channels",
     examples=("lichen channels", "lichen channels --subscribe bread"),
-    exits=(*OPENS_DATA, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.UNREACHABLE),
 )
 @click.option("--subscribe", metavar="NAME", help=_("Show this channel on Home."))
 @click.option("--unsubscribe", metavar="NAME", help=_("End the subscription."))
@@ -77,7 +77,7 @@ async def channels_command(
             state = "  " + _("subscribed") if member(each, "isSubscribed") else ""
             session.out.value(each, f"{'99+' if posts > 99 else posts:>4}  #{name}{state}")
         _end(session.out, answer, is_empty=not found)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
 
 
 async def cause_line(hidden: JsonValue, names: Names) -> str:

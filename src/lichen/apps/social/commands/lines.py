@@ -1,14 +1,14 @@
 """Posts, follows, names and likes in a few words."""
 
 from lichen.apps.social import content as social
-from lichen.cli.app import Content, Naming
+from lichen.cli.app import Content, NameLookup
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import _
 from lichen.feed.revisions import original_of
 from lichen.people import abouts
 
 
-def post_line(content: Content, _author: str, _names: Naming) -> str:
+def post_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell where somebody wrote, and below it what."""
     post = social.parse_post(content)
     if post is None:
@@ -21,7 +21,7 @@ def post_line(content: Content, _author: str, _names: Naming) -> str:
     return f"{words}\n{post.text}"
 
 
-def contact_line(content: Content, _author: str, names: Naming) -> str:
+def contact_line(content: Content, _author: str, names: NameLookup) -> str:
     """Tell whom somebody follows or blocks."""
     target = abouts.link_of(content.get("contact"))
     if target is None:
@@ -35,7 +35,7 @@ def contact_line(content: Content, _author: str, names: Naming) -> str:
     return words.format(name=names.name(target))
 
 
-def about_line(content: Content, author: str, names: Naming) -> str:
+def about_line(content: Content, author: str, names: NameLookup) -> str:
     """Tell what somebody is called."""
     about = abouts.parse_about(content)
     if about is None:
@@ -48,7 +48,7 @@ def about_line(content: Content, author: str, names: Naming) -> str:
     return words.format(subject=names.name(about.subject), name=clean_line(name or "", 40))
 
 
-def vote_line(content: Content, _author: str, _names: Naming) -> str:
+def vote_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell which message somebody likes."""
     vote = social.parse_vote(content)
     if vote is None:
@@ -57,7 +57,7 @@ def vote_line(content: Content, _author: str, _names: Naming) -> str:
     return words.format(message=short_id(vote.link))
 
 
-def channel_line(content: Content, _author: str, _names: Naming) -> str:
+def channel_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell which channel somebody subscribes to."""
     channel, is_subscribed = content.get("channel"), content.get("subscribed")
     if not isinstance(channel, str) or not isinstance(is_subscribed, bool):
@@ -66,13 +66,13 @@ def channel_line(content: Content, _author: str, _names: Naming) -> str:
     return words.format(channel="#" + clean_line(channel.lstrip("#"), 30))
 
 
-def edit_line(content: Content, _author: str, _names: Naming) -> str:
+def edit_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell which post somebody edits. The text is shown at that post, if the edit is valid."""
     key = original_of(content)
     return _("edits {message}").format(message=short_id(key)) if key else ""
 
 
-def drop_content_request_line(content: Content, _author: str, _names: Naming) -> str:
+def drop_content_request_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Tell which message somebody asks to delete."""
     key = original_of(content)
     return _("asks to delete {message}").format(message=short_id(key)) if key else ""

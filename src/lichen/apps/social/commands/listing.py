@@ -2,10 +2,10 @@
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -34,7 +34,7 @@ KINDS = (
         "lichen people kept",
         "lichen people nearby --json | jq -r '.people[].id'",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("kind", type=click.Choice(KINDS), default=KINDS[0], metavar="[LIST]")
 @click.option("--of", metavar="ID", help=_("Show the list of this person instead of yours."))
@@ -66,7 +66,7 @@ async def people_command(
         options["before"] = before
     async with session.client() as client:
         if of is not None:
-            options["of"] = await resolve(client, of, FEED)
+            options["of"] = await resolve_id(client, of, FEED)
         answer = await client.call("social.people", options)
         people = member(answer, "people")
         found = people if isinstance(people, list) else []
@@ -78,7 +78,7 @@ async def people_command(
             for person in found:
                 session.out.text(_render(person, names))
             _say_what_else(session, answer, has_people=bool(found))
-            await tell_missing(session.out, client)
+            await warn_if_incomplete(session.out, client)
     return Exit.DONE if found else Exit.NOT_FOUND
 
 

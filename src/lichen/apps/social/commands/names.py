@@ -4,12 +4,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.again import giving_back
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import ANY, CANDIDATES_SHOWN_MAX, Names, resolve
+from lichen.cli.ids import ANY, CANDIDATES_SHOWN_MAX, Names, resolve_id
 from lichen.cli.output import AmbiguousId
 from lichen.cli.publishing import dry_run_option, report_published
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.terminal import clean_line
 from lichen.cli.words import WORDS, _
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
         "lichen name --private @anna landlady",
         "lichen name --private --remove landlady",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE),
 )
 @click.argument("who", metavar="ID")
 @click.argument("name", required=False)
@@ -53,7 +53,7 @@ async def name_command(
         raise usage_error(_("Give either a name or --remove."))
     method = "setPrivateName" if is_private else "setProfile" if is_removed else "setName"
     words = [*(["--private"] if is_private else []), who, "--remove" if name is None else name]
-    with giving_back(session, "name", *words, is_dry_run=is_dry_run):
+    with offer_retry(session, "name", *words, is_dry_run=is_dry_run):
         async with session.client() as client:
             subject = await _subject(client, who)
             answer = await client.call(
@@ -69,7 +69,7 @@ async def name_command(
 @command(
     "names",
     examples=("lichen names anna", "lichen names %Kwa6Ey --json"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("who", metavar="ID")
 async def names_command(session: Session, who: str) -> int:
@@ -110,7 +110,7 @@ async def _subject(client: "Client", text: str) -> str:
     if is_blob_id(typed):
         return typed
     try:
-        return await resolve(client, text, ANY)
+        return await resolve_id(client, text, ANY)
     except ApiError as error:
         if error.slug != Exit.NOT_FOUND.slug:
             raise

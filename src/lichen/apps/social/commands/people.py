@@ -3,17 +3,17 @@
 import click
 
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
-from lichen.cli.again import giving_back
-from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, resolve
+from lichen.cli.ids import FEED, resolve_id
 from lichen.cli.publishing import dry_run_option, report_published
-from lichen.cli.removing import block_and_remove
+from lichen.cli.removal import block_and_remove
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
-EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 
 
 @command("follow", examples=("lichen follow @8UlX9W", "lichen follow @anna"), exits=EXITS)
@@ -62,7 +62,7 @@ async def block_command(
         return
     if any(more.values()):
         async with session.client() as client:
-            asked = {**more, "id": await resolve(client, who, FEED), "dryRun": is_dry_run}
+            asked = {**more, "id": await resolve_id(client, who, FEED), "dryRun": is_dry_run}
             report_published(session.out, await client.call("moderation.block", {**asked}), "")
         return
     await _relate(session, "social.block", who, is_dry_run, _("Undo: lichen unfollow ID"))
@@ -71,8 +71,8 @@ async def block_command(
 async def _relate(
     session: Session, method: str, who: str, is_dry_run: bool, next_step: str
 ) -> None:
-    with giving_back(session, method.removeprefix("social."), who, is_dry_run=is_dry_run):
+    with offer_retry(session, method.removeprefix("social."), who, is_dry_run=is_dry_run):
         async with session.client() as client:
-            feed = await resolve(client, who, FEED)
+            feed = await resolve_id(client, who, FEED)
             answer = await client.call(method, {"id": feed, "dryRun": is_dry_run})
     report_published(session.out, answer, next_step)

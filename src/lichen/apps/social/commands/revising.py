@@ -2,11 +2,11 @@
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, resolve
-from lichen.cli.naming import Way, mention_option, parse_mentions, say
+from lichen.cli.ids import MESSAGE, resolve_id
+from lichen.cli.mentions import PostMethod, mention_option, parse_mentions, publish_with_mentions
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import dry_run_option, encoding_option, read_stdin, report_published
 from lichen.cli.rendering import indented, local_time
 from lichen.cli.session import Session, number_member, text_member
@@ -15,7 +15,7 @@ from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
 
-REVISES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
+REVISES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 
 
 @command(
@@ -43,12 +43,14 @@ async def edit_command(
     body = read_stdin(encoding).strip() if text == "-" else text
     async with session.client() as client:
         request: dict[str, JsonValue] = {
-            "id": await resolve(client, message, MESSAGE),
+            "id": await resolve_id(client, message, MESSAGE),
             "text": body,
             "people": await parse_mentions(client, mentions),
             "dryRun": is_dry_run,
         }
-        answer = await say(session, client, request, is_piped=text == "-", way=Way("social.edit"))
+        answer = await publish_with_mentions(
+            session, client, request, is_piped=text == "-", way=PostMethod("social.edit")
+        )
     report_published(session.out, answer, _("Other apps may still show the original."))
 
 
@@ -62,18 +64,18 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     cannot be verified without it.
     """
     async with session.client() as client:
-        key = await resolve(client, message, MESSAGE)
+        key = await resolve_id(client, message, MESSAGE)
         answer = await client.call("social.delete", {"id": key, "dryRun": is_dry_run})
     report_published(session.out, answer, _("Other apps may still show it."))
 
 
-@command("history", examples=("lichen history %Kwa6Ey",), exits=(*OPENS_DATA, Exit.NOT_FOUND))
+@command("history", examples=("lichen history %Kwa6Ey",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("message", metavar="ID")
 @since_option
 async def history_command(session: Session, since: Since, message: str) -> None:
     """Show the texts that a post has had, newest first."""
     async with session.client() as client:
-        key, version = await resolve(client, message, MESSAGE), None
+        key, version = await resolve_id(client, message, MESSAGE), None
         async for version in client.source("social.history", {"id": key}):
             if not since.holds(number_member(version, "timestamp")):
                 continue
@@ -81,6 +83,6 @@ async def history_command(session: Session, since: Since, message: str) -> None:
             head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
             text = indented(clean_block(text_member(version, "text")))
             session.out.value(version, f"{head}\n{text}\n")
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     if version is None:
         session.out.words(_("There is no history: the message is deleted, or not a public post."))

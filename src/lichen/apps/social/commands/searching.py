@@ -4,11 +4,11 @@ import datetime as dt
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.output import Output
-from lichen.cli.rendering import INDENT, refs_shown, render_head
+from lichen.cli.rendering import INDENT, feeds_to_name, render_header
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line
@@ -29,7 +29,7 @@ LIMIT_DEFAULT = 20
         "lichen search is:private supper",
         "lichen search bread --json | jq -r '.found[].message.key'",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("words", nargs=-1, required=True)
 @limit_option(LIMIT_DEFAULT)
@@ -61,7 +61,7 @@ async def search_command(
             session.out.line_of_json(answer)
         else:
             names = Names(client)
-            await names.learn(ref for one in found for ref in refs_shown(member(one, "message")))
+            await names.learn(ref for one in found for ref in feeds_to_name(member(one, "message")))
             for one in found:
                 session.out.text(_render(one, names, session.out))
             _say_what_else(session.out, answer)
@@ -70,7 +70,7 @@ async def search_command(
 
 def _render(found: JsonValue, names: Names, out: Output) -> str:
     """Return one message that fits, the words looked for in bold."""
-    head = render_head(member(found, "message"), names, out)
+    head = render_header(member(found, "message"), names, out)
     care = text_member(found, "care")
     if care:
         line = _("Content warning: {warning}").format(warning=clean_line(care, 200))

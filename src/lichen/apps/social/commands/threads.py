@@ -3,10 +3,10 @@
 import click
 
 from lichen.apps.social.commands.home import cause_line
-from lichen.cli.command import OPENS_DATA, command
+from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.rendering import INDENT, show_messages, written_ms
 from lichen.cli.session import Session, member, text_member
 from lichen.cli.since import Since, since_option
@@ -17,7 +17,7 @@ from lichen.cli.words import _
 @command(
     "thread",
     examples=("lichen thread %Kwa6Ey", "lichen thread %Kwa6Ey --json | jq -r .key"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("message", metavar="ID")
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
@@ -28,7 +28,7 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
     Missing messages that others refer to are shown as gaps.
     """
     async with session.client() as client:
-        key = await resolve(client, message, MESSAGE)
+        key = await resolve_id(client, message, MESSAGE)
         names = Names(client)
         async for item in client.source(
             "social.thread", {"id": key, "hidden": True} if hidden else key
@@ -46,4 +46,4 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
                 if member(item, "title") and isinstance(content, dict) and not session.out.is_json:
                     content["title"] = member(item, "title")
                 await show_messages(session.out, names, [item])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)

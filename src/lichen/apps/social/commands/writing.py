@@ -5,12 +5,11 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.again import giving_back
-from lichen.cli.attaching import with_files
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.attachments import attach_files
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
-from lichen.cli.naming import PRIVATELY, mention_option, parse_mentions, say
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.mentions import PRIVATE_POST, mention_option, parse_mentions, publish_with_mentions
 from lichen.cli.private_groups import write_to_group
 from lichen.cli.publishing import (
     attach_option,
@@ -21,6 +20,7 @@ from lichen.cli.publishing import (
     read_stdin,
     report_published,
 )
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue, encode_compact
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
         'lichen post --group family "Supper at eight"',
         'lichen post --attach oven.jpg --describe "A clay oven" "It is dry"',
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
 )
 @click.argument("text", default="")
 @click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
@@ -139,7 +139,7 @@ async def post_command(
         *(["-"] if is_piped else ["--", body] if body.startswith("-") else [body]),
     ]
     piped = body if is_piped else None
-    with giving_back(session, "post", *words, piped=piped, is_dry_run=is_dry_run):
+    with offer_retry(session, "post", *words, piped=piped, is_dry_run=is_dry_run):
         if group is not None:
             await write_to_group(
                 session,
@@ -156,7 +156,7 @@ async def post_command(
             )
             return
         async with session.client() as client:
-            text = await with_files(
+            text = await attach_files(
                 session.out,
                 client,
                 body,
@@ -167,7 +167,7 @@ async def post_command(
             )
             request: dict[str, JsonValue] = {"text": text, "dryRun": is_dry_run}
             if root is not None:
-                request["root"] = await resolve(client, root, MESSAGE)
+                request["root"] = await resolve_id(client, root, MESSAGE)
             chosen: dict[str, JsonValue] = {
                 "asWritten": is_as_written,
                 "fork": is_fork,
@@ -175,16 +175,18 @@ async def post_command(
             }
             request |= {name: value for name, value in chosen.items() if value}
             if people:
-                request["people"] = [await resolve(client, who, FEED) for who in people]
+                request["people"] = [await resolve_id(client, who, FEED) for who in people]
                 request["mentions"] = await parse_mentions(client, mentions)
-                sent = await say(session, client, request, is_piped=is_piped, way=PRIVATELY)
+                sent = await publish_with_mentions(
+                    session, client, request, is_piped=is_piped, way=PRIVATE_POST
+                )
                 await _report_private(session, client, sent)
                 return
             if channel is not None:
                 request["channel"] = channel
             if mentions:
                 request["people"] = await parse_mentions(client, mentions)
-            answer = await say(session, client, request, is_piped=is_piped)
+            answer = await publish_with_mentions(session, client, request, is_piped=is_piped)
         report_published(session.out, answer, _("Next: lichen log --follow"))
 
 

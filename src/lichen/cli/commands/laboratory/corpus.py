@@ -53,4 +53,4 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
             path=out / "corpus.jsonl.gz",
         ),
     )
-    session.out.words(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))
+    session.out.info(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))

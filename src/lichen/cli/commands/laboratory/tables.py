@@ -7,7 +7,7 @@ import click
 import msgspec
 
 from lichen.cli.command import command, usage_error
-from lichen.cli.commands.laboratory.running import jobs_option, need_libraries
+from lichen.cli.commands.laboratory.run import jobs_option, require_libraries
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
@@ -47,7 +47,7 @@ def reproduce_command(
     The exit code is 1 if any figure misses its gate.
     """
     names = list(NAMES) if is_all else _wanted(tables)
-    need_libraries()
+    require_libraries()
     from lichen.research.parallel import WorkerLost  # noqa: PLC0415 (see above)
     from lichen.research.reproduce.catalogue import load  # noqa: PLC0415 (see above)
     from lichen.research.reproduce.table import Effort  # noqa: PLC0415
@@ -117,14 +117,14 @@ def _cells(row: "Row") -> list[str]:
 def _judge(out: Output, rows: "Sequence[Row]") -> int:
     gated = [row for row in rows if row.passes is not None]
     failed = [row for row in gated if not row.passes]
-    out.words(MARKS)
-    out.words(
+    out.info(MARKS)
+    out.info(
         _("{passed} of {count} gates are met; {shown} figures have no gate.").format(
             passed=len(gated) - len(failed), count=len(gated), shown=len(rows) - len(gated)
         )
     )
     for row in failed:
-        out.words(_("FAIL  {table}: {label}").format(table=row.table, label=row.label))
+        out.info(_("FAIL  {table}: {label}").format(table=row.table, label=row.label))
         if row.why:
-            out.words(f"      {_(row.why)}")
+            out.info(f"      {_(row.why)}")
     return Exit.FAILED if failed else Exit.DONE

@@ -49,7 +49,7 @@ async def demo_command(session: Session, folder: Path | None, is_opened: bool) -
         if number != signal.SIGHUP or signal.getsignal(number) is not signal.SIG_IGN:
             asyncio.get_running_loop().add_signal_handler(number, ended.set)
     with _empty_folder(folder) as place:
-        session.out.words(_("Starting the demo in {path}").format(path=place))
+        session.out.info(_("Starting the demo in {path}").format(path=place))
         async with open_neighbourhood(place) as peers:
             showing = asyncio.create_task(_show(session.out, peers, is_opened=is_opened))
             showing.add_done_callback(lambda _task: ended.set())
@@ -77,22 +77,22 @@ def _empty_folder(chosen: Path | None) -> Iterator[Path]:
 
 async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
     """Run the script and the visitor's web app until the visitor's peer is stopped."""
-    from lichen.demo.life import Life  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.demo.player import ScriptPlayer  # noqa: PLC0415 (slow, and not for --help)
     from lichen.demo.script import VISITOR  # noqa: PLC0415
     from lichen.web.server import open_web  # noqa: PLC0415
 
-    life, visitor = Life(peers), peers[VISITOR]
-    await life.begin()
+    player, visitor = ScriptPlayer(peers), peers[VISITOR]
+    await player.start()
     async with open_web(visitor, 0) as server:
         link, home = server.open_link(), str(visitor.home.directory)
         if is_opened and await asyncio.to_thread(open_file, link.file):
-            out.words(_("Opened in your browser."))
-        out.words(_("This link works once, for a minute:"))
+            out.info(_("Opened in your browser."))
+        out.info(_("This link works once, for a minute:"))
         out.value({"url": link.url, "origin": server.origin, "directory": home}, link.url)
         out.flush()
         again = f"lichen open --home {shlex.quote(home)}"
-        out.words(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
+        out.info(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
         async with asyncio.TaskGroup() as tasks:
-            living = tasks.create_task(life.go_on())
+            playing = tasks.create_task(player.run())
             await visitor.run_until_stopped()
-            living.cancel()
+            playing.cancel()

@@ -2,15 +2,12 @@
 
 import click
 
-from lichen.cli.command import OPENS_DATA, command
-from lichen.cli.commands.rows import list_rows
-from lichen.cli.commands.scripting.redacting import redact
+from lichen.cli.command import command
+from lichen.cli.commands.peer.redaction import redact
 from lichen.cli.commands.storage import limited_words
 from lichen.cli.exits import Exit
-from lichen.cli.folding import progress_words
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.notices import format_indexing, pause_words
 from lichen.cli.output import Output
-from lichen.cli.pause import pause_words
 from lichen.cli.session import (
     Session,
     count_member,
@@ -51,7 +48,7 @@ async def status_command(session: Session) -> None:
     for name, words in rows:
         session.out.text(f"{name:<{width}}  {words}")
     if not member(answer, "isRunning"):
-        session.out.words(_("No peer is running here. Next: lichen start"))
+        session.out.info(_("No peer is running here. Next: lichen start"))
 
 
 def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
@@ -64,7 +61,7 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
     ]
     behind = member(answer, "folding")
     if behind is not None:
-        rows.append((_("indexed"), progress_words(behind)))
+        rows.append((_("indexed"), format_indexing(behind)))
     waiting = int(number_member(answer, "unaudited"))
     if waiting:
         rate = round(number_member(answer, "audit", "rate"))
@@ -122,87 +119,6 @@ def _status_rows(answer: JsonValue) -> list[tuple[str, str]]:
 
 
 @command(
-    "peers", examples=("lichen peers", "lichen peers --why", "lichen peers --json | jq -r .peer")
-)
-@click.option(
-    "--why", is_flag=True, help=_("Explain each connection, and why other peers are not connected.")
-)
-async def peers_command(session: Session, *, why: bool = False) -> None:
-    """List the connected peers. With --json, one per line."""
-    if why:
-        from lichen.cli.commands.peer.neighbours import explain_peers  # noqa: PLC0415 (slow)
-
-        await explain_peers(session)
-        return
-
-    def row(peer: JsonValue, names: Names) -> list[str]:
-        return [
-            names.name(text_member(peer, "peer")),
-            _("outgoing") if member(peer, "is_client") else _("incoming"),
-            count_member(peer, "messages_received"),
-            count_member(peer, "messages_sent"),
-            text_member(peer, "address"),
-        ]
-
-    header = [_("PEER"), _("DIRECTION"), _("RECEIVED"), _("SENT"), _("ADDRESS")]
-    next_step = _("Next: {command}").format(command="lichen connect ADDRESS")
-    empty = _("No connected peers.") + " " + next_step
-    await list_rows(session, "conn.peers", header=header, row=row, empty=empty, needs_peer=True)
-
-
-@command(
-    "connect",
-    examples=(
-        "lichen connect 'net:192.168.1.7:8008~shs:izoMgEFmjBZ0VJkaRQ3nSBYYUv5wdBpuUFdVPTgRDaI='",
-        "lichen connect 192.168.1.7:8008:@izoMgEFmjBZ0VJkaRQ3nSBYYUv5wdBpuUFdVPTgRDaI=.ed25519",
-    ),
-    exits=(*OPENS_DATA, Exit.UNREACHABLE),
-)
-@click.argument("address")
-async def connect_command(session: Session, address: str) -> None:
-    """Connect to a peer now, and reconnect whenever the connection is lost.
-
-    The address is the one that the other peer prints: host, port and id. You exchange the messages
-    of people whom you, or people you follow, follow.
-    """
-    answer = await session.call("conn.connect", address)
-    peer = text_member(answer, "peer")
-    session.out.value(answer, peer)
-    session.out.words(_("Connected. Next: lichen follow {peer}").format(peer=peer))
-
-
-@command(
-    "trust",
-    examples=("lichen trust @8UlX9W", "lichen trust @anna"),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
-)
-@click.argument("who", metavar="ID")
-async def trust_command(session: Session, who: str) -> None:
-    """Trust a peer again that once sent messages with invalid signatures.
-
-    Since then, everything it sends is fully checked before it is shown. Once the problem there is
-    fixed, this only costs time. lichen doctor lists the distrusted peers.
-    """
-    async with session.client() as client:
-        peer = await resolve(client, who, FEED)
-        answer = await client.call("lichen.trust", peer)
-    session.out.value(answer, text_member(answer, "peer"))
-    session.out.words(_("The peer is trusted again."))
-
-
-@command("hops", examples=("lichen hops", "lichen hops 3"))
-@click.argument("number", metavar="[N]", type=click.IntRange(0, 8), required=False)
-async def hops_command(session: Session, number: int | None) -> None:
-    """Show or set how far other people's feeds are fetched.
-
-    0: only your own; 1: those you follow; 2: also those whom they follow; and so on.
-    """
-    answer = await session.call("lichen.setHops", *([] if number is None else [number]))
-    session.reconfigure("hops", number)
-    session.out.value({"hops": answer}, str(answer))
-
-
-@command(
     "doctor",
     examples=(
         "lichen doctor",
@@ -239,16 +155,16 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
         return error.exit_code
     findings = list_member(answer)
     for finding in findings:
-        show(_told(finding))
-    for fault in broken_commands():
+        show(_translate(finding))
+    for problem in broken_commands():
         remedy = _("Update the app, or tell its author.")
-        show({"check": "apps", "verdict": "warn", "words": fault, "remedy": remedy})
+        show({"check": "apps", "verdict": "warn", "words": problem, "remedy": remedy})
     if any(text_member(finding, "verdict") == "fail" for finding in findings):
         return Exit.FAILED
     return Exit.DONE
 
 
-def _told(finding: JsonValue) -> JsonValue:
+def _translate(finding: JsonValue) -> JsonValue:
     """Return a finding in the language of the terminal."""
     return {
         "check": text_member(finding, "check"),

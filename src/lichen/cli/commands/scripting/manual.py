@@ -66,7 +66,7 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
             words.format(path=folder, words=WORDS.tell(phrase_of(reason))),
         ) from error
     session.out.value({"folder": str(folder), "pages": len(written)}, str(folder))
-    session.out.words(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))
+    session.out.info(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))
 
 
 def _pages_of(topic: tuple[str, ...]) -> Iterator[tuple[str, str]]:

@@ -10,14 +10,14 @@ import click
 import msgspec
 
 from lichen.cli import settings
-from lichen.cli.command import LichenCommand, Section, section
+from lichen.cli.command import CommandGroup, LichenCommand, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import _
 
 if TYPE_CHECKING:
     from lichen.node.home import Home
-    from lichen.rooms.book import Book
+    from lichen.rooms.database import ServerDatabase
 
 HOME = [each for each in settings.COMMON if each.name == "home"]
 EXITS = (Exit.NOT_FOUND, Exit.REFUSED, Exit.LIMIT, Exit.NO_IDENTITY, Exit.DAMAGED)
@@ -26,7 +26,7 @@ _Row = TypeVar("_Row", bound=msgspec.Struct)
 
 def server_section(
     kind: str, words: str, commands: Sequence[LichenCommand], without: Collection[str]
-) -> Section:
+) -> CommandGroup:
     """Return the command group for one kind of server, omitting the options in ``without``."""
     copies = [copy.copy(each) for each in commands]
     for each in copies:
@@ -35,10 +35,10 @@ def server_section(
         unset = {str(param.name): None for param in each.params if param.name in without}
         each.params = [param for param in each.params if param.name not in unset]
         each.callback = partial(each.callback, **unset)
-    return section(kind, words, *copies)
+    return command_group(kind, words, *copies)
 
 
-def kind_meant() -> str:
+def current_kind() -> str:
     """Return ``room`` or ``pub``, whichever the user typed."""
     parent = click.get_current_context().parent
     assert parent is not None, "these commands are in a section"
@@ -47,16 +47,16 @@ def kind_meant() -> str:
 
 def home_of(session: Session) -> "Home":
     """Return the folder of the server."""
-    from lichen.rooms.book import default_home  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.rooms.database import default_home  # noqa: PLC0415 (slow, and not for --help)
 
-    return session.home if session.named_home else default_home(kind_meant())
+    return session.home if session.named_home else default_home(current_kind())
 
 
-def book_of(session: Session) -> "closing[Book]":
+def open_server_database(session: Session) -> "closing[ServerDatabase]":
     """Open the server's database, whether or not the server is running."""
-    from lichen.rooms.book import open_book  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.rooms.database import open_database  # noqa: PLC0415 (slow, and not for --help)
 
-    return closing(open_book(home_of(session), kind_meant()))
+    return closing(open_database(home_of(session), current_kind()))
 
 
 def show_rows(
@@ -72,4 +72,4 @@ def show_rows(
     elif rows:
         session.out.table(header, [cells(row) for row in rows])
     else:
-        session.out.words(_("This list is empty."))
+        session.out.info(_("This list is empty."))

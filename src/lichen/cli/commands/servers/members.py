@@ -3,7 +3,7 @@
 import click
 
 from lichen.cli.command import command
-from lichen.cli.commands.servers.kinds import EXITS, HOME, book_of, show_rows
+from lichen.cli.commands.servers.kinds import EXITS, HOME, open_server_database, show_rows
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
@@ -36,15 +36,15 @@ def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bo
     """Make an invite. It is shown only once."""
     from lichen.node.meeting.qr import qr_lines  # noqa: PLC0415 (slow, and not for --help)
 
-    with book_of(session) as book:
-        site = book.settings.site
-        code = book.invites.create(site.id, note, uses, days)
+    with open_server_database(session) as db:
+        site = db.settings.site
+        code = db.invites.create(site.id, note, uses, days)
     invite, url = site.invite(code), site.invite_link(code)
     lines = [*(qr_lines(invite) if has_qr else ()), invite]
     session.out.value({"invite": invite, "url": url, "uses": uses, "days": days}, "\n".join(lines))
     if url != invite:
         session.out.flush()
-        session.out.words(_("Its page: {url}").format(url=url))
+        session.out.info(_("Its page: {url}").format(url=url))
 
 
 @command("invites", examples=("invites --revoke 3",), exits=EXITS, sets=HOME)
@@ -53,12 +53,12 @@ def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bo
 )
 def invites_command(session: Session, revoke: int | None) -> None:
     """List the open invites, or revoke one."""
-    with book_of(session) as book:
+    with open_server_database(session) as db:
         if revoke is not None:
-            book.invites.revoke(revoke)
+            db.invites.revoke(revoke)
         show_rows(
             session,
-            book.invites.all(),
+            db.invites.all(),
             ("#", _("Uses left"), _("Valid until"), _("Made by"), _("Note for moderators")),
             lambda row: (
                 str(row.number),
@@ -74,9 +74,9 @@ def invites_command(session: Session, revoke: int | None) -> None:
 @since_option
 def members_command(session: Session, since: Since) -> None:
     """List the members, the newest first."""
-    with book_of(session) as book:
+    with open_server_database(session) as db:
         header = (_("Feed id"), _("Role"), _("Note for moderators"))
-        rows = [row for row in book.members.all() if since.holds(1000 * row.since)]
+        rows = [row for row in db.members.all() if since.includes(1000 * row.since)]
         show_rows(session, rows, header, lambda row: (row.id, row.role, row.note))
 
 
@@ -87,9 +87,9 @@ def members_command(session: Session, since: Since) -> None:
 def add_command(session: Session, feed: str, role: str | None, note: str | None) -> None:
     """Add a member, or change a member's role or note."""
     who = parse_feed(feed)
-    with book_of(session) as book:
-        book.members.add(who, Role(role) if role else None, note)
-        session.out.value({"id": who, "role": str(book.members.role(who))}, _("Saved."))
+    with open_server_database(session) as db:
+        db.members.add(who, Role(role) if role else None, note)
+        session.out.value({"id": who, "role": str(db.members.role(who))}, _("Saved."))
 
 
 @command("remove", examples=("remove @KEY.ed25519",), exits=EXITS, sets=HOME)
@@ -97,8 +97,8 @@ def add_command(session: Session, feed: str, role: str | None, note: str | None)
 def remove_command(session: Session, feed: str) -> None:
     """Remove a member, with aliases and open invites."""
     who = parse_feed(feed)
-    with book_of(session) as book:
-        book.members.remove(who)
+    with open_server_database(session) as db:
+        db.members.remove(who)
     session.out.value({"id": who, "role": None}, _("Saved."))
 
 
@@ -108,8 +108,8 @@ def remove_command(session: Session, feed: str) -> None:
 def ban_command(session: Session, feed: str, comment: str) -> None:
     """Remove somebody and refuse their connections. A pub also blocks them publicly."""
     who = parse_feed(feed)
-    with book_of(session) as book:
-        book.members.ban(who, comment)
+    with open_server_database(session) as db:
+        db.members.ban(who, comment)
     session.out.value({"id": who, "isBanned": True}, _("Saved."))
 
 
@@ -118,8 +118,8 @@ def ban_command(session: Session, feed: str, comment: str) -> None:
 def unban_command(session: Session, feed: str) -> None:
     """Lift a ban. The membership does not come back."""
     who = parse_feed(feed)
-    with book_of(session) as book:
-        book.members.unban(who)
+    with open_server_database(session) as db:
+        db.members.unban(who)
     session.out.value({"id": who, "isBanned": False}, _("Saved."))
 
 
@@ -127,9 +127,9 @@ def unban_command(session: Session, feed: str) -> None:
 @since_option
 def bans_command(session: Session, since: Since) -> None:
     """List the bans, the newest first."""
-    with book_of(session) as book:
+    with open_server_database(session) as db:
         header = (_("Feed id"), _("Note for moderators"))
-        rows = [row for row in book.members.bans() if since.holds(1000 * row.since)]
+        rows = [row for row in db.members.bans() if since.includes(1000 * row.since)]
         show_rows(session, rows, header, lambda row: (row.id, row.comment))
 
 
@@ -137,11 +137,11 @@ def bans_command(session: Session, since: Since) -> None:
 @click.option("--revoke", metavar="ALIAS", help=_("Revoke this one first."))
 def aliases_command(session: Session, revoke: str | None) -> None:
     """List the aliases, or revoke one."""
-    with book_of(session) as book:
+    with open_server_database(session) as db:
         if revoke is not None:
-            book.aliases.revoke(revoke.strip().lower())
+            db.aliases.revoke(revoke.strip().lower())
         header = (_("Feed id"), _("Name"))
-        show_rows(session, book.aliases.all(), header, lambda row: (row.owner, row.name))
+        show_rows(session, db.aliases.all(), header, lambda row: (row.owner, row.name))
 
 
 MEMBER_COMMANDS = (

@@ -1,1 +1,0 @@
-"""Commands for a peer that is rarely or never online."""

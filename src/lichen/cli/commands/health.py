@@ -1,0 +1,51 @@
+"""``health``: whether the peer runs and works, for monitors and containers."""
+
+import asyncio
+
+import click
+
+from lichen.cli.command import command
+from lichen.cli.exits import Exit
+from lichen.cli.notices import warn_if_paused
+from lichen.cli.session import Session, text_member
+from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
+
+ANSWER_S_MAX = 20
+"""A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
+_EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNREACHABLE}
+
+
+@command(
+    "health",
+    examples=("lichen health", "until lichen health --ready; do sleep 5; done"),
+    exits=(Exit.PARTLY_DONE, Exit.UNREACHABLE),
+)
+@click.option("--ready", is_flag=True, help=_("Also require that the views are complete."))
+async def health_command(session: Session, ready: bool) -> int:
+    """Print the state of the running peer: ok, failing, paused, indexing or unreachable.
+
+    The exit code is 0 only for ok. Paused: the data folder is a copy, or your feed is forked. For
+    causes and remedies, run lichen doctor.
+    """
+    answer = await _ask(session, ready=ready)
+    status = text_member(answer, "status")
+    session.out.value(answer, status)
+    warn_if_paused(session.out, answer)
+    return _EXITS.get(status, Exit.FAILED)
+
+
+async def ask_health(session: Session, *, ready: bool = False) -> str:
+    """Return the state of the running peer, without opening the data directory."""
+    return text_member(await _ask(session, ready=ready), "status")
+
+
+async def _ask(session: Session, *, ready: bool) -> JsonValue:
+    from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
+
+    try:
+        async with asyncio.timeout(ANSWER_S_MAX), running_peer(session.home) as peer:
+            answer = await peer.call("lichen.health", {"ready": ready}) if peer else None
+    except TimeoutError:
+        answer = None
+    return answer or {"status": "unreachable"}

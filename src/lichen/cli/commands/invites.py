@@ -1,0 +1,173 @@
+"""``join`` and ``invite``: use invites, and create, list and revoke friend links."""
+
+import shutil
+import sys
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
+from lichen.cli.commands.rows import list_rows
+from lichen.cli.exits import Exit
+from lichen.cli.ids import Names
+from lichen.cli.publishing import read_stdin
+from lichen.cli.session import Session, number_member, text_member
+from lichen.cli.since import Since, since_option
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import Flaw, FriendLink, SignIn, parse_invite, text_of_file
+from lichen.feed.pasted import PASTED_CHARACTERS_MAX
+from lichen.node.errors import ApiError
+from lichen.node.meeting.qr import qr_lines, qr_svg
+from lichen.text.lines import clean_line
+
+NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
+_FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
+_STATES = {
+    "open": _("open until {time}"),
+    "used": _("used by {name}"),
+    "revoked": _("revoked"),
+    "expired": _("expired"),
+}
+
+
+@command(
+    "join",
+    examples=(
+        "lichen join 'https://room.example/join?invite=CODE'",
+        "lichen join https://anna.room.example",
+        "lichen join invite.txt",
+        "wl-paste | lichen join -",
+    ),
+    exits=(*NETWORK_EXITS, Exit.INVALID),
+)
+@click.argument("words", metavar="TEXT|FILE|-", nargs=-1, required=True)
+@click.option("--sign-in", is_flag=True, help=_("Allow a link that signs in to a room's website."))
+async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) -> None:
+    """Use a friend link, an invite to a room or a pub, an alias, or an address.
+
+    Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
+    pub you follow each other, which is public. The peer must be running.
+    """
+    from lichen.node.meeting.joining import outcome  # noqa: PLC0415 (slow, and not for --help)
+
+    text = _read(" ".join(words))
+    invite = parse_invite(text)
+    if isinstance(invite, SignIn) and not sign_in:
+        raise usage_error(
+            _("This link signs a browser in to a room's website, in your name."),
+            _("If you copied it from your own browser, add --sign-in."),
+        )
+    if isinstance(invite, FriendLink) and invite.note:
+        session.out.info(_("Note: {note}").format(note=clean_line(invite.note, 600)))
+    session.out.info(_("Connecting…"))
+    async with session.client() as client:
+        answer = await client.call("lichen.join", text)
+        peer, names = text_member(answer, "peer"), Names(client)
+        await names.learn([peer])
+    name = clean_line(text_member(answer, "name"), 80) or names.name(peer)
+    session.out.value(answer, peer)
+    session.out.info(WORDS.tell(outcome(text_member(answer, "kind"), name)))
+
+
+def _read(given: str) -> str:
+    if given == "-":
+        return read_stdin(None, is_secret=True)[:PASTED_CHARACTERS_MAX]
+    try:
+        with Path(given).open("rb") as file:
+            return text_of_file(file.read(4 * PASTED_CHARACTERS_MAX))
+    except OSError as error:
+        is_file = given.lower().endswith(".txt") or isinstance(error, PermissionError)
+        if is_file and parse_invite(given) is Flaw.UNKNOWN:
+            words = _("Cannot read {file}: {reason}.").format(file=given, reason=error.strerror)
+            raise usage_error(words, _("Check the name of the file, or paste its text.")) from error
+    return given
+
+
+@command(
+    "friend",
+    examples=(
+        "lichen invite friend --note 'Photos of the trip are here'",
+        "lichen invite friend --local --qr",
+        "lichen invite friend --file invite.txt --svg invite.svg",
+    ),
+    exits=NETWORK_EXITS,
+)
+@click.option("--name", help=_("Your name in the link; by default that of your profile."))
+@click.option("--note", default="", help=_("A few words for your friend."))
+@click.option("--days", type=int, default=7, show_default=True, help=_("Days until it expires."))
+@click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
+@click.option("--local", is_flag=True, help=_("Meet on the local network."))
+@click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
+@click.option("--qr", is_flag=True, help=_("Also print a QR code."))
+@click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
+@click.option("--file", type=_FILE, help=_("Write the link to this file."))
+async def friend_command(
+    session: Session, qr: bool, svg: Path | None, file: Path | None, **options: JsonValue
+) -> None:
+    """Make a link with which a friend connects to you. You then follow each other.
+
+    The link works once, and only while both peers are running. Whoever has it can use it, so send
+    it privately. Manyverse cannot use it: send the link of lichen rooms alias instead.
+    """
+    answer = await session.call("invite.friend", options)
+    link, out = text_member(answer, "link"), session.out
+    if qr and not out.is_json:
+        lines = qr_lines(link)
+        out.raw("\n".join([*lines, ""]).encode())
+        if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
+            out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
+    out.value(answer, link)
+    if svg is not None:
+        _write(svg, qr_svg(link))
+    if file is not None:
+        _write(file, link)
+    words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
+    out.info(words.format(time=WORDS.moment(number_member(answer, "expires_s"))))
+
+
+def _write(file: Path, text: str) -> None:
+    try:
+        file.touch(0o600)
+        file.write_text(f"{text}\n", "utf-8")
+    except OSError as error:
+        words = _("Cannot write {file}: {reason}.").format(file=file, reason=error.strerror)
+        raise ApiError(Exit.FAILED.slug, words, _("The link above works all the same.")) from error
+
+
+@command("list", examples=("lichen invite list",))
+@since_option
+async def list_command(session: Session, since: Since) -> None:
+    """List your friend links and what became of them. With --json, one per line."""
+
+    def row(link: JsonValue, names: Names) -> list[str]:
+        state = _STATES[text_member(link, "state")].format(
+            time=WORDS.moment(number_member(link, "expires_s")),
+            name=names.name(text_member(link, "used_by")),
+        )
+        return [text_member(link, "id")[:9], state, text_member(link, "note")]
+
+    header = [_("ID"), _("STATE"), _("NOTE")]
+    empty = _("No links yet. Make one: lichen invite friend")
+    await list_rows(
+        session,
+        "invite.list",
+        header=header,
+        row=row,
+        empty=since.if_empty(empty),
+        who="used_by",
+        is_shown=lambda link: since.includes(1000 * number_member(link, "created_s")),
+    )
+
+
+@command("revoke", examples=("lichen invite revoke @8UlX9W",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@click.argument("link", metavar="ID")
+async def revoke_command(session: Session, link: str) -> None:
+    """Make a friend link useless. This does not unfollow somebody who has used it."""
+    answer = await session.call("invite.revoke", link)
+    session.out.value(answer, text_member(answer, "id"))
+
+
+invite_command = command_group(
+    "invite", _("Invite a friend with a link."), friend_command, list_command, revoke_command
+)

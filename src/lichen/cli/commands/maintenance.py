@@ -1,0 +1,339 @@
+"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data directory."""
+
+import time
+from collections.abc import AsyncIterator
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, absolute_path, command, usage_error
+from lichen.cli.config import config_path
+from lichen.cli.exits import Exit
+from lichen.cli.output import Output
+from lichen.cli.session import (
+    Session,
+    count_member,
+    list_member,
+    member,
+    number_member,
+    text_member,
+    with_counts,
+)
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+ASIDE = "aside"
+"""The stage in which a running peer releases its folder."""
+RATE_S_MIN = 1.0
+"""A rate is shown once it has been measured for this long."""
+SHOWN_MAX = 20
+"""The most problems listed as text. ``--json`` lists all."""
+
+_STAGES = {
+    "structure": _("files"),
+    "messages": _("messages"),
+    "forks": _("forks"),
+    "blobs": _("pictures"),
+    "rescue": _("messages into a new log"),
+    "local.db": _("settings and drafts"),
+    "log.db": _("log"),
+    "check": _("files of the backup"),
+    "restore": _("files"),
+}
+_PLACES = {
+    "log": _("log.db"),
+    "local": _("local.db"),
+    "views": _("views.db"),
+    "private": _("private.db"),
+    "feed": _("feed"),
+    "fork": _("fork"),
+    "blob": _("picture"),
+}
+
+
+class Meter:
+    """Shows progress with rate and time left, or records with ``--json``."""
+
+    def __init__(self, out: Output) -> None:
+        self._out = out
+        out.is_progress_due()  # a short job shows none
+        self._stage = ""
+        self._started_at = 0.0
+
+    async def watch(self, records: AsyncIterator[JsonValue]) -> JsonValue:
+        """Show each record as it arrives, and return the last."""
+        last: JsonValue = None
+        async for record in records:
+            last = record
+            if self._out.is_json:
+                self._out.line_of_json(record)
+                self._out.flush()
+            elif text_member(record, "stage") == ASIDE:
+                self._out.info(_("Damage found. The peer pauses while it is repaired."))
+            elif not member(record, "done"):
+                self._show(record)
+        self._out.end_progress()
+        return last
+
+    def _show(self, record: JsonValue) -> None:
+        now = time.monotonic()
+        stage = text_member(record, "stage")
+        if stage != self._stage:
+            self._stage, self._started_at = stage, now
+        if not stage or not self._out.is_progress_due():
+            return
+        done, total = int(number_member(record, "count")), int(number_member(record, "total"))
+        self._out.progress(format_progress(stage, done, total, now - self._started_at))
+
+
+def format_progress(stage: str, done: int, total: int, elapsed_s: float) -> str:
+    """Return the progress of a stage as text: count, rate and time left."""
+    progress = _("{what}: {done} of {total}").format(
+        what=_STAGES.get(stage, stage), done=WORDS.number(done), total=WORDS.number(total)
+    )
+    if elapsed_s < RATE_S_MIN or done == 0:
+        return progress
+    rate = done / elapsed_s
+    return _("{progress}, {rate} per second, {left} left").format(
+        progress=progress,
+        rate=WORDS.number(round(rate)),
+        left=WORDS.duration((total - done) / rate),
+    )
+
+
+@command(
+    "fsck",
+    examples=(
+        "lichen fsck",
+        "lichen fsck --full                   # every signature and every picture, too",
+        "lichen fsck --heal                   # a running peer steps aside for it",
+        "lichen fsck --json | tail -n 1 | jq .report.damages",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NO_IDENTITY),
+)
+@click.option(
+    "--quick",
+    "depth",
+    flag_value="quick",
+    help=_("Check only the files, and for gaps; takes seconds."),
+)
+@click.option(
+    "--full", "depth", flag_value="full", help=_("Also check every signature and picture.")
+)
+@click.option(
+    "--blobs/--no-blobs", default=None, help=_("Read every picture; the default with --full.")
+)
+@click.option(
+    "--heal", is_flag=True, help=_("Keep valid data and set the rest aside; includes a full check.")
+)
+async def fsck_command(session: Session, depth: str | None, blobs: bool | None, heal: bool) -> int:
+    """Check the data on disk: files, text, id and position of every message, signatures, forks.
+
+    Works while the peer is running, without disturbing it, and while it is stopped. With --heal, a
+    damaged feed is cut off before its first damaged message, and peers send the rest again; what
+    was removed is kept in the folder "damaged", together with the old log. If anything is damaged,
+    a running peer pauses while it is repaired, and resumes by itself.
+
+    Exit code 0: everything is intact, or was repaired without loss; 14: something is damaged; 3:
+    repaired, and messages were set aside.
+    """
+    if heal and depth == "quick":
+        raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
+    options: dict[str, JsonValue] = {"depth": depth or "chain", "heal": heal}
+    if blobs is not None:
+        options["blobs"] = blobs
+    async with session.maintenance_client(heals=heal) as client:
+        last = await Meter(session.out).watch(client.source("lichen.fsck", options))
+    report, healed = member(last, "report"), member(last, "healed")
+    if not session.out.is_json:
+        _show_report(session.out, report)
+        if healed is not None:
+            _show_healed(session.out, healed)
+        if member(last, "isPeerBack") is True:
+            session.out.info(_("The peer is running again."))
+        elif member(last, "isPeerBack") is False:
+            session.out.warning(_("The peer has not resumed. Start it: lichen start"))
+    if not list_member(report, "damages"):
+        return Exit.DONE
+    if healed is None:
+        session.out.info(_("To repair it: lichen fsck --heal"))
+        return Exit.DAMAGED
+    is_lossless = not number_member(healed, "aside") and not number_member(healed, "unread")
+    return Exit.DONE if is_lossless else Exit.PARTLY_DONE
+
+
+def _show_report(out: Output, report: JsonValue) -> None:
+    damages = list_member(report, "damages")
+    for damage in damages[:SHOWN_MAX]:
+        out.text(_damage_words(damage))
+    hidden = len(damages) - SHOWN_MAX + int(number_member(report, "omitted"))
+    if hidden > 0:
+        out.text(_("and {count} more problems").format(count=WORDS.number(hidden)))
+    words = _(
+        "Checked: messages {messages}, feeds {feeds}, signatures {signatures}, forks {forks}, "
+        "pictures {blobs}"
+    )
+    out.text(with_counts(words, report))
+    if not damages:
+        out.info(_("No damage found."))
+
+
+def _damage_words(damage: JsonValue) -> str:
+    words = WORDS.tell(parse_phrase(member(damage, "phrase")) or text_member(damage, "words"))
+    place = _PLACES.get(text_member(damage, "place"), "")
+    feed, blob = text_member(damage, "feed"), text_member(damage, "blob")
+    if feed and number_member(damage, "sequence"):
+        sequence = int(number_member(damage, "sequence"))
+        return _("{place} {feed}, from message {sequence} on: {words}").format(
+            place=place, feed=feed, sequence=sequence, words=words
+        )
+    return f"{place} {feed or blob}".strip() + f": {words}"
+
+
+def _show_healed(out: Output, healed: JsonValue) -> None:
+    for cut in list_member(healed, "cuts")[:SHOWN_MAX]:
+        out.text(
+            _("{feed} now ends before message {sequence}; peers send the rest again.").format(
+                feed=text_member(cut, "feed"), sequence=int(number_member(cut, "sequence"))
+            )
+        )
+    if member(healed, "is_log_new"):
+        words = _("{kept} messages kept, {aside} set aside, {unread} could not be read.")
+        out.text(with_counts(words, healed, kept=count_member(healed, "messages")))
+    if member(healed, "are_views_dropped"):
+        out.info(_("The peer rebuilds the views."))
+    if text_member(healed, "kept"):
+        out.warning(_("Removed data is kept in {path}").format(path=text_member(healed, "kept")))
+    if member(healed, "is_guarded"):
+        out.warning(
+            _("Publishing waits until two peers have been asked for newer messages of yours.")
+        )
+
+
+@command(
+    "rebuild",
+    examples=("lichen rebuild", "lichen rebuild contacts"),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+)
+@click.argument("views", nargs=-1, metavar="[VIEW]...")
+async def rebuild_command(session: Session, views: tuple[str, ...]) -> None:
+    """Rebuild views from the log: the tables that pages and searches use.
+
+    Rebuilds all of them if none is named. Nothing is lost, and a running peer keeps running.
+    """
+    async with session.client() as client:
+        began = time.monotonic()
+        async for record in client.source("lichen.rebuild", {"views": [*views]}):
+            if session.out.is_json:
+                session.out.line_of_json(record)
+                session.out.flush()
+            elif not member(record, "done") and session.out.is_progress_due():
+                done, total = _slowest(record)
+                elapsed_s = time.monotonic() - began
+                session.out.progress(format_progress("messages", done, total, elapsed_s))
+    session.out.info(_("The views are up to date."))
+
+
+def _slowest(record: JsonValue) -> tuple[int, int]:
+    found = [
+        (int(number_member(view, "folded")), int(number_member(view, "total")))
+        for view in list_member(record, "views")
+    ]
+    return min(found, default=(0, 0))
+
+
+@command(
+    "backup",
+    examples=(
+        "lichen backup /media/stick/lichen-2026-11-26",
+        "lichen backup ~/safe/lichen --with-secret    # the copy can write as you",
+    ),
+    exits=(*DATA_EXITS, Exit.NO_IDENTITY),
+)
+@click.argument("dest", type=click.Path(path_type=Path))
+@click.option("--with-secret", is_flag=True, help=_("Copy your secret key, too. Keep it safe."))
+async def backup_command(session: Session, dest: Path, with_secret: bool) -> None:
+    """Copy log, drafts, settings and pictures to a new folder, even while the peer is running.
+
+    The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
+    are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
+    """
+    options: dict[str, JsonValue] = {"path": absolute_path(dest), "withSecret": with_secret}
+    async with session.maintenance_client() as client:
+        last = await Meter(session.out).watch(client.source("lichen.backup", options))
+    out = session.out
+    if out.is_json:
+        return
+    words = _("In {path}: messages {messages}, feeds {feeds}, pictures {blobs}")
+    out.text(with_counts(words, member(last, "manifest"), path=dest))
+    if (config := config_path(session.home.directory)).exists():
+        out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
+    if with_secret:
+        out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
+    else:
+        out.info(
+            _("Your secret key is not in it. Keep a copy elsewhere: {path}").format(
+                path=session.home.secret
+            )
+        )
+
+
+@command(
+    "restore",
+    examples=(
+        "lichen restore /media/stick/lichen-2026-11-26",
+        "lichen restore ~/safe/lichen --home ~/lichen-restored",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE),
+)
+@click.argument("src", type=click.Path(path_type=Path))
+async def restore_command(session: Session, src: Path) -> int:
+    """Restore a backup into an empty data directory.
+
+    The backup is refused if anything in it is damaged or newer than this version. Publishing waits
+    until two peers have been asked for what you wrote after the backup. One identity on one device:
+    never start the peer that the backup came from again, or your feed splits for good.
+
+    Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
+    """
+    from lichen.node.api.keeping import restore  # noqa: PLC0415 (slow, and not for --help)
+
+    last = await Meter(session.out).watch(restore(Path(absolute_path(src)), session.home))
+    out, damaged = session.out, int(number_member(last, "blobsDamaged"))
+    missing = int(number_member(last, "blobsMissing"))
+    if not out.is_json:
+        words = _("Restored to {path}: messages {messages}, feeds {feeds}")
+        out.text(with_counts(words, member(last, "manifest"), path=text_member(last, "directory")))
+        if damaged:
+            out.warning(
+                ngettext(
+                    "{n} damaged picture was left out; it will be fetched again.",
+                    "{n} damaged pictures were left out; they will be fetched again.",
+                    damaged,
+                ).format(n=WORDS.number(damaged))
+            )
+        if missing:
+            out.warning(
+                ngettext(
+                    "{n} picture is missing from the backup; it will be fetched again.",
+                    "{n} pictures are missing from the backup; they will be fetched again.",
+                    missing,
+                ).format(n=WORDS.number(missing))
+            )
+            out.warning(
+                _(
+                    "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
+                ).format(path=src / "blobs")
+            )
+        if not member(last, "manifest", "has_secret"):
+            out.warning(
+                _("Your secret key was not in it. Put your copy here: {path}").format(
+                    path=text_member(last, "secret")
+                )
+            )
+        out.warning(
+            _("Publishing waits until two peers have been asked for newer messages of yours.")
+        )
+        out.warning(_("Never start the old peer again: one identity on one device."))
+    return Exit.PARTLY_DONE if damaged or missing else Exit.DONE

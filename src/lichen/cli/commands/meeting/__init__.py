@@ -1,1 +1,0 @@
-"""Commands for invites, friend links and rooms."""

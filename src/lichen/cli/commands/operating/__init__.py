@@ -1,1 +1,0 @@
-"""Commands for an unattended peer: service, health, token."""

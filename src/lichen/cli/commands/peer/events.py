@@ -1,0 +1,219 @@
+"""Print the events of a running peer: one line each, or one summary a second under load."""
+
+import asyncio
+import time
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.cli.ids import Names
+from lichen.cli.output import Output, json_line, text_line
+from lichen.cli.rendering import describe_failure, feeds_to_name, first_words, summarize_message
+from lichen.cli.session import member, number_member, text_member
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+if TYPE_CHECKING:
+    from lichen.node.client import Client
+    from lichen.node.hub import Notice
+
+WAITING_MAX = 1000
+SUM_S = 1.0
+WARNINGS = {
+    "lan-failed",
+    "fork",
+    "taken-back",
+    "store-failed",
+    "store-works",
+    "aside",
+    "damaged",
+    "limited",
+    "paused",
+}
+"""The topics that are printed even with ``--quiet``."""
+
+
+class EventPrinter:
+    """Queues the peer's notices and prints them as fast as the terminal accepts them."""
+
+    __slots__ = ("_counter", "_dropped", "_is_closed", "_out", "_waiting")
+
+    def __init__(self, out: Output) -> None:
+        self._out = out
+        self._waiting: asyncio.Queue[JsonValue] = asyncio.Queue(WAITING_MAX)
+        self._counter = _MessageCounter()
+        self._dropped = 0
+        self._is_closed = False
+
+    def announce(self, notice: "Notice") -> None:
+        """Queue a notice without blocking. If the queue is full, drop and count it."""
+        if self._is_closed or (self._out.is_quiet and notice.topic not in WARNINGS):
+            return
+        try:
+            self._waiting.put_nowait(msgspec.to_builtins(notice))
+        except asyncio.QueueFull:
+            self._dropped += 1
+
+    def close(self) -> None:
+        """Ignore further notices."""
+        self._is_closed = True
+
+    async def run(self, client: "Client") -> None:
+        """Print the queued notices until cancelled."""
+        names = Names(client)
+        while True:
+            try:
+                async with asyncio.timeout(SUM_S if self._counter.count else None):
+                    notice = await self._waiting.get()
+            except TimeoutError:
+                notice = None
+            if self._dropped:
+                dropped, self._dropped = self._dropped, 0
+                self._out.info(
+                    _("{count} events were not shown").format(count=WORDS.number(dropped))
+                )
+            if self._out.is_json:
+                if notice is not None:
+                    lines = [json_line(notice)]
+                    while not self._waiting.empty():
+                        lines.append(json_line(self._waiting.get_nowait()))
+                    await self._out.write_async(b"".join(lines))
+                continue
+            await self._print_notice(client, notice, names)
+
+    async def _print_notice(self, client: "Client", notice: JsonValue, names: Names) -> None:
+        if text_member(notice, "topic") == "messages":
+            self._counter.add(notice, time.monotonic())
+            notice = None
+        summary = self._counter.sum(time.monotonic())
+        if summary:
+            await names.learn([summary[0]] if summary[0] else [])
+            await self._line(_sum_words(*summary, names))
+        if text_member(notice, "topic") == "introduced":
+            names.forget(text_member(notice, "peer"))
+        unprinted = {"room", "invite", "address-added", "address-removed"}  # for pages and programs
+        if notice is None or text_member(notice, "topic") in unprinted:
+            return
+        if text_member(notice, "topic") == "message":
+            words = await _message_words(client, notice, names)
+            if member(notice, "audited") is False:
+                words += "  " + self._out.style(_("not checked yet"), "dim")
+            await self._line(words)
+            return
+        await names.learn(filter(None, _named_in(notice)))
+        await self._line(format_notice(notice, names))
+
+    async def _line(self, words: str) -> None:
+        if words:
+            at = self._out.style(time.strftime("%H:%M:%S"), "dim")
+            await self._out.write_async(text_line(f"{at}  {words}"))
+
+
+class _MessageCounter:
+    """Sums up messages that arrive too fast to print one by one."""
+
+    __slots__ = ("_last", "_peer", "_started_at", "count")
+
+    def __init__(self) -> None:
+        self.count = 0
+        self._peer = ""
+        self._started_at = 0.0
+        self._last = 0.0
+
+    def add(self, notice: JsonValue, now: float) -> None:
+        """Count the messages of one batch."""
+        if self.count == 0:
+            self._started_at = now if now - self._last > SUM_S else self._last
+        self.count += int(number_member(notice, "count"))
+        self._peer = text_member(notice, "peer")
+
+    def sum(self, now: float) -> tuple[str, int, float] | None:
+        """Return peer, count and rate once a second has passed, and reset the count."""
+        elapsed_s = now - self._started_at
+        if not self.count or elapsed_s < SUM_S:
+            return None
+        summary = (self._peer, self.count, self.count / elapsed_s)
+        self.count = 0
+        self._last = now
+        return summary
+
+
+def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
+    words = ngettext("{count} new message", "{count} new messages", count)
+    if peer:
+        words += " " + _("via {name}")
+    words += " " + _("({rate} per second)")
+    return words.format(
+        count=WORDS.number(count), name=names.name(peer), rate=WORDS.number(round(rate))
+    )
+
+
+def format_notice(notice: JsonValue, names: Names) -> str:
+    """Return the line for one notice."""
+    topic, detail = text_member(notice, "topic"), text_member(notice, "detail")
+    peer, feed = (ref and names.name(ref) for ref in _named_in(notice))
+    line = _line_of(topic)
+    if line is None:
+        return "  ".join(filter(None, (topic, peer or feed, clean_line(detail, 100))))
+    if topic == "taken-back" and not peer:
+        return _("removed: messages of {name} with an invalid signature").format(name=feed)
+    return line.format(
+        name=feed or peer,
+        peer=peer,
+        sequence=int(number_member(notice, "sequence")),
+        reason=clean_line(_reason(notice, topic), 400),
+        address=clean_line(detail, 120),
+        blob=short_id(detail),
+    )
+
+
+def _named_in(notice: JsonValue) -> tuple[str, str]:
+    return text_member(notice, "peer"), text_member(notice, "feed")
+
+
+async def _message_words(client: "Client", notice: JsonValue, names: Names) -> str:
+    """Return the author with the start of the text, or else the kind of message."""
+    feed, text = text_member(notice, "feed"), first_words(text_member(notice, "text"))
+    if text:
+        await names.learn([feed])
+        return f"{names.name(feed)}: {text}"
+    item = await client.call("get", {"id": text_member(notice, "key"), "meta": True})
+    if text_member(notice, "type") == "about":
+        names.forget(text_member(item, "value", "content", "about"))
+    await names.learn(feeds_to_name(item))
+    return f"{names.name(feed)}: {summarize_message(item, names)}"
+
+
+def _reason(notice: JsonValue, topic: str) -> str:
+    """Return the detail of a notice in the language of the terminal."""
+    detail = text_member(notice, "detail")
+    if topic == "disconnected":
+        return describe_failure(detail) or _("no reason given")
+    if topic == "refused":
+        return _(detail)
+    return WORDS.tell(parse_phrase(member(notice, "phrase")) or detail)
+
+
+def _line_of(topic: str) -> str | None:
+    return {
+        "connected": _("connected to {name}"),
+        "introduced": _("introduced as {name}"),
+        "disconnected": _("disconnected from {name}: {reason}"),
+        "nearby": _("{name} is nearby. To connect: lichen connect {address}"),
+        "nearby-gone": _("{name} is no longer nearby"),
+        "lan-failed": "{reason}",
+        "paused": "{reason}",
+        "refused": _("rejected message {sequence} of {name}: {reason}"),
+        "fork": _(
+            "the feed of {name} is forked at message {sequence}; new messages are not accepted"
+        ),
+        "taken-back": _("removed: messages of {name} with an invalid signature, sent by {peer}"),
+        "limited": _("the feed of {name} has reached the limit per feed; see: lichen storage"),
+        "store-failed": _("messages could not be written: {reason}"),
+        "store-works": _("messages can be written again"),
+        "blob": _("fetched {blob}"),
+        "aside": _("pausing while the data is repaired; this peer resumes afterwards"),
+        "damaged": _("damaged: {reason}. Repair it with: lichen fsck --heal"),
+    }.get(topic)

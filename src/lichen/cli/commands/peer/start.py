@@ -1,0 +1,191 @@
+"""``start``: run the peer and print its events."""
+
+import asyncio
+import importlib
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, nullcontext, redirect_stderr, suppress
+from typing import TYPE_CHECKING, cast
+
+import click
+
+from lichen.cli import settings
+from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.commands.peer.browser import open_file
+from lichen.cli.commands.peer.events import EventPrinter
+from lichen.cli.notices import warn_if_paused
+from lichen.cli.output import Output, OutputClosed, json_line, text_line
+from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.stderr import NonBlockingStderr
+from lichen.cli.tree import broken_commands
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+
+if TYPE_CHECKING:
+    from lichen.node.service import Service
+
+
+@command(
+    "start",
+    examples=(
+        "lichen start",
+        "lichen start --home /tmp/second --port 8010",
+        "lichen start --port 0 --json        # any free port; the first line says which",
+        "lichen start --lan                  # let peers on the local network see you",
+        "lichen start --as-ssb-server        # for the programs that use ~/.ssb",
+    ),
+    exits=DATA_EXITS,
+    sets=settings.START,
+)
+@click.option(
+    "--as-ssb-server",
+    is_flag=True,
+    help=_("Take the place of ssb-server: import ~/.ssb and serve the programs that use it."),
+)
+@click.option("--open", "is_opened", is_flag=True, help=_("Open the web app in the browser."))
+@click.option("--verbose", "-v", is_flag=True, help=_("Also print the log output of the program."))
+def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, verbose: bool) -> int:
+    """Run the peer: accept and keep connections and exchange messages, until Ctrl-C.
+
+    Creates a data directory and an identity if there are none. Other lichen commands talk to the
+    running peer. Ctrl-C or SIGTERM stops it cleanly (exit code 0).
+    """
+    import msgspec  # noqa: PLC0415 (slow, and not for --help)
+
+    from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.running import run_service  # noqa: PLC0415
+    from lichen.store.blobs import has_javascript_log  # noqa: PLC0415
+
+    folder = None
+    if as_ssb_server or has_javascript_log(session.home.directory):
+        from lichen.cli.commands.migration import migrate_before_start  # noqa: PLC0415
+
+        session, folder = asyncio.run(migrate_before_start(session, as_ssb_server))
+    given = session.given()
+    run = _Run(session, cast("int | None", given.get("web_port")), is_opened=is_opened)
+    apps = all_apps()
+    for missing in apps.left_out:
+        session.out.warning(f"{WORDS.tell(missing.words)}\n{WORDS.tell(missing.remedy)}")
+    for error in broken_commands():
+        session.out.warning(error)
+    chosen = msgspec.structs.replace(
+        session.settings, has_lan=True, has_pubs=True, ssb_folder=folder
+    )
+    with redirect_stderr(NonBlockingStderr(sys.stderr)):
+        log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
+        return run_service(
+            session.home,
+            chosen,
+            apps,
+            announce=run.printer.announce,
+            on_ready=run.ready,
+            face=run.face if given.get("web", True) else nullcontext,
+            tell=lambda words: session.out.info(WORDS.tell(words)),
+        )
+
+
+class _Run:
+    """One run of ``start``. A repair replaces the service in the course of a run."""
+
+    def __init__(self, session: Session, web_port: int | None, *, is_opened: bool) -> None:
+        self.printer = EventPrinter(session.out)
+        self._out = session.out
+        self._save_to_config = session.save_to_config
+        self._web_port = web_port
+        self._is_opened = is_opened
+        self._printing: list[asyncio.Task[None]] = []
+
+    def ready(self, service: "Service") -> None:
+        """Start printing events, and keep the config file in step with saved settings."""
+        service.store.local.on_setting = self._save_to_config
+        for task in self._printing:
+            task.cancel()
+        self._printing = [asyncio.get_running_loop().create_task(self._print_events(service))]
+
+    async def _print_events(self, service: "Service") -> None:
+        from lichen.node.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
+
+        try:
+            await _introduce(self._out, service)
+            await self.printer.run(OfflineClient(service))
+        except OutputClosed:
+            # The reader has gone, but the peer keeps running.
+            self.printer.close()
+
+    @asynccontextmanager
+    async def face(self, service: "Service") -> AsyncIterator[None]:
+        """Run the web app alongside the peer, and print its address."""
+        loop, out = asyncio.get_running_loop(), self._out
+        # Import in a thread, so that the peer goes on serving meanwhile.
+        web = await asyncio.to_thread(importlib.import_module, "lichen.web.server")
+        async with web.open_web(service, self._web_port) as server:
+            self._web_port = server.port  # open pages reconnect to the same port
+            record = {"topic": "web", "origin": server.origin}
+            text = f"{_('Web app'):<14} {server.origin}"
+            line = json_line(record) if out.is_json else text_line(text)
+            self._printing.append(loop.create_task(_write_line(out, line)))
+            if not self._is_opened:
+                out.info(_("To sign in your browser: lichen open"))
+            else:
+                self._is_opened = False
+                link = server.open_link()
+                if not await asyncio.to_thread(open_file, link.file):
+                    out.warning(
+                        _("No browser could be opened. This link works once, for a minute:")
+                    )
+                    out.warning(link.url)
+            yield
+
+
+async def _write_line(out: Output, line: bytes) -> None:
+    with suppress(OutputClosed):
+        await out.write_async(line)
+
+
+async def _introduce(out: Output, service: "Service") -> None:
+    from lichen.node.pause import pause_json  # noqa: PLC0415 (slow, and not for --help)
+
+    if service.predecessors or service.settings.ssb_folder:
+        from lichen.cli.commands.migration import warn_at_start  # noqa: PLC0415 (slow)
+
+        warn_at_start(out, service)
+    pause = pause_json(service.store.pause)
+    warn_if_paused(out, {"paused": pause})
+    addresses = service.doors.addresses() if service.doors is not None else []
+    if out.is_json:
+        started: dict[str, JsonValue] = {
+            "topic": "started",
+            "id": service.keyring.id,
+            "addresses": list(addresses),
+            "directory": str(service.home.directory),
+            "isNewIdentity": service.is_new_identity,
+            "lan": service.lan.mode,
+            "proxy": service.route.shown,
+            "ssbFolder": service.settings.ssb_folder,
+            "paused": pause,
+        }
+        await out.write_async(json_line(started))
+        return
+    if service.is_new_identity:
+        out.info(_("Created a new identity in {path}").format(path=service.home.secret))
+    rows: list[tuple[str, str]] = [(_("You are"), service.keyring.id)]
+    rows += [(_("Reachable at"), address) for address in addresses[:1]]
+    rows += [(_("or at"), address) for address in addresses[1:]]
+    if service.route.shown:
+        rows.append((_("Proxy"), service.route.shown))
+    rows.append((_("Data in"), str(service.home.directory)))
+    if service.settings.ssb_folder:
+        rows.append(("ssb-server", service.settings.ssb_folder))
+    for name, value in rows:
+        await out.write_async(text_line(f"{name:<14} {value}"))
+    if not service.is_clean_start:
+        out.info(_("The last run did not shut down cleanly; all data was checked."))
+    if service.route.shown:
+        out.info(_("While a proxy is set, you are not announced on the local network."))
+    elif not service.lan.is_chosen:
+        out.info(
+            _("You can see peers nearby, but they cannot see you. To be visible: lichen lan on")
+        )
+    out.info(
+        _("Press Ctrl-C to stop. In another terminal: lichen post, lichen connect, lichen follow")
+    )

@@ -1,0 +1,196 @@
+"""``paths`` and ``config``: where the files are, what is set, and where each value comes from."""
+
+import re
+
+import click
+
+from lichen.cli import settings
+from lichen.cli.command import command, command_group, usage_error
+from lichen.cli.config import BY_NAME, change_config, config_path, name_of, unknown_words
+from lichen.cli.session import Session, connect
+from lichen.cli.settings import LAN_MODES, LAN_WORDS, Plain, Setting
+from lichen.cli.words import _
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import store_faults
+from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
+from lichen.node.neighbours.saved import SAVED, read_saved
+from lichen.store.binding import LOG_FILE, read_binding
+from lichen.store.blobs import BLOBS_FOLDER, written_folder
+from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE
+from lichen.store.lock import LOCK_FILE
+from lichen.store.views.private import PRIVATE_FILE
+
+FILES = {
+    "log": LOG_FILE,
+    "local": LOCAL_FILE,
+    "views": VIEWS_FILE,
+    "private": PRIVATE_FILE,
+    "blobs": BLOBS_FOLDER,
+    "lock": LOCK_FILE,
+}
+DEFAULTS: dict[str, Plain] = {
+    "network_key": MAIN_NETWORK_KEY_BASE64,
+    "port": Settings().port,
+    "hops": HOPS_DEFAULT,
+    "verify": Settings().verify,
+    "blob_limit": Settings().blob_limit,
+    "lan": "quiet",
+    "proxy": "off",
+    "metered": False,
+    "pubs": True,
+    "tell_strangers": False,
+    "web": True,
+    "web_port": 8990,
+}
+HIDDEN = "***"
+
+_name_argument = click.argument("setting", metavar="NAME")
+_origin_option = click.option(
+    "--origin", is_flag=True, help=_("Also show where each value comes from.")
+)
+
+
+@command(
+    "paths",
+    examples=("lichen paths", "lichen paths socket", "lichen paths --json | jq -r .config"),
+    exits=(),
+)
+@click.argument(
+    "name",
+    metavar="[NAME]",
+    type=click.Choice(["data", "config", "secret", "socket", *FILES], case_sensitive=False),
+    required=False,
+)
+def paths_command(session: Session, name: str | None) -> None:
+    """Print where the files of Lichen are."""
+    home = session.home
+    paths = {
+        "data": home.directory,
+        "config": config_path(home.directory),
+        "secret": home.secret,
+        "socket": home.socket,
+        **{key: home.directory / file for key, file in FILES.items()},
+        "blobs": written_folder(home.directory / BLOBS_FOLDER),
+    }
+    if name is not None:
+        session.out.value({name: str(paths[name])}, str(paths[name]))
+        return
+    lines = (f"{key:<8} {path}" for key, path in paths.items())
+    session.out.value({key: str(path) for key, path in paths.items()}, "\n".join(lines))
+
+
+@command("list", examples=("lichen config list --origin",))
+@_origin_option
+def list_command(session: Session, origin: bool) -> None:
+    """List all settings. Passwords and the keys of other networks are hidden."""
+    rows = []
+    for name, (value, kind, source) in _in_force(session).items():
+        shown = _without_secrets(name, value)
+        if session.out.is_json:
+            session.out.line_of_json(_record(name, shown, kind, source))
+        rows.append([name, _text(shown), *[f"{kind} {source}"] * origin])
+    if not session.out.is_json:
+        session.out.table([_("Setting"), _("Value"), *[_("Origin")] * origin], rows)
+
+
+@command("get", examples=("lichen config get port", "lichen config get hops --origin"))
+@_name_argument
+@_origin_option
+def get_command(session: Session, setting: str, origin: bool) -> None:
+    """Print the value of a setting."""
+    name = "home" if setting == "home" else _find(setting).name
+    value, kind, source = _in_force(session)[name]
+    text = f"{_text(value)}\t{kind} {source}".rstrip() if origin else _text(value)
+    session.out.value(_record(name, value, kind, source), text)
+
+
+@command("set", examples=("lichen config set port 8010", "lichen config set web false"))
+@_name_argument
+@click.argument("value")
+async def set_command(session: Session, setting: str, value: str) -> None:
+    """Change a setting. For the names, see: lichen help settings."""
+    found = _find(setting)
+    try:
+        parsed = found.parse(value.strip())
+    except click.BadParameter as error:
+        raise usage_error(f"{found.name}: {error.message}") from error
+    await _change(session, found, settings.plain(parsed))
+
+
+@command("unset", examples=("lichen config unset port",))
+@_name_argument
+async def unset_command(session: Session, setting: str) -> None:
+    """Give a setting its default again."""
+    await _change(session, _find(setting), None)
+
+
+config_command = command_group(
+    "config", _("Show or change settings."), get_command, list_command, set_command, unset_command
+)
+
+
+def _find(name: str) -> Setting:
+    if name_of(name) not in BY_NAME:
+        raise usage_error(unknown_words(name))
+    return BY_NAME[name_of(name)]
+
+
+async def _change(session: Session, setting: Setting, value: Plain) -> None:
+    name, directory = setting.name, session.home.directory
+    with store_faults():
+        is_saved = name in SAVED and read_binding(directory) is not None
+    change_config(directory, {name: value}, adds=not is_saved)
+    if is_saved:
+        async with connect(session.home, Settings()) as client:
+            saved = LAN_MODES.get(str(value)) if name == "lan" else value
+            await client.call("lichen.saveSetting", name, saved)
+        session.out.info(_("Saved."))
+    else:
+        words = _("Saved in {path}. This takes effect at the next start.")
+        session.out.info(words.format(path=config_path(directory)))
+    if session.out.is_json:
+        session.out.line_of_json({"name": name, "value": _without_secrets(name, value)})
+    if setting.from_environment() is not None:
+        words = _("The variable {name} is set, and takes precedence.")
+        session.out.warning(words.format(name=setting.variable))
+
+
+def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
+    """Return each setting's value at the next start, the kind of its origin, and the origin."""
+    context, directory = click.get_current_context(), session.home.directory
+    with store_faults():
+        saved, bound = read_saved(directory), read_binding(directory)
+    saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
+    found: dict[str, tuple[Plain, str, str]] = {}
+    for setting in settings.START:
+        name = setting.name
+        layers = (
+            (context.params.get(name), "flag", setting.flag),
+            (context.find_root().params.get(name), "flag", setting.flag),
+            (setting.from_environment(), "variable", setting.variable),
+            (session.configured(session.home).get(name), "file", config_path(directory)),
+            (saved.get(name), "saved", directory / LOCAL_FILE),
+            (getattr(bound, name, None), "saved", directory / LOG_FILE),
+        )
+        given = (layer for layer in layers if layer[0] is not None)
+        value, kind, source = next(given, (DEFAULTS.get(name), "default", ""))
+        found[name] = (settings.plain(directory if name == "home" else value), kind, str(source))
+    return found
+
+
+def _record(name: str, value: Plain, kind: str, source: str) -> JsonValue:
+    return {"name": name, "value": value, "origin": kind, "source": source or None}
+
+
+def _text(value: Plain) -> str:
+    if isinstance(value, bool):
+        return str(value).lower()
+    return "" if value is None else str(value)
+
+
+def _without_secrets(name: str, value: Plain) -> Plain:
+    if not isinstance(value, str) or value == DEFAULTS.get(name):
+        return value
+    if name == "proxy":
+        return re.sub(r"^(\w+://)?.*@", rf"\1{HIDDEN}@", value)
+    return HIDDEN if name.endswith("_key") else value

@@ -1,0 +1,50 @@
+"""Warnings about the state of the peer: incomplete views and paused publishing."""
+
+from typing import TYPE_CHECKING
+
+from lichen.cli.output import Output
+from lichen.cli.session import member, number_member, text_member
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+if TYPE_CHECKING:
+    from lichen.node.client import Client
+
+
+async def warn_if_incomplete(out: Output, client: "Client") -> None:
+    """Warn that results may be incomplete if the views are still being indexed."""
+    behind = await client.call("lichen.folding")
+    if behind is not None:
+        out.warning(_("Still indexing: {progress}").format(progress=format_indexing(behind)))
+
+
+def format_indexing(behind: JsonValue) -> str:
+    """Format the indexing progress that ``lichen.folding`` returns."""
+    total = int(number_member(behind, "total"))
+    words = _("{have} of {all} messages").format(
+        have=WORDS.number(total - int(number_member(behind, "messages"))), all=WORDS.number(total)
+    )
+    if member(behind, "left_s") is None:
+        return words
+    return _("{progress}, {rate} per second, {left} left").format(
+        progress=words,
+        rate=WORDS.number(round(number_member(behind, "rate"))),
+        left=WORDS.duration(number_member(behind, "left_s")),
+    )
+
+
+def pause_words(answer: JsonValue) -> list[str]:
+    """Return the cause and the remedy if an answer says that publishing is paused."""
+    pause = member(answer, "paused")
+    return [
+        WORDS.tell(parse_phrase(member(pause, "phrases", name)) or text_member(pause, name))
+        for name in ("words", "remedy")
+        if pause is not None
+    ]
+
+
+def warn_if_paused(out: Output, answer: JsonValue) -> None:
+    """Warn if publishing is paused."""
+    for words in pause_words(answer):
+        out.warning(words)

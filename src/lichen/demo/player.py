@@ -1,0 +1,120 @@
+"""Plays the demo's script. Each neighbour publishes on its own peer and replicates as usual."""
+
+import asyncio
+import datetime as dt
+from collections.abc import Mapping
+from contextlib import suppress
+from itertools import count
+
+from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
+from lichen.demo import script
+from lichen.demo.neighbourhood import Peers, connect
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+from lichen.node.hub import content_of
+from lichen.store.log import Stored
+
+PACE_S = 20.0
+"""The interval between posts: long enough to read one."""
+TRIP_STEPS = 6
+"""The traveller is offline for the last two of every so many steps."""
+
+
+class ScriptPlayer:
+    """Plays the script."""
+
+    def __init__(self, peers: Peers) -> None:
+        self._peers = peers
+        self._visitor = peers[script.VISITOR]
+        self._threads: dict[str, list[MsgId]] = {}
+
+    async def start(self) -> None:
+        """Publish the opening messages, and wait until the visitor has them."""
+        tomorrow = dt.datetime.now().astimezone().date() + dt.timedelta(days=1)
+        gathering: JsonValue = {**script.GATHERING, "start": f"{tomorrow} 06:00"}
+        await self._call(script.HOST, "gatherings.create", gathering)
+        await self._write_privately(script.HOST, script.LETTER)
+        for name, offer in script.MARKET:
+            await self._call(name, "market.add", {**offer})
+        for line in script.OPENING:
+            await self._post(line)
+            # The home page lists posts in the order of receipt.
+            for each in self._peers.values():
+                feed = each.keyring.id
+                while self._visitor.store.log.received(feed) < each.store.log.received(feed):
+                    await self._visitor.hub.growth().wait()
+
+    async def run(self, pace_s: float = PACE_S) -> None:
+        """Post, connect and reply until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for name in script.NEIGHBOURS:
+                tasks.create_task(self._listen(name))
+            for step in count():
+                await asyncio.sleep(pace_s)
+                with suppress(ApiError):  # the visitor may have blocked the traveller
+                    await self.take_step(step)
+
+    async def take_step(self, step: int) -> None:
+        """Publish the next post; the traveller may leave or return. Raises ApiError."""
+        if step < len(script.LATER):
+            await self._post(script.LATER[step])
+        else:
+            who = list(script.NEIGHBOURS)[step % len(script.NEIGHBOURS)]
+            text = script.REPORTS[step % len(script.REPORTS)].format(day=step)
+            await self._post(script.Line(who, "", text))
+        if step % TRIP_STEPS == TRIP_STEPS - 3:
+            await self._call(script.TRAVELLER, "conn.disconnect", self._visitor.keyring.id)
+            await self._post(script.Line(script.TRAVELLER, "", script.OFFLINE.format(day=step)))
+        elif step % TRIP_STEPS == TRIP_STEPS - 1:
+            await connect(self._peers[script.TRAVELLER], self._visitor)
+
+    async def _post(self, line: script.Line) -> None:
+        thread = self._threads.setdefault(line.topic, []) if line.topic else []
+        text = line.text.format(visitor=f"[@{script.VISITOR}]({self._visitor.keyring.id})")
+        root = thread[0] if thread else None
+        post = Post(text, root=root, branch=tuple(thread[-1:]), mentions=tuple(mentions_in(text)))
+        (message,) = await self._peers[line.who].publish([encode_post(post)])
+        thread.append(message.key)
+        if line.liked_by:
+            await self._peers[line.liked_by].publish([encode_vote(Vote(message.key, 1, ""))])
+
+    async def _listen(self, name: str) -> None:
+        """Reply to each of the visitor's messages once it has reached this neighbour."""
+        service = self._peers[name]
+        for sequence in count(1):
+            while (stored := service.store.log.at(self._visitor.keyring.id, sequence)) is None:
+                await service.hub.growth().wait()
+            with suppress(ApiError):  # it may be in a thread that this neighbour does not have
+                await self._answer(name, stored)
+            if (task := asyncio.current_task()) and task.cancelling():
+                return  # in Python 3.11, wait_for can lose a cancellation
+
+    async def _answer(self, name: str, stored: Stored) -> None:
+        peer, content = self._peers[name].peer_for(""), content_of(stored)
+        text = script.ANSWER.format(sequence=stored.sequence)
+        if not isinstance(content, dict):
+            opened = peer.private.get(stored.key)
+            if opened is not None and opened.content.get("type") == "post":
+                await self._write_privately(name, text)
+            elif opened is not None:
+                await self._deal(name, stored.key, opened.content)
+        elif content.get("contact") == peer.id and content.get("following"):
+            await self._call(name, "social.follow", {"id": stored.feed})
+        elif content.get("type") == "post" and name == script.HOST:
+            await self._call(name, "social.vote", {"id": stored.key})
+            await self._call(name, "social.post", {"text": text, "root": stored.key})
+        else:
+            await self._deal(name, stored.key, content)
+
+    async def _deal(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
+        for act in script.DEAL_ANSWERS.get(str(content.get("type")), ()):
+            await self._call(name, "market.step", {"id": content.get("deal", key), "act": act})
+
+    async def _write_privately(self, name: str, text: str) -> None:
+        letter: JsonValue = {"people": [self._visitor.keyring.id], "text": text}
+        await self._call(name, "private.write", letter)
+
+    async def _call(self, name: str, method: str, argument: JsonValue) -> None:
+        await OfflineClient(self._peers[name]).call(method, argument)

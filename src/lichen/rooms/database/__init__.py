@@ -1,0 +1,85 @@
+"""A server's database: settings, members, bans, aliases, invites, notices and sessions.
+
+Peers' calls, pages and commands all go through these classes, so each rule exists once. A refusal
+raises ApiError with a message for the user.
+"""
+
+import asyncio
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import ParamSpec, TypeVar
+
+import platformdirs
+
+from lichen.node.errors import ApiError
+from lichen.node.home import Home, make_private_directory
+from lichen.rooms.database.aliases import Aliases
+from lichen.rooms.database.invites import Invites
+from lichen.rooms.database.members import Members
+from lichen.rooms.database.notices import Notices
+from lichen.rooms.database.sessions import Sessions
+from lichen.rooms.database.settings import Settings, never_started
+from lichen.rooms.database.sqlite import Database
+from lichen.words import N_
+
+_Given = ParamSpec("_Given")
+_Result = TypeVar("_Result")
+
+
+class ServerDatabase:
+    """The tables of one server."""
+
+    def __init__(self, path: Path) -> None:
+        self._db = db = Database(path)
+        self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="database")
+        self.settings = Settings(db)
+        self.members = Members(db, self.settings)
+        self.aliases = Aliases(db, self.settings, self.members)
+        self.invites = Invites(db, self.settings, self.members)
+        self.notices = Notices(db)
+        self.sessions = Sessions(db)
+
+    @property
+    def version(self) -> int:
+        """Return a number that changes when another thread or process has written."""
+        return int(self._db.one("PRAGMA data_version"))
+
+    async def write(
+        self, change: Callable[_Given, _Result], *args: _Given.args, **named: _Given.kwargs
+    ) -> _Result:
+        """Run a function in the writer thread, and return its result."""
+        return await asyncio.wrap_future(self._writer.submit(change, *args, **named))
+
+    def close(self) -> None:
+        """Finish pending writes and close the file."""
+        self._writer.shutdown()
+        self._db.close()
+
+
+def default_home(kind: str) -> Home:
+    """Return the default folder of a room or pub, next to that of a peer."""
+    return Home(platformdirs.user_data_path(f"lichen-{kind}"))
+
+
+def open_database(home: Home, kind: str, *, may_create: bool = False) -> ServerDatabase:
+    """Open a server's database. Refuses the folder of a peer or of another kind of server."""
+    path = home.directory / f"{kind}.db"
+    try:
+        found = [each for each in home.directory.iterdir() if each.suffix == ".db"]
+    except FileNotFoundError:
+        found = []
+    except OSError as error:
+        words = N_(
+            "The folder {path} cannot be used: {words}.", path=home.directory, words=error.strerror
+        )
+        raise ApiError("refused", words, N_("Choose another one with --home.")) from error
+    if path not in found:
+        if found:
+            words = N_("{path} belongs to a peer or to another server.", path=home.directory)
+            raise ApiError("refused", words, N_("Choose another one with --home."))
+        if not may_create:
+            raise never_started()
+    # Check an existing folder too: files created by root would lock the server out.
+    make_private_directory(home.directory)
+    return ServerDatabase(path)

@@ -1,0 +1,117 @@
+"""Members with their roles, and bans."""
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.rooms.database.settings import Settings
+from lichen.rooms.database.sqlite import Database
+from lichen.rooms.policy import Mode, Role, parse_line
+from lichen.words import N_
+
+
+class Member(msgspec.Struct, frozen=True):
+    """A member. ``note`` is for moderators, and starts as the note of the invite."""
+
+    id: FeedId
+    role: str
+    note: str
+    since: int
+
+
+class Ban(msgspec.Struct, frozen=True):
+    """Somebody who may not connect; ``comment`` is for moderators."""
+
+    id: FeedId
+    comment: str
+    since: int
+
+
+class Members:
+    """The tables of members and bans. Nobody is in both."""
+
+    def __init__(self, db: Database, settings: Settings) -> None:
+        self._db = db
+        self._settings = settings
+
+    def role(self, feed: FeedId) -> Role | None:
+        """Return a feed's role. The server's own id stands for its operator, an admin."""
+        found = self._db.one("SELECT role FROM members WHERE id = ?", feed)
+        if found is not None:
+            return Role(found)
+        return Role.ADMIN if feed == self._settings.site.id else None
+
+    def is_banned(self, feed: FeedId) -> bool:
+        """Return whether a feed is banned."""
+        return bool(self._db.one("SELECT 1 FROM bans WHERE id = ?", feed))
+
+    def may_connect(self, feed: FeedId) -> bool:
+        """Return whether a feed may connect."""
+        if self.role(feed) is not None:
+            return True
+        return self._settings.policy.mode is not Mode.RESTRICTED and not self.is_banned(feed)
+
+    def count(self) -> int:
+        """Return how many members there are."""
+        return int(self._db.one("SELECT count(*) FROM members"))
+
+    def all(self) -> list[Member]:
+        """Return the members, the newest first."""
+        rows = self._db.run("SELECT id, role, note, since FROM members ORDER BY rowid DESC")
+        return [Member(*row) for row in rows]
+
+    def bans(self) -> list[Ban]:
+        """Return the bans, the newest first."""
+        rows = self._db.run("SELECT id, comment, since FROM bans ORDER BY rowid DESC")
+        return [Ban(*row) for row in rows]
+
+    def enrol(self, feed: FeedId, note: str = "") -> None:
+        """Add a member unless they are one already, within the caller's transaction."""
+        self._refuse_own(feed)
+        if self.is_banned(feed):
+            raise ApiError("refused", N_("This id is banned here. A moderator can lift the ban."))
+        if self.role(feed) is not None:
+            return
+        if self.count() >= self._settings.policy.members:
+            raise ApiError("limit", N_("This server is full. An admin can allow more members."))
+        self._db.run("INSERT INTO members (id, role, note) VALUES (?, 'member', ?)", feed, note)
+
+    def add(self, feed: FeedId, role: Role | None = None, note: str | None = None) -> None:
+        """Add a member, or update the role or note of an existing one."""
+        with self._db.transaction():
+            self.enrol(feed)
+            self._db.run(
+                "UPDATE members SET role = ifnull(?, role), note = ifnull(?, note) WHERE id = ?",
+                role,
+                note and parse_line(note),
+                feed,
+            )
+
+    def remove(self, feed: FeedId) -> None:
+        """Remove a member with aliases, open invites and sessions."""
+        with self._db.transaction():
+            if self.role(feed) is None:
+                raise ApiError("not-found", N_("This id is not a member."))
+            self._forget(feed)
+
+    def ban(self, feed: FeedId, comment: str = "") -> None:
+        """Remove somebody and keep them out."""
+        with self._db.transaction():
+            self._forget(feed)
+            self._db.run("REPLACE INTO bans (id, comment) VALUES (?, ?)", feed, parse_line(comment))
+
+    def unban(self, feed: FeedId) -> None:
+        """Lift a ban; the membership does not come back."""
+        if not self._db.run("DELETE FROM bans WHERE id = ? RETURNING 1", feed):
+            raise ApiError("not-found", N_("This id is not banned."))
+
+    def _forget(self, feed: FeedId) -> None:
+        self._refuse_own(feed)
+        self._db.run("DELETE FROM members WHERE id = ?", feed)
+        self._db.run("DELETE FROM aliases WHERE owner = ?", feed)
+        self._db.run("DELETE FROM sessions WHERE owner = ?", feed)
+        self._db.run("UPDATE invites SET is_revoked = 1 WHERE maker = ?", feed)
+
+    def _refuse_own(self, feed: FeedId) -> None:
+        if feed == self._settings.site.id:
+            raise ApiError("usage", N_("This is the id of the server itself."))

@@ -1,0 +1,180 @@
+"""Start a room or a pub with its website, and run it until a signal."""
+
+import asyncio
+import os
+import resource
+import signal
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import ExitStack, aclosing, asynccontextmanager, closing, suppress
+from urllib.parse import urlsplit
+
+import msgspec
+
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError, store_faults
+from lichen.node.home import Home, Settings, load_identity, network_key_default, write_secret
+from lichen.node.keyring import Keyring
+from lichen.rooms import limits
+from lichen.rooms.database import ServerDatabase, open_database
+from lichen.rooms.database.settings import never_started
+from lichen.rooms.relay.room import Room
+from lichen.rooms.server import Server
+from lichen.rooms.site import ROOM, Site, parse_place, parse_url
+from lichen.rooms.website.application import Website
+from lichen.rooms.website.listeners import Certificate, WebListener, listen
+from lichen.store.errors import opening
+from lichen.store.lock import DirectoryLock
+from lichen.words import N_
+
+WEB_PORT_DEFAULT = 8991
+"""Behind a reverse proxy; 8990 is the web app of a peer."""
+
+
+class Options(msgspec.Struct, frozen=True):
+    """The options of this run. ``url`` and ``address`` are saved together."""
+
+    url: str | None = None
+    address: str | None = None
+    web_host: str | None = None
+    web_port: int | None = None
+    certificate: str | None = None
+    key: str | None = None
+    metrics_token: str | None = None
+
+
+OnReady = Callable[[ServerDatabase, str], None]
+"""Called with the database and the origin at which the website listens."""
+
+
+def run_server(
+    kind: str,
+    home: Home,
+    settings: Settings,
+    options: Options,
+    changes: Mapping[str, object],
+    on_ready: OnReady,
+) -> None:
+    """Serve until SIGINT or SIGTERM. ``changes`` update the policy. Raises ApiError."""
+    os.umask(0o077)
+    _allow_many_sockets()
+    url = options.url and parse_url(options.url)
+    with closing(open_database(home, kind, may_create=bool(url))) as db:
+        run = _Run(kind, db, msgspec.structs.replace(options, url=url), changes, on_ready)
+        with store_faults():
+            if kind == ROOM:
+                asyncio.run(_run_room(run, home, settings))
+            else:
+                _run_pub(run, home, settings)
+
+
+class _Run:
+    """The startup steps that rooms and pubs share, once they hold their folder and listen."""
+
+    def __init__(
+        self,
+        kind: str,
+        db: ServerDatabase,
+        options: Options,
+        changes: Mapping[str, object],
+        ready: OnReady,
+    ) -> None:
+        self.db = db
+        self._kind = kind
+        self._options = options
+        self._changes = changes
+        self._on_ready = ready
+        self._url = options.url or db.settings.get("url")
+        if not self._url:
+            raise never_started()
+        self._address = options.address or ("" if options.url else db.settings.get("address"))
+        if options.key and not options.certificate:
+            raise ApiError("usage", N_("--key needs --certificate."))
+        self._certificate = (
+            Certificate(options.certificate, options.key) if options.certificate else None
+        )
+
+    def save_site(self, own: FeedId, port: int) -> None:
+        """Save the policy changes and the server's public addresses."""
+        host, public_port = urlsplit(self._url).hostname or "", None
+        if self._address:
+            host, public_port = parse_place(self._address)
+        settings = self.db.settings
+        settings.change(self._changes)
+        self._changes = {}
+        settings.put("url", self._url)
+        settings.put("address", self._address)
+        settings.put("site", Site(self._kind, own, self._url, host, public_port or port))
+
+    @asynccontextmanager
+    async def website(self, server: Server) -> AsyncIterator[None]:
+        """Serve the website while the block runs."""
+        options, url = self._options, urlsplit(self._url)
+        if self._certificate is not None:
+            host, port = "", url.port or 443
+        else:
+            host, port = "127.0.0.1", (url.scheme == "http" and url.port) or WEB_PORT_DEFAULT
+        port = port if options.web_port is None else options.web_port
+        with listen(options.web_host or host, port, "--web-port") as listener:
+            site = Website(server, options.metrics_token)
+            async with aclosing(WebListener(listener, site.asgi, self._certificate)) as web:
+                self._on_ready(self.db, web.origin)
+                yield
+
+
+async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
+    # Once glibc has freed a block this large, it reuses smaller ones instead of mapping new pages
+    # for each read of a socket.
+    bytes(2 << 20)
+    loop, is_over = asyncio.get_running_loop(), asyncio.Event()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(number, is_over.set)
+    with ExitStack() as stack:
+        stack.callback(DirectoryLock(home.directory).release)
+        keyring = _open_keyring(run.db, home, settings)
+        listener = stack.enter_context(listen(settings.host, settings.port, "--port"))
+        run.save_site(keyring.id, listener.getsockname()[1])
+        async with aclosing(Room(run.db, keyring)) as room:
+            backlog = limits.HANDSHAKES_MAX
+            with closing(await loop.create_server(room.welcome, sock=listener, backlog=backlog)):
+                async with run.website(room):
+                    await is_over.wait()
+
+
+def _open_keyring(db: ServerDatabase, home: Home, settings: Settings) -> Keyring:
+    identity = load_identity(home)
+    if db.settings.get("site") and (identity is None or identity.id != db.settings.site.id):
+        raise ApiError(
+            "wrong-key",
+            N_("The secret file {path} is missing or is not that of this room.", path=home.secret),
+            N_("Restore the secret from a copy; a new identity needs another folder (--home)."),
+        )
+    if identity is None:
+        identity = generate_identity(os.urandom(32))
+        with opening(home.secret):
+            write_secret(home, identity)
+    if settings.network_key:
+        db.settings.put("network", settings.network_key.hex())
+    return Keyring(identity, bytes.fromhex(db.settings.get("network")) or network_key_default())
+
+
+def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
+    from lichen.node.running import run_service  # noqa: PLC0415 (a room needs no store)
+    from lichen.node.service import Service  # noqa: PLC0415
+    from lichen.rooms.pub import Pub  # noqa: PLC0415
+
+    @asynccontextmanager
+    async def face(service: Service) -> AsyncIterator[None]:
+        assert service.doors is not None, "it is listening"
+        run.save_site(service.keyring.id, service.doors.port)
+        async with aclosing(Pub(run.db, service)) as pub, run.website(pub):
+            yield
+
+    run_service(home, settings, (), announce=lambda _notice: None, face=face)
+
+
+def _allow_many_sockets() -> None:
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    wanted = limits.FILES_MAX if hard == resource.RLIM_INFINITY else min(hard, limits.FILES_MAX)
+    with suppress(ValueError, OSError):  # the system may allow fewer than it reports
+        resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, wanted), hard))

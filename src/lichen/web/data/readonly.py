@@ -1,0 +1,118 @@
+"""Read-only views of the peer, for pages that answer a script.
+
+The page runs as it does for a person, but read marks and notes are not changed, and there are no
+drafts. Private messages, groups and private blocks are visible only to a token that may read them.
+So no page needs to know about scripts.
+"""
+
+from collections.abc import Mapping
+from concurrent.futures import Future
+from typing import NoReturn
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.app import App
+from lichen.node.drafts import PrivateDrafts
+from lichen.node.errors import ApiError
+from lichen.node.groups import Groups
+from lichen.node.peer import Peer
+from lichen.node.private import Opened, PrivateMessages
+from lichen.node.service import Service
+from lichen.people.circle import BLOCKS, FOLLOWS, read_circle
+from lichen.store.desk import Desk
+from lichen.words import N_
+
+
+def refuse_private() -> NoReturn:
+    """Raise the error for a token that may read only public data."""
+    raise ApiError(
+        "refused",
+        N_("This token may not read private data."),
+        N_("Create a token under Settings, Your data."),
+    )
+
+
+class _ReadOnlyDesk(Desk):
+    """Has the real read marks and no drafts, and ignores changes."""
+
+    __slots__ = ("_real",)
+
+    def __init__(self, real: Desk) -> None:
+        self._real = real
+        self._drafts = {}
+
+    def read_to(self, thread: MsgId) -> int:
+        return self._real.read_to(thread)
+
+    def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
+        return _done()
+
+    def save_draft(self, place: str, text: str, now_ms: float) -> Future[None]:
+        return _done()
+
+
+class _WithoutDrafts(PrivateMessages):
+    __slots__ = ()
+
+    @property
+    def drafts(self) -> PrivateDrafts:
+        return PrivateDrafts(self._service.keyring, _ReadOnlyDesk(self._service.store.local.desk))
+
+
+class _Sealed(_WithoutDrafts):
+    __slots__ = ()
+
+    def get(self, key: MsgId) -> Opened | None:
+        return None
+
+    def _tables(self) -> NoReturn:
+        refuse_private()
+
+
+class ScriptPeer(Peer):
+    """The peer of an app for a token that may read private data."""
+
+    __slots__ = ()
+
+    def __init__(self, service: Service, app: App) -> None:
+        super().__init__(service, app.name, [view.name for view in app.views])
+        self._private = _WithoutDrafts(service, [view.name for view in app.private_views])
+
+    @property
+    def desk(self) -> Desk:
+        """Return read marks that cannot be changed."""
+        return _ReadOnlyDesk(super().desk)
+
+    def set_note(self, name: str, value: JsonValue) -> None:
+        """Do nothing."""
+
+
+class PublicScriptPeer(ScriptPeer):
+    """The peer of an app for any other token."""
+
+    __slots__ = ()
+
+    @property
+    def private(self) -> PrivateMessages:
+        """Return private messages that never decrypt. Reading their tables raises ApiError."""
+        return _Sealed(self._service)
+
+    @property
+    def groups(self) -> Groups:
+        """Raise ApiError."""
+        refuse_private()
+
+    def relations(self) -> Mapping[FeedId, int]:
+        """Return whom the owner follows and blocks in public."""
+        circle = read_circle(self, self.id)
+        return dict.fromkeys(circle.follows, FOLLOWS) | dict.fromkeys(circle.blocks, BLOCKS)
+
+    def relation(self, feed: FeedId) -> int | None:
+        """Return the owner's public relation to one feed."""
+        return self.relations().get(feed)
+
+
+def _done() -> Future[None]:
+    done: Future[None] = Future()
+    done.set_result(None)
+    return done

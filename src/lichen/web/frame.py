@@ -1,0 +1,244 @@
+"""Build the visit for a request, and the frame around its page: language, theme, status.
+
+Language and appearance are settings of this machine. If unset, the browser's preference applies.
+"""
+
+import time
+from collections.abc import Mapping
+from functools import partial
+
+import msgspec
+from starlette.requests import Request
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.moving.predecessor import fork_warning
+from lichen.node.page import OwnVisit, Shown, Upload, Visit, Watch
+from lichen.node.service import Service
+from lichen.people.faces import NOBODY, Face, faces
+from lichen.store.errors import StoreError
+from lichen.store.log import Stored
+from lichen.web import limits
+from lichen.web.data.tokens import feed_url
+from lichen.web.files import PageFiles
+from lichen.web.navigation import Places
+from lichen.web.rendering import Frame
+from lichen.words import LANGUAGES, Words, choose_language, phrase_of, words_for
+
+DEMO_SETTING = "demo"
+"""Set in the data folders that ``lichen demo`` makes."""
+LANGUAGE_SETTING = "language"
+THEME_SETTING = "theme"
+CONTRAST_SETTING = "contrast"
+TEXT_SIZE_SETTING = "text_size"
+SHORTCUTS_SETTING = "shortcuts"
+CHOICES: Mapping[str, tuple[str, ...]] = {
+    THEME_SETTING: ("auto", "light", "dark"),
+    CONTRAST_SETTING: ("auto", "more", "normal"),
+    TEXT_SIZE_SETTING: ("normal", "large", "larger"),
+    SHORTCUTS_SETTING: ("on", "off"),
+}
+"""The choices for each appearance setting. The first is the default."""
+PEERS_ASKED_MIN = 2
+"""The peers that are asked for the owner's feed before publishing, as in the core."""
+COPIES_WATCHED_MAX = 500
+"""The most messages that one page can watch: more than any page shows."""
+_DIGITS_MAX = 16
+
+
+class FrameBuilder:
+    """Builds visits and frames from the peer's settings and state."""
+
+    __slots__ = ("_files", "_places", "_service")
+
+    def __init__(self, service: Service, places: Places) -> None:
+        self._service = service
+        self._files = PageFiles(service)
+        self._places = places
+
+    def visit(
+        self,
+        request: Request,
+        form: Mapping[str, str] | None = None,
+        uploads: Mapping[str, Upload] | None = None,
+    ) -> OwnVisit:
+        """Return a request as pages see it."""
+        origin = f"http://{request.headers.get('host', '')}"  # the guard has checked it
+        return OwnVisit(
+            peer=self._service.peer_for(""),
+            service=self._service,
+            words=self._words(request.headers.get("accept-language", "")).for_pages(),
+            now=time.time(),
+            path={key: str(value) for key, value in request.path_params.items()},
+            query=dict(request.query_params),
+            form=form or {},
+            uploads=uploads or {},
+            origin=origin,
+            feed_url=partial(feed_url, self._service.store.local, origin),
+        )
+
+    async def frame(self, visit: OwnVisit, path: str, known: object = None) -> Frame:
+        """Return the frame of a page. An empty path gives that for a signed-out client.
+
+        ``known`` holds the faces that the page has already read.
+        """
+        is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
+        warning = fork_warning(self._service) if path else None
+        pause = self._service.store.pause if path else None
+        notices = {
+            "is_demo": is_demo,
+            "fork_warning": warning and visit.words.tell(warning),
+            "pause": visit.words.tell(pause.message) if pause else None,
+        }
+        return Frame(
+            words=visit.words,
+            own=self._service.keyring.id,
+            own_face=self._own_face(known),
+            path=path,
+            places=await self._places.tabs(visit, path) if path else (),
+            now=visit.now,
+            theme=self._choice(THEME_SETTING),
+            contrast=self._choice(CONTRAST_SETTING),
+            text_size=self._choice(TEXT_SIZE_SETTING),
+            state=connection_state(self._service, visit.words) | notices,
+            message_parts=partial(message_parts, self._service),
+            find_message=self._service.store.log.get,
+            is_checked=self._service.store.log.is_checked,
+            copies=partial(copies_words, visit),
+            folding=partial(folding_state, self._service, visit.words),
+            waiting=waiting_state(self._service, visit.words),
+            files=self._files,
+            has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
+        )
+
+    def _own_face(self, known: object) -> Face:
+        own = self._service.keyring.id
+        if isinstance(known, dict) and isinstance(face := known.get(own), Face):
+            return face
+        try:
+            face = faces(self._service.store, own, [own])[own]
+        except StoreError:
+            return NOBODY  # the page that reports the store's error must still render
+        if face.image is not None and self._service.blobs.size(face.image) is None:
+            return msgspec.structs.replace(face, image=None)
+        return face
+
+    def _words(self, accepted: str) -> Words:
+        chosen = self._service.store.local.setting(LANGUAGE_SETTING)
+        if isinstance(chosen, str) and chosen in LANGUAGES:
+            return words_for(chosen)
+        return words_for(choose_language(accepted))
+
+    def _choice(self, name: str) -> str:
+        chosen = self._service.store.local.setting(name)
+        return chosen if isinstance(chosen, str) and chosen in CHOICES[name] else CHOICES[name][0]
+
+
+def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
+    """Return the connection status as a text and a ``mood`` that selects its colour.
+
+    ``mood`` is ``on``, ``wait`` (catching up) or ``off`` (no peers, a disk error or a pause).
+    """
+    trouble = service.store.trouble
+    if trouble is not None:
+        reason = words.tell(phrase_of(trouble.reason))
+        text = words.gettext("Cannot write to disk: {reason}").format(reason=reason)
+        return {"text": text, "mood": "off", "place": "/status"}
+    if service.store.faults.damage:
+        text = words.gettext("Data on disk is damaged")
+        return {"text": text, "mood": "off", "place": "/status"}
+    if service.store.pause is not None:
+        text = words.gettext("Publishing is paused")
+        return {"text": text, "mood": "off", "place": "/publishing"}
+    status = service.shell.core.snapshot()
+    count = sum(each.peer not in service.rooms.joined for each in status.peers)
+    if count == 0:
+        text = words.gettext("In a room") if status.peers else words.gettext("Not connected")
+        return {"text": text, "mood": "off"}
+    near = words.ngettext("{n} peer connected", "{n} peers connected", count).format(n=count)
+    if status.feeds_behind:
+        return {"text": words.gettext("{near}, catching up").format(near=near), "mood": "wait"}
+    return {"text": words.gettext("{near}, up to date").format(near=near), "mood": "on"}
+
+
+def message_parts(service: Service, stored: Stored) -> list[Shown]:
+    """Return what apps add to the page of a message."""
+    return [
+        app.message_part(service.peer_for(app.name), stored)
+        for app in service.apps
+        if app.message_part is not None
+    ]
+
+
+async def watch_state(visit: OwnVisit) -> JsonValue:
+    """Return the connection status."""
+    return connection_state(visit.service, visit.words)
+
+
+def folding_state(service: Service, words: Words, *views: str) -> JsonValue:
+    """Return the indexing progress as text, value and max, or None if indexing is complete.
+
+    ``views`` are those that the page reads; by default all.
+    """
+    behind = service.store.views.behind(*views)
+    if behind is None or behind.messages < limits.BEHIND_TOLD_MIN:
+        return None
+    folded = behind.total - behind.messages
+    text = words.gettext("{have} of {all} messages are indexed.").format(
+        have=words.number(folded), all=words.number(behind.total)
+    )
+    if behind.left_s is not None:
+        left = words.duration(behind.left_s)
+        text += " " + words.gettext("About {left} left.").format(left=left)
+    return {"text": text, "value": folded, "max": behind.total}
+
+
+async def watch_folding(visit: OwnVisit) -> JsonValue:
+    """Return the indexing progress of the named ``views`` or of all, or null if complete."""
+    views = filter(None, visit.query.get("views", "").split(","))
+    return folding_state(visit.service, visit.words, *views)
+
+
+def waiting_state(service: Service, words: Words) -> JsonValue:
+    """Return a text on what publishing is waiting for, or None if it is allowed."""
+    if not service.shell.is_guarded:
+        return None
+    status = service.shell.core.snapshot()
+    asked = min(len(status.asked_peers), PEERS_ASKED_MIN)
+    if asked == PEERS_ASKED_MIN:
+        text = words.gettext("Both have answered. Your messages are being fetched from them.")
+    elif asked:
+        text = words.gettext("One of them has answered.")
+    elif status.peers:
+        text = words.gettext("The first one is being asked.")
+    else:
+        text = words.gettext("No connected peer can be asked yet.")
+    return {"text": text}
+
+
+async def watch_publishing(visit: OwnVisit) -> JsonValue:
+    """Return what publishing is waiting for, or null if it is allowed."""
+    return waiting_state(visit.service, visit.words)
+
+
+FRAME_WATCHES = (
+    Watch("web.state", watch_state),
+    Watch("web.folding", watch_folding),
+    Watch("web.publishing", watch_publishing),
+)
+
+
+def copies_words(visit: Visit, sequence: int) -> str:
+    """Return a text on how many peers have the owner's message with this sequence."""
+    count, words = visit.peer.copies(sequence), visit.words
+    if not count:
+        return words.gettext("No peer has confirmed it yet")
+    return words.ngettext("{n} peer has it", "{n} peers have it", count).format(n=count)
+
+
+async def watch_copies(visit: Visit) -> JsonValue:
+    """Return the text on copies for each sequence that a page lists."""
+    return {
+        asked: {"text": copies_words(visit, int(asked)), "mayChange": True}
+        for asked in visit.query.get("of", "").split(",")[:COPIES_WATCHED_MAX]
+        if asked.isdecimal() and len(asked) <= _DIGITS_MAX
+    }
