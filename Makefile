@@ -78,7 +78,7 @@ NEAREST += $(patsubst %,store/test_%.py,beside disk failures local log migration
 	$(patsubst %,store/keeping/test_%.py,backup heal) apps/test_plans.py apps/social/test_search.py
 # jinja2, markdown-it-py, nh3, python-multipart, starlette, uvicorn
 NEAREST += text apps/social/test_pages_files.py \
-	$(patsubst %,web/test_%.py,access faults files forms guard languages live markdown rendered safety server templates)
+	$(patsubst %,web/test_%.py,access errors files forms guard languages live markdown render_cache safety server templates)
 # babel, click
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
 # h11, socksio, wsproto; pillow; segno

@@ -1,6 +1,6 @@
 """Activity between two peers: the number, a notification, the list, muting without scripts."""
 
-from looking import look_through
+from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import expect
 from windows import NARROW, MakeWebPeer, OpenWindow
@@ -41,12 +41,12 @@ def test_from_a_reply_to_a_muted_thread(
     page.clock.fast_forward(10_000)
     wait_until(lambda: page.evaluate("told"))
     assert page.evaluate("told") == [f"{HOSTILE} replied"]
-    look_through(page)
+    audit_page(page)
 
     number.click()
     expect(page.get_by_text(f"{HOSTILE} calls you “{HOSTILE}”")).to_be_visible()
     expect(number).to_be_hidden()
-    look_through(page)
+    audit_page(page)
     page.set_viewport_size(NARROW)
     expect(page.locator(".nav > ul > li:visible")).to_have_count(5)
 
@@ -58,6 +58,6 @@ def test_from_a_reply_to_a_muted_thread(
     plain.page.get_by_role("button", name="Save").click()
     expect(plain.page.get_by_text("You muted this thread.")).to_be_visible()
     page.goto(plain.page.url)
-    look_through(page)
+    audit_page(page)
     plain.go("/activity?kind=reply")
     expect(plain.page.get_by_text("Nothing here yet")).to_be_visible()

@@ -6,7 +6,7 @@ from base64 import b64encode
 from io import BytesIO
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from PIL import Image
 from playwright.sync_api import FilePayload, Page, expect
 from recordings import PLACE, mp4
@@ -122,7 +122,7 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
     expect(page.get_by_label("What does this picture show?")).to_have_count(2)
     choose(page, chosen("plan [1].pdf", b"%PDF-1.4"), chosen("heron.wav", sound()))
     expect(page.get_by_text("heron.wav", exact=True).first).to_be_visible()
-    look_through(page)
+    audit_page(page)
 
     # By keyboard: describe the first, and take the second away.
     first = page.get_by_label("What does this picture show?").first
@@ -157,7 +157,7 @@ def test_dropped_and_pasted_files_are_listed_described_and_removed(
     with page.expect_download() as download:
         page.get_by_role("link", name="plan [1].pdf").click()
     assert download.value.suggested_filename == "plan [1].pdf"
-    look_through(page)
+    audit_page(page)
 
 
 def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
@@ -177,10 +177,10 @@ def test_a_location_is_warned_of_and_a_long_screenshot_scrolls(
     page.get_by_role("button", name="Publish").click()
     page.wait_for_url("**/thread/**")
     expect(page.get_by_role("img", name="__Recipe__")).to_have_js_property("width", 400)
-    look_through(page)
+    audit_page(page)
 
 
-def test_bad_files_are_refused_in_words_and_the_text_stays(
+def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
     two: tuple[WebPeer, WebPeer], open_window: OpenWindow
 ) -> None:
     window = open_window(two[0])
@@ -223,14 +223,12 @@ def test_a_missing_picture_says_what_it_shows_and_appears_when_it_comes(
     page = window.page
     expect(page.get_by_text("A heron")).to_be_visible()
     expect(page.get_by_text("Connected peers are being asked for it.")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     bo.connect(made.address)
     expect(page.get_by_role("img", name="A heron")).to_have_js_property("naturalWidth", 120)
 
 
-def test_settings_show_what_takes_room(
-    two: tuple[WebPeer, WebPeer], open_window: OpenWindow
-) -> None:
+def test_settings_show_disk_use(two: tuple[WebPeer, WebPeer], open_window: OpenWindow) -> None:
     window = open_window(two[0])
     window.peer.add_blob(bytes(2_000_000))
     window.go("/settings#files")
@@ -240,4 +238,4 @@ def test_settings_show_what_takes_room(
     page.get_by_label("Use at most").select_option("10 GB")
     page.get_by_role("button", name="Save room").click()
     expect(page.get_by_text("2 MB of 10 GB taken")).to_be_visible()
-    look_through(page)
+    audit_page(page)

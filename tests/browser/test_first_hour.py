@@ -1,6 +1,6 @@
 """A newcomer mistypes an address, meets somebody, and reads the guide from right to left."""
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
@@ -28,7 +28,7 @@ def test_the_first_hour(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> 
     expect(page.locator("#nearby")).to_contain_text("Usnea")
     expect(page.locator("#address")).to_have_value("half typed")
     expect(page.locator("#address")).to_be_focused()
-    look_through(page)
+    audit_page(page)
 
     # This peer follows nobody: it remembers the meeting itself.
     expect(plain.page.locator("#step-meet")).to_contain_text("(done)")
@@ -43,4 +43,4 @@ def test_the_first_hour(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> 
     expect(page.locator("html")).to_have_attribute("dir", "rtl")
     expect(page.locator("#you p.id")).to_have_css("direction", "ltr")
     live.go("/guide")
-    look_through(page)
+    audit_page(page)

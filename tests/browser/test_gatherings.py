@@ -3,7 +3,7 @@
 import time
 from pathlib import Path
 
-from looking import look_through
+from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from scenes import befriend
@@ -35,7 +35,7 @@ def test_announce_attend_change_and_remind(
 
     other.wait_for({one.feed: one.received(one.feed)})
     guest.goto(f"{other.origin}/gatherings")
-    look_through(guest)
+    audit_page(guest)
     guest.get_by_role("link", name=HOSTILE).click()
     expect(guest.get_by_alt_text(HOSTILE)).to_have_js_property("naturalWidth", 300)
     expect(guest.locator(".voice").last).to_have_text(HOSTILE)
@@ -43,7 +43,7 @@ def test_announce_attend_change_and_remind(
     expect(guest.get_by_role("heading", name="2 attendees")).to_be_visible()
     number = guest.locator("[data-watch='gatherings.due']").first
     expect(number).to_have_text("1")
-    look_through(guest)
+    audit_page(guest)
     host.get_by_role("button", name="I cannot attend").click()
     expect(guest.get_by_role("heading", name="1 attendee")).to_be_visible()
     guest.get_by_role("button", name="Dismiss reminder").click()
@@ -54,14 +54,14 @@ def test_announce_attend_change_and_remind(
     guest.get_by_label("Title").fill("Seed swap")
     guest.reload()
     expect(guest.get_by_text("You started this earlier")).to_be_visible()
-    look_through(guest)
+    audit_page(guest)
     guest.get_by_role("button", name="Publish").click()
     guest.wait_for_url(lambda url: "saved=" in url)
     assert "Seed swap" not in guest.evaluate("JSON.stringify(localStorage)")
     guest.get_by_role("link", name="Discussion").click()
     expect(guest.locator(".gathering-kind")).to_contain_text("Seed swap · ")
     guest.goto(f"{other.origin}/gatherings/calendar")
-    look_through(guest)
+    audit_page(guest)
 
     one.wait_for({other.feed: other.received(other.feed)})
     with host.expect_download() as download:

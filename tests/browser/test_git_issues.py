@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
@@ -35,14 +35,14 @@ def test_request_review_and_merge(
     expect(author.get_by_role("heading", name=HOSTILE)).to_be_visible()
     one.wait_for({two.feed: two.received(two.feed)})
     owner.goto(one.origin + pulls)
-    look_through(owner)
+    audit_page(owner)
     owner.get_by_role("link", name=HOSTILE).click()
     owner.get_by_role("link", name="Changed files").click()
     owner.get_by_title("Comment on this line").last.click()
     owner.get_by_label("Your text").fill("Why three?")
     owner.get_by_role("button", name="Publish").click()
     expect(owner.locator(".git-note")).to_contain_text("Why three?")
-    look_through(owner)
+    audit_page(owner)
 
     owner.get_by_role("link", name="Comment or review").click()
     owner.get_by_label("Your review").select_option("approve")
@@ -61,7 +61,7 @@ def test_request_review_and_merge(
     expect(owner.locator("#discussion")).to_contain_text("Assigned:")
     expect(owner.get_by_text("bug", exact=True).first).to_be_visible()
     owner.get_by_text("Labels, assignees and title").click()
-    look_through(owner)
+    audit_page(owner)
     owner.get_by_role("button", name="Merge revision 1").click()
     expect(owner.locator("#discussion .chip").first).to_have_text("Merged")
     theirs.commit("Next")
@@ -73,4 +73,4 @@ def test_request_review_and_merge(
         response = owner.goto(one.origin + path)
         assert response is not None
         assert response.ok, path
-        look_through(owner)
+        audit_page(owner)

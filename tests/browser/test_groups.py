@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
@@ -116,37 +116,37 @@ def window(crowd: WebPeer, open_window: OpenWindow) -> Window:
 def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     page = window.page
     window.go("/groups")
-    look_through(page)
+    audit_page(page)
     page.get_by_role("link", name="Start a group").click()
     page.get_by_label("Find somebody").fill("nobody is called so")
     page.get_by_role("button", name="Find").click()
-    look_through(page)
+    audit_page(page)
     page.get_by_label("Find somebody").fill("")
     page.get_by_role("button", name="Find").click()
     for box in page.get_by_role("checkbox").all()[:5]:
         box.check()
     page.get_by_label("Name of the group").fill(LONG)
-    look_through(page)
+    audit_page(page)
     page.get_by_role("button", name="Start the group").click()
-    look_through(page)
+    audit_page(page)
     page.get_by_role("link", name="Start a thread").click()
     page.get_by_label("Start a thread").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As they will see it")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     page.get_by_role("button", name="Send encrypted").click()
-    look_through(page)
+    audit_page(page)
     group = page.url.partition("?")[0]
     page.get_by_role("main").get_by_role("link", name="Reply").click()
-    look_through(page)
+    audit_page(page)
     for name in ("people", "invite", "leave"):
         page.goto(f"{group}/{name}")
-        look_through(page)
+        audit_page(page)
     window.go("/groups")
-    look_through(page)
+    audit_page(page)
 
 
-def test_a_group_is_begun_and_written_to_by_keyboard(window: Window) -> None:
+def test_a_group_is_created_and_written_to_by_keyboard(window: Window) -> None:
     page = window.page
     window.go("/groups/new")
     page.get_by_label("Name of the group").focus()

@@ -10,7 +10,7 @@ from urllib.parse import parse_qs, urlsplit
 import lichen_peer
 import orjson
 import pytest
-from looking import look_through
+from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Route, expect
 from sizes import sized
@@ -127,12 +127,12 @@ def test_a_signature_is_not_checked_yet_until_it_is(
     expect(marks.first).to_have_text("not checked yet")
     expect(window.page.get_by_text(f"Number {IMPORTED - 1}.")).to_be_visible()
     if has_scripts:
-        look_through(window.page)
+        audit_page(window.page)
         message = open_window(peer)
         message.page.goto(peer.origin + str(marks.first.get_attribute("href")))
         told = message.page.locator("dt:has-text('Signature') + dd")
         expect(told).to_contain_text("not checked yet.")
-        look_through(message.page)
+        audit_page(message.page)
     (peer.home / "let-go").touch()
     wait_until(lambda: peer.unaudited() == 0)
     if has_scripts:
@@ -155,7 +155,7 @@ def free_udp_port() -> int:
 
 
 @pytest.mark.parametrize("page", sized(["/welcome"], ["/welcome", "/network"]))
-def test_somebody_at_the_door_is_let_in_only_when_asked(
+def test_somebody_nearby_is_connected_only_when_asked(
     open_window: OpenWindow,
     make_web_peer: MakeWebPeer,
     monkeypatch: pytest.MonkeyPatch,
@@ -176,7 +176,7 @@ def test_somebody_at_the_door_is_let_in_only_when_asked(
     door = window.page.get_by_role("listitem").filter(has_text=there.feed[:8]).last
     expect(door).to_be_visible()
     assert here.connected() == []
-    look_through(window.page)
+    audit_page(window.page)
     door.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.locator(".bar-state")).to_contain_text("1 peer connected")
     assert here.connected() == [there.feed]
@@ -184,7 +184,7 @@ def test_somebody_at_the_door_is_let_in_only_when_asked(
 
     window.page.get_by_role("button", name="Be visible on this Wi-Fi").click()
     expect(window.page.get_by_text("People on this Wi-Fi can see you.")).to_be_visible()
-    look_through(window.page)
+    audit_page(window.page)
     window.page.get_by_role("link", name="Change").click()
     window.page.locator("#lan").get_by_role("radio", name="Off").check()
     window.page.get_by_role("button", name="Save", exact=True).click()
@@ -227,7 +227,7 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
                 expect(notice.locator("[data-done]")).to_contain_text("indexed now. Show them")
                 expect(notice.locator("[data-during]")).to_be_hidden()
                 assert notice.bounding_box()["height"] == height, "nothing below has moved"
-                look_through(window.page)
+                audit_page(window.page)
                 notice.get_by_role("link", name="Show them").click()
                 expect(notice).to_be_visible()
             answers[:] = [None, behind, None]

@@ -2,7 +2,7 @@
 
 import json
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow, WebPeer
@@ -40,7 +40,7 @@ def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> Non
     buyer.get_by_role("link", name="I would like this").click()
     buyer.get_by_label("Note").fill(NOTE)
     buyer.get_by_label("Price").fill("70")
-    look_through(buyer)
+    audit_page(buyer)
     press(buyer, "Send the request")
     expect(buyer.get_by_text("Not agreed yet")).to_be_visible()
 
@@ -54,7 +54,7 @@ def test_the_bicycle(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> Non
     press(seller, "I have given it")
     expect(buyer.get_by_text("Your turn")).to_be_visible()
     expect(buyer.locator("[data-watch='market.waiting']").first).to_have_text("1")
-    look_through(buyer)
+    audit_page(buyer)
     for name in ("I have received it", "Enter it in the account", "Thank you"):
         press(buyer, name)
     deliver(other, one)

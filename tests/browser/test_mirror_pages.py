@@ -1,6 +1,6 @@
 """The pages of a mirror, by forms without scripts."""
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
 from windows import MakeWebPeer, OpenWindow
@@ -26,7 +26,7 @@ def test_from_a_name_to_a_published_list(
         expect(page.get_by_text(text).first).to_be_visible()
         scripted.goto(page.url)
         expect(scripted.locator("img[src=x]")).to_have_count(0)
-        look_through(scripted)
+        audit_page(scripted)
 
     plain.go("/mirror")
     page.get_by_label("Name or id").fill(HOSTILE)

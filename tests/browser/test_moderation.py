@@ -1,6 +1,6 @@
 """Channels, a block list and mutes between two peers, by forms without scripts."""
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
@@ -30,7 +30,7 @@ def test_from_a_channel_to_a_mute(make_web_peer: MakeWebPeer, open_window: OpenW
     def look() -> None:
         scripted.goto(page.url)
         expect(scripted.locator("img[src=x]")).to_have_count(0)
-        look_through(scripted)
+        audit_page(scripted)
 
     plain.go("/channels")
     page.get_by_label("Name of a channel").fill(HOSTILE)

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from looking import look_through
+from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from scenes import befriend
@@ -30,7 +30,7 @@ def test_an_open_page_shows_an_offer_and_its_withdrawal(
     expect(reader.locator(".offer-picture img")).to_have_js_property("naturalWidth", 300)
 
     reader.reload()  # nothing is replaced while axe runs
-    look_through(reader)
+    audit_page(reader)
     reader.get_by_role("link", name=ODD).click()
     expect(reader.get_by_role("link", name="I would like this")).to_be_visible()
     author.get_by_role("button", name="Withdraw").click()

@@ -4,7 +4,7 @@ import zipfile
 from pathlib import Path
 
 import httpx
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
@@ -50,7 +50,7 @@ def test_taking_data_out(
     scripted = open_window(own)
     for path in (f"/subscribe{person}", "/settings/data?done=backup"):
         scripted.go(path)
-        look_through(scripted.page)
+        audit_page(scripted.page)
     for button, told in (("Revoke", "The token no"), ("Revoke all addresses", "The old addresses")):
         page.get_by_role("button", name=button, exact=True).press("Enter")
         expect(page.get_by_role("status").filter(has_text=told)).to_be_visible()

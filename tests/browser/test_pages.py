@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from places import CLOSED_PLACES, PLACES, path_of
 from playwright.sync_api import Browser, expect
 from sizes import sized
@@ -70,28 +70,28 @@ def test_page(window: Window, village: Village, name: str) -> None:
     window.go(path_of((PLACES | WORDY_PLACES)[name], village))
     for folded in window.page.locator("details > summary").all():
         folded.click()
-    look_through(window.page)
+    audit_page(window.page)
 
 
-def test_closed_door(open_window: OpenWindow, village: Village) -> None:
+def test_signed_out_page(open_window: OpenWindow, village: Village) -> None:
     window = open_window(village.peer, is_let_in=False)
     for path in CLOSED_PLACES.values():
         window.go(path)
-        look_through(window.page)
+        audit_page(window.page)
 
 
-def test_composer_with_a_preview_and_with_a_fault(window: Window) -> None:
+def test_composer_with_a_preview_and_with_an_error(window: Window) -> None:
     page = window.page
     window.go("/write")
     page.get_by_label("Your text").fill(f"**{LONG}**")
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As others will see it")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     page.get_by_label("Your text").fill("too long " * 1200)
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("alert")).to_be_visible()
     assert page.get_by_label("Your text").input_value() == "too long " * 1200
-    look_through(page)
+    audit_page(page)
     window.forget_draft()
 
 
@@ -112,24 +112,24 @@ def test_search_by_keyboard(window: Window) -> None:
     expect(box).to_have_value("bread -zzz has:image")
 
 
-def test_fault_of_a_form(window: Window) -> None:
+def test_error_of_a_form(window: Window) -> None:
     window.go("/network")
     window.page.get_by_label("Peer address").fill("nobody is here")
     window.page.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.get_by_role("alert")).to_be_visible()
-    look_through(window.page)
+    audit_page(window.page)
 
 
 def test_newcomer(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
     window = open_window(make_web_peer())
-    look_through(window.page)
+    audit_page(window.page)
     window.page.get_by_label("Name", exact=True).fill("x" * 121 + "y")
     window.page.get_by_role("button", name="Go to Home").click()
     expect(window.page.get_by_role("heading", name="Nothing here yet")).to_be_visible()
-    look_through(window.page)
+    audit_page(window.page)
     for path in ("/people", "/network"):
         window.go(path)
-        look_through(window.page)
+        audit_page(window.page)
 
 
 FOCUSED = """() => {

@@ -2,7 +2,7 @@
 
 from io import BytesIO
 
-from looking import look_through
+from audit import audit_page
 from PIL import Image
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
@@ -34,7 +34,7 @@ def test_meet_follow_and_name(open_window: OpenWindow, make_web_peer: MakeWebPee
     one.wait_for({other.feed: other.received(other.feed)})
     page.goto(f"{profile}?show=replies")
     expect(page.locator(".msg-head")).to_contain_text("look-alike")
-    look_through(page)
+    audit_page(page)
 
     plain.get_by_role("link", name="Give them a name").click()
     plain.get_by_label("Private name").fill(HOSTILE)
@@ -43,4 +43,4 @@ def test_meet_follow_and_name(open_window: OpenWindow, make_web_peer: MakeWebPee
     for url in (plain.url, f"{profile}?kind=followers", f"{one.origin}/people?kind=kept"):
         page.goto(url)
         expect(page.get_by_role("link", name=HOSTILE).first).to_be_visible()
-        look_through(page)
+        audit_page(page)

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window
@@ -89,30 +89,30 @@ def window(crowd: WebPeer, open_window: OpenWindow) -> Window:
 def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     page = window.page
     window.go("/private")
-    look_through(page)
+    audit_page(page)
     window.go("/private/new")
     page.get_by_label("Find somebody").fill("nobody is called so")
     page.get_by_role("button", name="Find").click()
-    look_through(page)
+    audit_page(page)
     window.go("/private/new")
     for box in page.get_by_role("checkbox").all():
         box.check()
     page.get_by_role("button", name="Write to them").click()
     expect(page.get_by_role("alert")).to_contain_text("at most 6")
-    look_through(page)
+    audit_page(page)
     for box in page.get_by_role("checkbox").all()[:2]:
         box.uncheck()
     page.get_by_role("button", name="Write to them").click()
     page.get_by_label("Your text").fill(f"{LONG * 5}\n\n```\n{'code ' * 99}\n```")
     page.get_by_role("button", name="Preview").click()
     expect(page.get_by_role("heading", name="As they will see it")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     page.get_by_role("button", name="Send encrypted").click()
     page.get_by_role("link", name="Reply").click()
     expect(page.get_by_text("Replying to your own message:")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     window.go("/private")
-    look_through(page)
+    audit_page(page)
 
 
 def test_a_draft_is_kept_until_it_is_sent(window: Window, crowd: WebPeer) -> None:
@@ -121,7 +121,7 @@ def test_a_draft_is_kept_until_it_is_sent(window: Window, crowd: WebPeer) -> Non
     page.get_by_label("Your text").fill("half a thought")
     expect(page.get_by_text("Draft saved on this computer, encrypted.")).to_be_visible()
     window.go("/private")
-    look_through(page)
+    audit_page(page)
     expect(page.get_by_text("half a thought")).to_be_visible()
     window.go("/write")
     expect(page.get_by_text("half a thought")).to_have_count(0)
@@ -183,7 +183,7 @@ def test_going_back_after_signing_out_shows_nothing_private(
     assert "heron" not in page.content()
 
 
-def test_a_conversation_is_begun_by_keyboard(window: Window) -> None:
+def test_a_conversation_is_created_by_keyboard(window: Window) -> None:
     page = window.page
     window.go("/private/new")
     page.get_by_label("Find somebody").focus()

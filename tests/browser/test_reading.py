@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from looking import ZOOMED, look_through
+from audit import ZOOMED, audit_page
 from peers import wait_until
 from playwright.sync_api import Locator, expect
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
@@ -99,7 +99,7 @@ def test_a_feed_by_keyboard(pair: Pair, open_window: OpenWindow) -> None:
     page.wait_for_url(window.peer.origin + "/")
     keyboard.press("?")
     expect(page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
-    look_through(page)
+    audit_page(page)
     keyboard.press("Escape")
     keyboard.press("Control+k")
     keyboard.type("set\n")

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from sizes import sized
 from windows import MakeWebPeer, OpenWindow
@@ -55,4 +55,4 @@ def test_create_browse_release_and_clone(
     paths = ["", f"/commit/{sha}", "?path=src/count.py", "/branches", "/releases", "/activity"]
     for path in sized(paths[:1], [*paths, "/people", "/forks", "/commits", "/compare"]):
         page.goto(root + path)
-        look_through(page)
+        audit_page(page)

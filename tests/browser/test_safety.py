@@ -240,7 +240,7 @@ def test_the_check_sees_what_it_should(scene: Scene) -> None:
     scene.window.faults.clear()
 
 
-def test_the_policy_stands_behind_all_that(scene: Scene) -> None:
+def test_the_content_security_policy_is_a_second_defence(scene: Scene) -> None:
     scene.open("/status")
     scene.page.evaluate(
         """() => {

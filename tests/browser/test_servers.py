@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
+from audit import audit_page
 from callers import Caller
 from lichen_room import LichenRoom
-from looking import look_through
 from playwright.sync_api import Browser, expect
 
 HOSTILE = '<img src=x> "quoted"'
@@ -24,18 +24,18 @@ def test_admin_sets_up_a_room_and_invites(browser: Browser, tmp_path: Path) -> N
         page.keyboard.press("Enter")
         expect(page.get_by_role("listitem")).to_contain_text(HOSTILE)
         page.wait_for_load_state()
-        look_through(page)
+        audit_page(page)
 
         page.get_by_role("link", name="Settings").click()
         page.get_by_label("Name", exact=True).fill(HOSTILE)
         page.get_by_label("Open: everybody").check()
         page.get_by_role("button", name="Save").click()
         page.wait_for_url("**?saved")
-        look_through(page)
+        audit_page(page)
 
         page.get_by_role("button", name="Sign out").click()
         page.get_by_role("button", name="Get an invite").click()
         expect(page.get_by_role("main")).to_contain_text(f"member of {HOSTILE}")
         page.wait_for_load_state()
         assert page.get_by_alt_text("QR code").evaluate("image => image.naturalWidth") > 0
-        look_through(page)
+        audit_page(page)

@@ -70,7 +70,7 @@ def test_words_about_oneself_come_back_too(open_window: OpenWindow, peer: WebPee
     expect(page.get_by_text("the rain.")).to_be_visible()
 
 
-def test_a_double_click_says_it_once(open_window: OpenWindow, peer: WebPeer) -> None:
+def test_a_double_click_publishes_once(open_window: OpenWindow, peer: WebPeer) -> None:
     window = open_window(peer)
     window.go("/write")
     type_words(window.page, "Once is enough.")
@@ -79,7 +79,7 @@ def test_a_double_click_says_it_once(open_window: OpenWindow, peer: WebPeer) -> 
     assert own_posts(peer, "Once is enough.") == 1
 
 
-def test_a_form_sent_twice_at_once_says_it_once(open_window: OpenWindow, peer: WebPeer) -> None:
+def test_a_form_sent_twice_at_once_publishes_once(open_window: OpenWindow, peer: WebPeer) -> None:
     window = open_window(peer)
     window.go("/write")
     type_words(window.page, "Twice is too often.")
@@ -95,7 +95,7 @@ def test_a_form_sent_twice_at_once_says_it_once(open_window: OpenWindow, peer: W
     assert own_posts(peer, "Twice is too often.") == 1
 
 
-def test_going_back_says_nothing_again(open_window: OpenWindow, peer: WebPeer) -> None:
+def test_going_back_publishes_nothing_again(open_window: OpenWindow, peer: WebPeer) -> None:
     window = open_window(peer)
     page = window.page
     window.go("/write")

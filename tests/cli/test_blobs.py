@@ -64,7 +64,7 @@ def test_standard_input_is_added(lichen: Lichen, home: tuple[str, str]) -> None:
     assert lichen(*home, "blob", "add", "-", stdin=b"").out == blob_of(b"") + "\n"
 
 
-def test_faults_have_their_codes(lichen: Lichen, home: tuple[str, str], tmp_path: Path) -> None:
+def test_errors_have_their_codes(lichen: Lichen, home: tuple[str, str], tmp_path: Path) -> None:
     missing = lichen(*home, "blob", "get", LACKING, "-o", str(tmp_path / "x"), "--json")
     assert missing.code == Exit.NOT_FOUND
     assert "lichen blob want" in missing.fault["hint"]

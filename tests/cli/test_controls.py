@@ -43,7 +43,7 @@ def test_json_keeps_its_value(text: str) -> None:
     assert json.loads(json_line(text)) == text
 
 
-def test_json_of_a_fault_is_escaped(capfd: pytest.CaptureFixture[str]) -> None:
+def test_json_of_an_error_is_escaped(capfd: pytest.CaptureFixture[str]) -> None:
     print_error(ApiError("failed", HOSTILE), is_json=True)
     assert ESCAPED in capfd.readouterr().err
 

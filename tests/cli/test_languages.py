@@ -89,7 +89,7 @@ def test_what_stands_first_in_a_line_of_the_status_is_parted_from_the_rest(tmp_p
     assert "Veröffentlichen  wartet" in status
 
 
-def test_faults_of_the_peer_are_told_in_the_language_of_the_terminal(tmp_path: Path) -> None:
+def test_errors_of_the_peer_are_reported_in_the_language_of_the_terminal(tmp_path: Path) -> None:
     done = run_with(
         {"LANG": "de_DE.UTF-8"}, "-m", "lichen", "disconnect", "x", "--home", str(tmp_path / "home")
     )

@@ -57,7 +57,7 @@ def test_broken_pipe_is_silent() -> None:
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a disk that is always full")
-def test_output_to_a_full_disk_is_told_in_words() -> None:
+def test_output_to_a_full_disk_is_explained() -> None:
     with Path("/dev/full").open("wb") as stdout:
         ended = subprocess.run(
             [sys.executable, "-m", "lichen", "help", "exit-codes"],

@@ -35,9 +35,9 @@ class Running:
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
         )  # fmt: skip
-        self.started = self.hear("started")
+        self.started = self.wait_for("started")
 
-    def hear(self, topic: str, **members: Any) -> Any:
+    def wait_for(self, topic: str, **members: Any) -> Any:
         assert self.process.stdout is not None
         while line := self.process.stdout.readline():
             notice = json.loads(line)
@@ -219,7 +219,7 @@ def test_another_network_key_is_refused(lichen: Lichen, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("spoil", "code"),
+    ("corrupt", "code"),
     [
         (lambda home: (home / "secret").chmod(0o644), Exit.REFUSED),
         (lambda home: (home / "secret").unlink(), Exit.NO_IDENTITY),
@@ -228,13 +228,13 @@ def test_another_network_key_is_refused(lichen: Lichen, tmp_path: Path) -> None:
     ids=["loose secret", "lost secret", "damaged log"],
 )
 def test_spoilt_directory_is_one_sentence_with_a_next_step(
-    spoil: Callable[[Path], object], code: Exit, lichen: Lichen, tmp_path: Path
+    corrupt: Callable[[Path], object], code: Exit, lichen: Lichen, tmp_path: Path
 ) -> None:
     home = ("--home", str(tmp_path))
     lichen(*home, "post", "hello")
     secret = tmp_path / "secret"
     secret.chmod(0o600)
-    spoil(tmp_path)
+    corrupt(tmp_path)
     ended = lichen(*home, "whoami", "--json")
     assert ended.code == code
     assert ended.fault["code"] == code
@@ -253,18 +253,18 @@ def test_two_peers_follow_each_other_and_hear_what_is_written(
         assert lichen(*home, "follow", other.started["id"][:12]).code in {0, Exit.NOT_FOUND}
         assert lichen(*home, "follow", other.started["id"]).code == Exit.DONE
     key = lichen(*a, "post", "hello bert").out.strip()
-    heard = bert.hear("message", type="post")
+    heard = bert.wait_for("message", type="post")
     assert (heard["key"], heard["text"]) == (key, "hello bert")
     assert heard["feed"] == anna.started["id"]
     answer = lichen(*b, "post", "--root", key[:9], "hello anna").out.strip()
-    assert anna.hear("message", key=answer)["text"] == "hello anna"
+    assert anna.wait_for("message", key=answer)["text"] == "hello anna"
     assert [item["key"] for item in lichen(*a, "thread", answer, "--json").lines] == [key, answer]
     (peer,) = lichen(*a, "peers", "--json").lines
     assert peer["peer"] == bert.started["id"]
     assert "connected   1 peer" in lichen(*a, "status").out
     assert lichen(*a, "doctor").code == Exit.DONE
     assert bert.stop() == (0, b"")
-    assert anna.hear("disconnected")["peer"] == bert.started["id"]
+    assert anna.wait_for("disconnected")["peer"] == bert.started["id"]
     assert lichen(*b, "log", "--author", anna.started["id"], "--json").lines[-1]["key"] == key
     assert anna.stop(signal.SIGINT) == (0, b"")
 
@@ -298,7 +298,7 @@ def test_a_peer_goes_on_when_nobody_reads_what_it_says(
     for number in range(1, POSTS + 1):
         assert lichen(*home, "post", f"number {number}" + " and on" * 100).code == Exit.DONE
     assert lichen(*home, "status", "--json").lines[0]["messages"] == POSTS
-    peer.hear("message", sequence=POSTS)
+    peer.wait_for("message", sequence=POSTS)
     assert peer.stop()[0] == Exit.DONE
 
 

@@ -79,7 +79,7 @@ def test_time_is_the_claimed_one_while_it_can_be_true(
 
 
 @pytest.mark.usefixtures("utc")
-def test_a_signature_that_is_not_checked_yet_is_told_beside_the_time(
+def test_a_signature_that_is_not_checked_yet_is_reported_beside_the_time(
     shown: Callable[..., str],
 ) -> None:
     post = {"type": "post", "text": "hello"}

@@ -92,7 +92,7 @@ def test_all_promised_commands_are_there() -> None:
 
 
 @pytest.mark.parametrize("path", PATHS, ids=" ".join)
-def test_help_begins_with_examples_and_tells_exit_codes(
+def test_help_begins_with_examples_and_reports_exit_codes(
     path: tuple[str, ...], lichen: Callable[..., Any]
 ) -> None:
     ended = lichen(*path, "--help")
@@ -150,12 +150,12 @@ def test_summaries_stand_in_the_help_of_all(lichen: Callable[..., Any]) -> None:
             assert any(line.split() == [name, *words.split()] for line in text.splitlines()), name
 
 
-def test_faults_of_the_peer_have_the_codes_of_the_table() -> None:
+def test_errors_of_the_peer_have_the_codes_of_the_table() -> None:
     slugs = {code.slug: int(code) for code in Exit}
     assert {slug: slugs[slug] for slug in EXIT_CODES} == EXIT_CODES
 
 
-def test_exit_codes_are_told_and_all_have_words(lichen: Callable[..., Any]) -> None:
+def test_exit_codes_are_reported_and_all_have_words(lichen: Callable[..., Any]) -> None:
     rows = lichen("help", "exit-codes", "--json").lines
     assert [row["code"] for row in rows] == [*range(15), 130]
     assert all(row["words"] for row in rows)

@@ -77,7 +77,7 @@ async def test_leaving_a_loop_ends_the_call(server: Server, is_cancelled: bool) 
     assert await server.ended() == CallEnded(call, None)
 
 
-async def test_lost_connection_is_told_after_the_items(server: Server) -> None:
+async def test_lost_connection_is_reported_after_the_items(server: Server) -> None:
     async with server.client.source("cut") as stream:
         server.say(SendItems((await server.heard.get()).call, BodyType.JSON, [b"null"]))
         server.link.close("gone")

@@ -40,7 +40,7 @@ class Clock:
         return self.now
 
 
-class Door:
+class Logins:
     """A peer's ``Access`` with a clock that the test controls."""
 
     def __init__(self, directory: Path) -> None:
@@ -64,47 +64,47 @@ class Door:
 
 
 @pytest.fixture
-def door(tmp_path: Path) -> Door:
-    return Door(tmp_path)
+def logins(tmp_path: Path) -> Logins:
+    return Logins(tmp_path)
 
 
-def test_a_link_works_once(door: Door) -> None:
-    token = door.token()
-    value = door.access.use_link(token)
-    assert door.access.is_session(value)
-    assert door.access.use_link(token) is None
-    assert door.access.use_link("") is None
-    assert not door.access.is_session(token)
+def test_a_link_works_once(logins: Logins) -> None:
+    token = logins.token()
+    value = logins.access.use_link(token)
+    assert logins.access.is_session(value)
+    assert logins.access.use_link(token) is None
+    assert logins.access.use_link("") is None
+    assert not logins.access.is_session(token)
 
 
-def test_a_link_works_for_a_minute(door: Door) -> None:
-    early, late = door.token(), door.token()
-    door.clock.now += limits.LINK_S_MAX - 0.1
-    assert door.access.use_link(early) is not None
-    door.clock.now += 0.1
-    assert door.access.use_link(late) is None
-    assert door.files() == []
+def test_a_link_works_for_a_minute(logins: Logins) -> None:
+    early, late = logins.token(), logins.token()
+    logins.clock.now += limits.LINK_S_MAX - 0.1
+    assert logins.access.use_link(early) is not None
+    logins.clock.now += 0.1
+    assert logins.access.use_link(late) is None
+    assert logins.files() == []
 
 
-def test_a_file_leads_the_browser_on_and_nobody_else(door: Door) -> None:
-    link = door.access.make_link(ORIGIN)
-    assert door.files() == [link.file]
+def test_a_file_leads_the_browser_on_and_nobody_else(logins: Logins) -> None:
+    link = logins.access.make_link(ORIGIN)
+    assert logins.files() == [link.file]
     assert stat.S_IMODE(link.file.stat().st_mode) == 0o600
     assert f'content="0;url={link.url}"' in link.file.read_text()
     assert link.url.rpartition("/")[2] not in str(link.file)
-    door.access.use_link(link.url.rpartition("/")[2])
-    assert door.files() == []
+    logins.access.use_link(link.url.rpartition("/")[2])
+    assert logins.files() == []
 
 
 @pytest.mark.parametrize("end", ["close", "restart"])
-def test_no_link_outlives_the_run(end: str, door: Door) -> None:
-    token = door.token()
+def test_no_link_outlives_the_run(end: str, logins: Logins) -> None:
+    token = logins.token()
     if end == "close":
-        door.access.close()
+        logins.access.close()
     else:
-        door.restart()
-    assert door.files() == []
-    assert door.access.use_link(token) is None
+        logins.restart()
+    assert logins.files() == []
+    assert logins.access.use_link(token) is None
 
 
 @pytest.mark.parametrize(
@@ -116,7 +116,7 @@ def test_no_link_outlives_the_run(end: str, door: Door) -> None:
         ("elsewhere/run", False),
     ],
 )
-def test_the_file_lies_where_a_browser_from_a_snap_may_read_it(
+def test_the_file_is_where_a_browser_from_a_snap_may_read_it(
     private: str, is_seen: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     folder, home = tmp_path / private, tmp_path / "home"
@@ -126,7 +126,7 @@ def test_the_file_lies_where_a_browser_from_a_snap_may_read_it(
     assert folder_for_browsers(folder) == (folder if is_seen else home)
 
 
-def test_without_a_home_of_ones_own_the_file_lies_with_the_data(
+def test_without_a_home_of_ones_own_the_file_is_with_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HOME", str(tmp_path / "never-made"))
@@ -136,81 +136,83 @@ def test_without_a_home_of_ones_own_the_file_lies_with_the_data(
     assert folder_for_browsers(tmp_path / ".data") == tmp_path / ".data"
 
 
-def test_files_of_others_in_the_same_folder_stay(door: Door) -> None:
-    others = [door.directory / name for name in ("open-house.html", "lichen-AAAAAAAA-open-1.html")]
+def test_files_of_others_in_the_same_folder_stay(logins: Logins) -> None:
+    others = [
+        logins.directory / name for name in ("open-house.html", "lichen-AAAAAAAA-open-1.html")
+    ]
     for other in others:
         other.touch()
-    door.token()
-    door.access.close()
-    door.restart()
-    assert door.files() == sorted(others)
+    logins.token()
+    logins.access.close()
+    logins.restart()
+    assert logins.files() == sorted(others)
 
 
-def test_links_are_few(door: Door) -> None:
-    tokens = [door.token() for _ in range(limits.LINKS_MAX + 3)]
-    assert len(door.files()) == limits.LINKS_MAX
-    assert [door.access.use_link(token) is None for token in tokens] == (
+def test_links_are_limited(logins: Logins) -> None:
+    tokens = [logins.token() for _ in range(limits.LINKS_MAX + 3)]
+    assert len(logins.files()) == limits.LINKS_MAX
+    assert [logins.access.use_link(token) is None for token in tokens] == (
         [True] * 3 + [False] * limits.LINKS_MAX
     )
 
 
-def test_sessions_survive_a_restart_and_only_their_digest_is_kept(door: Door) -> None:
-    value = door.let_in()
-    assert value not in repr(door.settings.kept)
-    door.restart()
-    assert door.access.is_session(value)
-    assert not door.access.is_session(next(iter(door.settings.kept[SESSIONS_SETTING])))
+def test_sessions_survive_a_restart_and_only_their_digest_is_kept(logins: Logins) -> None:
+    value = logins.let_in()
+    assert value not in repr(logins.settings.kept)
+    logins.restart()
+    assert logins.access.is_session(value)
+    assert not logins.access.is_session(next(iter(logins.settings.kept[SESSIONS_SETTING])))
 
 
-def test_a_session_lasts_while_it_is_used(door: Door) -> None:
-    value, other = door.let_in(), door.let_in()
+def test_a_session_lasts_while_it_is_used(logins: Logins) -> None:
+    value, other = logins.let_in(), logins.let_in()
     for _ in range(3):
-        door.clock.now += limits.SESSION_DAYS * DAY_S
-        assert door.access.is_session(value)
-    door.restart()
-    assert not door.access.is_session(other)
-    assert door.access.session_count() == 1
-    door.clock.now += (limits.SESSION_DAYS + 1) * DAY_S
-    assert not door.access.is_session(value)
+        logins.clock.now += limits.SESSION_DAYS * DAY_S
+        assert logins.access.is_session(value)
+    logins.restart()
+    assert not logins.access.is_session(other)
+    assert logins.access.session_count() == 1
+    logins.clock.now += (limits.SESSION_DAYS + 1) * DAY_S
+    assert not logins.access.is_session(value)
 
 
-def test_sessions_are_few_and_the_one_used_longest_ago_gives_way(door: Door) -> None:
+def test_sessions_are_limited_and_the_oldest_is_evicted(logins: Logins) -> None:
     values = []
     for _ in range(limits.SESSIONS_MAX):
-        values.append(door.let_in())
-        door.clock.now += DAY_S / 10
-    door.clock.now += DAY_S
-    assert door.access.is_session(values[0])
-    newest = door.let_in()
-    assert [door.access.is_session(each) for each in (values[0], values[1], newest)] == [
+        values.append(logins.let_in())
+        logins.clock.now += DAY_S / 10
+    logins.clock.now += DAY_S
+    assert logins.access.is_session(values[0])
+    newest = logins.let_in()
+    assert [logins.access.is_session(each) for each in (values[0], values[1], newest)] == [
         True,
         False,
         True,
     ]
-    assert door.access.session_count() == limits.SESSIONS_MAX
+    assert logins.access.session_count() == limits.SESSIONS_MAX
 
 
-def test_a_session_ends_at_once(door: Door) -> None:
-    one, two, three = door.let_in(), door.let_in(), door.let_in()
-    door.access.end_session(one)
-    assert [door.access.is_session(each) for each in (one, two, three)] == [False, True, True]
-    assert door.access.end_others(two) == 1
-    door.restart()
-    assert [door.access.is_session(each) for each in (one, two, three)] == [False, True, False]
+def test_a_session_ends_at_once(logins: Logins) -> None:
+    one, two, three = logins.let_in(), logins.let_in(), logins.let_in()
+    logins.access.end_session(one)
+    assert [logins.access.is_session(each) for each in (one, two, three)] == [False, True, True]
+    assert logins.access.end_others(two) == 1
+    logins.restart()
+    assert [logins.access.is_session(each) for each in (one, two, three)] == [False, True, False]
 
 
 @pytest.mark.parametrize("kept", [7, [], {"x": "y"}, {"x": None}, "all", {"x": True, "y": 1.5}])
-def test_damaged_settings_let_nobody_in(kept: Any, door: Door) -> None:
-    door.settings.kept[SESSIONS_SETTING] = kept
-    door.restart()
-    assert not door.access.is_session("x")
-    assert door.access.is_session(door.let_in())
+def test_damaged_settings_let_nobody_in(kept: Any, logins: Logins) -> None:
+    logins.settings.kept[SESSIONS_SETTING] = kept
+    logins.restart()
+    assert not logins.access.is_session("x")
+    assert logins.access.is_session(logins.let_in())
 
 
 @pytest.mark.parametrize("value", [None, "", "x", "\ud800", "x" * 100_000])
-def test_rubbish_is_no_session(value: str | None, door: Door) -> None:
-    assert not door.access.is_session(value)
-    door.access.end_session(value)
+def test_rubbish_is_no_session(value: str | None, logins: Logins) -> None:
+    assert not logins.access.is_session(value)
+    logins.access.end_session(value)
 
 
 def test_the_cookie_is_the_peers_own_and_out_of_reach(visit: Visit) -> None:
@@ -235,7 +237,7 @@ def test_the_cookie_is_the_peers_own_and_out_of_reach(visit: Visit) -> None:
     visit(scene)
 
 
-def test_whoever_comes_back_every_day_stays_let_in(visit: Visit) -> None:
+def test_whoever_comes_back_every_day_stays_signed_in(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         name = house.server.access.cookie
         value = house.browser.cookies[name]

@@ -18,7 +18,7 @@ PATH = f"/blob/{segment_of(BLOB)}"
 SIZE = ' <span class="hint">1.2 kB</span>'
 
 
-class Shelf:
+class FakeFiles:
     """Has one file, or none."""
 
     def __init__(self, kind: str = "", *, is_kept: bool = True) -> None:
@@ -34,8 +34,8 @@ class Shelf:
         return blobs if self.is_kept else ()
 
 
-def shown(text: str, shelf: Shelf) -> str:
-    return show_files(render_post(text), None, shelf, words_for("en")).strip()
+def shown(text: str, files: FakeFiles) -> str:
+    return show_files(render_post(text), None, files, words_for("en")).strip()
 
 
 @pytest.mark.parametrize(
@@ -66,22 +66,22 @@ def shown(text: str, shelf: Shelf) -> str:
     ],
 )
 def test_a_file_is_shown_by_what_it_is(text: str, kind: str, markup: str) -> None:
-    assert shown(text, Shelf(kind)) == f"<p>{markup}</p>"
+    assert shown(text, FakeFiles(kind)) == f"<p>{markup}</p>"
 
 
-def test_the_key_of_a_boxed_file_reaches_the_shelf() -> None:
-    shelf = Shelf("image/png")
-    assert "?unbox=%2BMDE" in shown(f"![a]({BLOB}?unbox={KEY}.boxs)", shelf)
-    assert shelf.opened == {KEY}
+def test_the_key_of_a_boxed_file_reaches_the_file_lookup() -> None:
+    files = FakeFiles("image/png")
+    assert "?unbox=%2BMDE" in shown(f"![a]({BLOB}?unbox={KEY}.boxs)", files)
+    assert files.opened == {KEY}
 
 
 def test_a_missing_picture_says_what_it_shows_and_how_it_stands() -> None:
-    asked = shown(f'![our "<oven>"]({BLOB})', Shelf())
+    asked = shown(f'![our "<oven>"]({BLOB})', FakeFiles())
     assert '<b>our "&lt;oven&gt;"</b>' in asked
     assert 'data-label="our &quot;&lt;oven&gt;&quot;"' in asked
     assert "Connected peers are being asked" in asked
     assert "<img" not in asked
-    strange = shown(f"![a]({BLOB})", Shelf(is_kept=False))
+    strange = shown(f"![a]({BLOB})", FakeFiles(is_kept=False))
     assert "being asked" not in strange
     assert f'<a href="{PATH}">Get it</a>' in strange
 

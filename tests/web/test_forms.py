@@ -68,7 +68,7 @@ async def test_the_same_at_the_same_time_is_done_once() -> None:
 
 
 @in_loop
-async def test_a_form_with_a_word_is_remembered_with_all_that_is_in_it() -> None:
+async def test_a_form_with_a_token_is_remembered_with_all_that_is_in_it() -> None:
     sending, handle = FormDeduplicator(), Handler(*(Moved(f"/{number}") for number in range(4)))
     handle.may_go_on.set()
     assert await send(sending, handle, text="x", once="w") == Moved("/0")
@@ -134,7 +134,7 @@ def test_followed_by_a_double_click_is_followed_once(visit: Visit, writer: Any) 
     visit(scene)
 
 
-def test_what_was_written_while_the_door_closed_comes_back(visit: Visit) -> None:
+def test_what_was_written_after_the_session_ended_comes_back(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         text = 'dear <all> &\n"friends"'
         await house.post("/leave", {})
@@ -215,7 +215,7 @@ def edit_path(house: Any) -> str:
 
 @pytest.mark.parametrize("size", [limits.FORM_BYTES_MAX + 10, limits.TYPED_BYTES_MAX + 10])
 @pytest.mark.parametrize("kind", ["typed", "field", "file", "untold"])
-def test_more_than_a_form_can_carry_is_said_in_words(
+def test_more_than_a_form_can_carry_is_explained(
     size: int, kind: str, visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", limits.FORM_BYTES_MAX)
@@ -267,7 +267,7 @@ def test_a_photograph_of_a_telephone_becomes_a_face(visit: Visit) -> None:
     visit(scene)
 
 
-def test_files_that_find_no_room_while_they_come_in_are_no_mistake_of_ours(
+def test_files_that_fill_the_disk_while_they_come_in_are_no_internal_error(
     visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -295,7 +295,7 @@ def test_files_that_find_no_room_while_they_come_in_are_no_mistake_of_ours(
         (b"", ""),
     ],
 )
-def test_what_is_no_form_is_no_mistake_of_ours(body: bytes, kind: str, visit: Visit) -> None:
+def test_what_is_no_form_is_no_internal_error(body: bytes, kind: str, visit: Visit) -> None:
     async def scene(house: Any) -> None:
         headers = {"origin": house.server.origin, "content-type": kind}
         for path in ("/write", "/draft", "/welcome/name", "/network/connect", "/settings"):

@@ -221,7 +221,7 @@ def test_headers_are_on_every_answer(visit: Visit, monkeypatch: pytest.MonkeyPat
     visit(scene)
 
 
-def test_a_mistake_of_ours_is_no_window(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_internal_error_reveals_nothing(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(house: Any) -> None:
         await make_known(house)
 

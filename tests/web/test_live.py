@@ -23,7 +23,7 @@ CALM_S = 0.3
 """A pending event arrives within this time. Only its content is asserted, not its timing."""
 
 
-class Line:
+class EventStream:
     """One event stream of a page."""
 
     def __init__(self, lines: Live, house: Any, *asked: str) -> None:
@@ -34,12 +34,12 @@ class Line:
         self.events: AsyncIterator[bytes] = lines.events(self.questions, lambda: self.is_let_in)
         self._next: asyncio.Task[bytes] | None = None
 
-    async def hear(self) -> tuple[str, Any]:
+    async def receive(self) -> tuple[str, Any]:
         """Return the next event; wait for it."""
         event = msgspec.json.decode((await self._wait(SOON_S)).removeprefix(b"data: "))
         return event["watch"], event["answer"]
 
-    async def hears_nothing(self) -> bool:
+    async def is_silent(self) -> bool:
         try:
             await self._wait(CALM_S)
         except TimeoutError:
@@ -60,7 +60,7 @@ class Line:
         self._next = None
         return heard
 
-    async def hang_up(self) -> None:
+    async def close(self) -> None:
         if self._next is not None:
             self._next.cancel()
             await asyncio.wait([self._next])
@@ -87,7 +87,7 @@ def lines_of(house: Any, **watches: Ask) -> Live:
     )
 
 
-def test_what_followed_people_write_is_heard_and_what_others_do_is_not(
+def test_what_followed_people_write_is_reported_and_what_others_do_is_not(
     visit: Play, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -98,23 +98,23 @@ def test_what_followed_people_write_is_heard_and_what_others_do_is_not(
         after = house.service.store.log.last_no
         fresh = f"social.fresh?after={after}"
         replies = f"social.replies?thread={quote(root)}&after={after}"
-        line = Line(house.server._live, house, fresh, replies, "social.nothing", "web.state")
+        line = EventStream(house.server._live, house, fresh, replies, "social.nothing", "web.state")
         assert list(line.questions) == [fresh, replies, "web.state"]
-        heard = dict([await line.hear() for _ in range(3)])
+        heard = dict([await line.receive() for _ in range(3)])
         assert heard[fresh] is heard[replies] is None
         assert heard["web.state"] == {"text": "Not connected", "mood": "off"}
         bert.write(type="post", text="noise")
         await house.receive(bert)
-        assert await line.hears_nothing()
+        assert await line.is_silent()
         anna.write(type="post", text="second")
         await house.receive(anna)
-        assert await line.hear() == (fresh, {"text": "1 new"})
+        assert await line.receive() == (fresh, {"text": "1 new"})
         bert.write(type="post", text="reply", root=root, branch=root)
         await house.receive(bert)
-        assert await line.hear() == (replies, {"text": "1 new"})
+        assert await line.receive() == (replies, {"text": "1 new"})
         await house.call("social.post", {"text": "my own"})
-        assert await line.hears_nothing()
-        await line.hang_up()
+        assert await line.is_silent()
+        await line.close()
 
     visit(scene)
 
@@ -126,12 +126,12 @@ def test_nothing_is_asked_of_views_that_are_behind(
         folded: Future[None] = Future()
         monkeypatch.setattr(house.service.store.__class__, "wait_newest", lambda _store: folded)
         counter = Counter()
-        line = Line(lines_of(house, count=counter), house, "count")
-        assert await line.hears_nothing()
+        line = EventStream(lines_of(house, count=counter), house, "count")
+        assert await line.is_silent()
         assert counter.count == 0
         folded.set_result(None)
-        assert await line.hear() == ("count", 1)
-        await line.hang_up()
+        assert await line.receive() == ("count", 1)
+        await line.close()
 
     visit(scene)
 
@@ -142,14 +142,14 @@ def test_views_that_do_not_come_after_are_not_waited_for_for_ever(
     async def scene(house: Any) -> None:
         monkeypatch.setattr(limits, "LIVE_FOLD_S_MAX", 0.01)
         monkeypatch.setattr(house.service.store.__class__, "wait_newest", lambda _store: Future())
-        line = Line(lines_of(house, count=Counter()), house, "count")
-        assert await line.hear() == ("count", 1)
-        await line.hang_up()
+        line = EventStream(lines_of(house, count=Counter()), house, "count")
+        assert await line.receive() == ("count", 1)
+        await line.close()
 
     visit(scene)
 
 
-def test_a_flood_is_heard_of_in_big_steps(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_flood_is_reported_in_big_steps(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(house: Any) -> None:
         pauses: list[float] = []
         go_on = asyncio.Event()
@@ -159,9 +159,9 @@ def test_a_flood_is_heard_of_in_big_steps(visit: Play, monkeypatch: pytest.Monke
             await go_on.wait()
 
         counter = Counter()
-        line = Line(lines_of(house, count=counter), house, "count")
-        assert await line.hear() == ("count", 1)
-        waiting = asyncio.ensure_future(line.hear())
+        line = EventStream(lines_of(house, count=counter), house, "count")
+        assert await line.receive() == ("count", 1)
+        waiting = asyncio.ensure_future(line.receive())
         await asyncio.sleep(0.01)
         monkeypatch.setattr(live.asyncio, "sleep", sleep)  # type: ignore[attr-defined]
         house.service.hub.tell("message")
@@ -174,25 +174,28 @@ def test_a_flood_is_heard_of_in_big_steps(visit: Play, monkeypatch: pytest.Monke
         go_on.set()
         assert await waiting == ("count", 2), "what came meanwhile is one answer"
         assert pauses[0] == limits.LIVE_FLOOD_S_MIN > limits.LIVE_CALM_S_MIN > 0
-        await line.hang_up()
+        await line.close()
 
     visit(scene)
 
 
-def test_only_another_answer_is_told(visit: Play) -> None:
+def test_only_another_answer_is_reported(visit: Play) -> None:
     async def scene(house: Any) -> None:
         counter, same = Counter(), Counter({"text": "same"})
-        line = Line(lines_of(house, count=counter, same=same), house, "same", "count")
-        assert [await line.hear(), await line.hear()] == [("same", {"text": "same"}), ("count", 1)]
+        line = EventStream(lines_of(house, count=counter, same=same), house, "same", "count")
+        assert [await line.receive(), await line.receive()] == [
+            ("same", {"text": "same"}),
+            ("count", 1),
+        ]
         house.service.hub.tell("connected")
-        assert await line.hear() == ("count", 2)
+        assert await line.receive() == ("count", 2)
         assert same.count == 2
-        await line.hang_up()
+        await line.close()
 
     visit(scene)
 
 
-def test_what_the_audit_settles_is_told_although_nothing_happens(
+def test_what_the_audit_settles_is_reported_although_nothing_happens(
     visit: Play, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
@@ -203,35 +206,35 @@ def test_what_the_audit_settles_is_told_although_nothing_happens(
         async def ask(_visit: Visit) -> Any:
             return log.unaudited_count()
 
-        line = Line(lines_of(house, waiting=ask), house, "waiting")
-        assert await line.hear() == ("waiting", 2)
-        assert await line.hears_nothing()
+        line = EventStream(lines_of(house, waiting=ask), house, "waiting")
+        assert await line.receive() == ("waiting", 2)
+        assert await line.is_silent()
         for count in (1, 0):
             waiting[0] = count
-            assert await line.hear() == ("waiting", count)
-        await line.hang_up()
+            assert await line.receive() == ("waiting", count)
+        await line.close()
 
     visit(scene)
 
 
-def test_a_question_that_fails_is_left_out(visit: Play) -> None:
+def test_a_watch_that_fails_is_left_out(visit: Play) -> None:
     async def scene(house: Any) -> None:
         bad, good = Counter(ApiError("failed", "No.")), Counter()
-        line = Line(lines_of(house, bad=bad, good=good), house, "bad", "good")
-        assert await line.hear() == ("good", 1)
+        line = EventStream(lines_of(house, bad=bad, good=good), house, "bad", "good")
+        assert await line.receive() == ("good", 1)
         bad.answer = "mended"
         house.service.hub.tell("connected")
-        assert [await line.hear(), await line.hear()] == [("bad", "mended"), ("good", 2)]
-        await line.hang_up()
+        assert [await line.receive(), await line.receive()] == [("bad", "mended"), ("good", 2)]
+        await line.close()
 
     visit(scene)
 
 
-def test_a_line_ends_with_its_session(visit: Play) -> None:
+def test_a_stream_ends_with_its_session(visit: Play) -> None:
     async def scene(house: Any) -> None:
         counter = Counter()
-        line = Line(lines_of(house, count=counter), house, "count")
-        assert await line.hear() == ("count", 1)
+        line = EventStream(lines_of(house, count=counter), house, "count")
+        assert await line.receive() == ("count", 1)
         line.is_let_in = False
         house.service.hub.tell("connected")
         assert await line.is_over()
@@ -239,11 +242,11 @@ def test_a_line_ends_with_its_session(visit: Play) -> None:
     visit(scene)
 
 
-def test_a_silent_line_is_shown_to_be_alive(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_silent_stream_is_shown_to_be_alive(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(house: Any) -> None:
         monkeypatch.setattr(limits, "PING_S", 0.01)
-        line = Line(lines_of(house, count=Counter()), house, "count")
-        await line.hear()
+        line = EventStream(lines_of(house, count=Counter()), house, "count")
+        await line.receive()
         assert await line._wait(SOON_S) == await line._wait(SOON_S) == PING
         line.is_let_in = False
         assert await line.is_over()
@@ -251,28 +254,28 @@ def test_a_silent_line_is_shown_to_be_alive(visit: Play, monkeypatch: pytest.Mon
     visit(scene)
 
 
-def test_all_lines_end_at_the_stop(visit: Play) -> None:
+def test_all_streams_end_at_the_stop(visit: Play) -> None:
     async def scene(house: Any) -> None:
         lines = lines_of(house, count=Counter())
-        opened = [Line(lines, house, "count") for _ in range(5)]
+        opened = [EventStream(lines, house, "count") for _ in range(5)]
         for line in opened:
-            await line.hear()
+            await line.receive()
         lines.close()
         assert all([await line.is_over() for line in opened])
         assert lines._open_count == 0
-        assert await Line(lines, house, "count").is_over()
+        assert await EventStream(lines, house, "count").is_over()
 
     visit(scene)
 
 
-def test_lines_are_few(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_streams_are_limited(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(house: Any) -> None:
         monkeypatch.setattr(limits, "PAGES_LIVE_MAX", 1)
-        line = Line(house.server._live, house, "web.state")
-        await line.hear()
+        line = EventStream(house.server._live, house, "web.state")
+        await line.receive()
         answer = await house.get("/live?watch=web.state")
         assert answer.status_code == 503
-        await line.hang_up()
+        await line.close()
         assert not house.server._live.is_full
         assert (await house.browser.head("/live")).status_code == 200
 
@@ -293,18 +296,18 @@ def test_lines_are_few(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
         "\ud800",
     ],
 )
-def test_unknown_questions_are_left_out(asked: str, visit: Play) -> None:
+def test_unknown_watches_are_left_out(asked: str, visit: Play) -> None:
     async def scene(house: Any) -> None:
-        line = Line(house.server._live, house, asked, "web.state")
+        line = EventStream(house.server._live, house, asked, "web.state")
         assert list(line.questions) == ["web.state"]
 
     visit(scene)
 
 
-def test_questions_are_few(visit: Play) -> None:
+def test_watches_are_limited(visit: Play) -> None:
     async def scene(house: Any) -> None:
         asked = [f"web.state?{number}" for number in range(50)]
-        line = Line(house.server._live, house, *asked)
+        line = EventStream(house.server._live, house, *asked)
         assert list(line.questions) == asked[: limits.WATCHES_PER_PAGE_MAX]
 
     visit(scene)
@@ -319,9 +322,9 @@ def test_every_watch_takes_any_arguments(arguments: str, visit: Play) -> None:
         names = list(house.server._live._watches)
         assert len(names) > 5
         for name in names:
-            line = Line(house.server._live, house, f"{name}?{arguments}")
-            assert (await line.hear())[0] == f"{name}?{arguments}"
-            await line.hang_up()
+            line = EventStream(house.server._live, house, f"{name}?{arguments}")
+            assert (await line.receive())[0] == f"{name}?{arguments}"
+            await line.close()
 
     visit(scene)
 
@@ -331,8 +334,8 @@ def test_a_polled_watch_is_asked_without_news(visit: Play, monkeypatch: pytest.M
 
     async def scene(house: Any) -> None:
         app = App("test", "lichen.web", watches=(Watch("count", Counter(), is_polled=True),))
-        line = Line(Live(house.service, [app]), house, "count")
-        assert [await line.hear(), await line.hear()] == [("count", 1), ("count", 2)]
-        await line.hang_up()
+        line = EventStream(Live(house.service, [app]), house, "count")
+        assert [await line.receive(), await line.receive()] == [("count", 1), ("count", 2)]
+        await line.close()
 
     visit(scene)

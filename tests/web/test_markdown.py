@@ -112,7 +112,7 @@ def test_the_web_outside(text: str, markup: str) -> None:
     assert shown(text) == f"<p>{markup}</p>"
 
 
-def test_every_link_keeps_its_distance() -> None:
+def test_every_link_has_a_safe_rel() -> None:
     for text in (FEED, "https://a.b", "#garden"):
         assert 'rel="noopener noreferrer nofollow"' in render(text, PATHS)
         assert "target" not in render(text, PATHS)

@@ -16,7 +16,7 @@ from lichen.web.pages.publishing import OVERRIDE_WORDS
 Visit = Callable[[Any], None]
 
 
-def test_it_is_told_wherever_one_publishes(visit: Visit, writer: Any) -> None:
+def test_it_is_reported_wherever_one_publishes(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         root = anna.write(type="post", text="root")
@@ -36,7 +36,7 @@ def test_it_is_told_wherever_one_publishes(visit: Visit, writer: Any) -> None:
     visit(scene)
 
 
-def test_the_way_out_takes_the_words_of_the_terminal(visit: Visit) -> None:
+def test_the_override_takes_the_words_of_the_terminal(visit: Visit) -> None:
     assert OVERRIDE_WORDS == identity.OVERRIDE_WORDS
 
     async def scene(house: Any) -> None:
@@ -64,7 +64,7 @@ def test_pages_count_as_the_core_does() -> None:
     assert PEERS_ASKED_MIN == GUARD_PEERS_MIN
 
 
-def test_a_copy_and_a_fork_are_told_on_every_page_until_the_owner_decides(
+def test_a_copy_and_a_fork_are_reported_on_every_page_until_the_owner_decides(
     visit: Any, tmp_path: Path
 ) -> None:
     async def original(house: Any) -> None:

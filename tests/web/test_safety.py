@@ -70,7 +70,7 @@ def test_any_text_is_inert(text: str) -> None:
     inspect(plain(text))
 
 
-def test_cleaning_stands_behind_the_parser(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_sanitiser_backs_up_the_parser(monkeypatch: pytest.MonkeyPatch) -> None:
     class Spoilt:
         def render(self, text: str, _env: object) -> str:
             return text

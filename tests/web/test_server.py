@@ -79,7 +79,7 @@ def test_the_port_is_had_before_anything_else_happens() -> None:
         first.close()
 
 
-def test_another_fault_of_the_port_names_the_port(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_another_error_of_the_port_names_the_port(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(_port: int) -> socket.socket:
         raise PermissionError(13, "Permission denied")
 
@@ -88,7 +88,7 @@ def test_another_fault_of_the_port_names_the_port(monkeypatch: pytest.MonkeyPatc
         web._listen(None)
 
 
-def test_the_way_in_is_for_local_programs_while_it_runs(serve: Any) -> None:
+def test_the_login_link_is_for_local_programs_while_it_runs(serve: Any) -> None:
     async def scene() -> None:
         async with serve() as (service, server):
             answer: Any = await OfflineClient(service).call("web.open")
@@ -109,7 +109,9 @@ def test_the_way_in_is_for_local_programs_while_it_runs(serve: Any) -> None:
     asyncio.run(scene())
 
 
-def test_a_file_that_cannot_be_written_is_told(serve: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_file_that_cannot_be_written_is_reported(
+    serve: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     async def scene() -> None:
         async with serve() as (service, server):
             monkeypatch.setattr(server.access.__class__, "make_link", fail)
@@ -182,7 +184,7 @@ def test_odd_requests_get_nowhere(request_text: bytes, live_port: Callable[[], i
     assert b"//evil.example" not in answer
 
 
-def test_a_form_of_many_megabytes_is_answered_in_words(live_port: Callable[[], int]) -> None:
+def test_a_form_of_many_megabytes_is_explained(live_port: Callable[[], int]) -> None:
     port = live_port()
     body = b"text=" + b"x" * (20 << 20)
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=WAIT_S_MAX)
@@ -209,7 +211,7 @@ def start(home: Path, *arguments: str) -> subprocess.Popen[bytes]:
     )  # fmt: skip
 
 
-def hear(process: subprocess.Popen[bytes], topic: str) -> Any:
+def wait_for(process: subprocess.Popen[bytes], topic: str) -> Any:
     assert process.stdout is not None
     while line := process.stdout.readline():
         notice = json.loads(line)
@@ -234,10 +236,10 @@ def stop(process: subprocess.Popen[bytes]) -> tuple[int, bytes]:
     return process.returncode, err
 
 
-def test_open_prints_a_way_in_that_works_once(tmp_path: Path) -> None:
+def test_open_prints_a_login_link_that_works_once(tmp_path: Path) -> None:
     peer = start(tmp_path / "peer", "--web-port", "0")
     try:
-        origin = hear(peer, "web")["origin"]
+        origin = wait_for(peer, "web")["origin"]
         printed = lichen(tmp_path / "peer", "open", "--print")
         assert printed.returncode == 0, printed.stderr
         url = printed.stdout.decode().strip()
@@ -266,7 +268,7 @@ def test_without_a_web_app_open_says_so(tmp_path: Path) -> None:
     assert b"No peer is running" in stopped.stderr
     peer = start(tmp_path / "peer", "--no-web")
     try:
-        hear(peer, "started")
+        wait_for(peer, "started")
         ended = lichen(tmp_path / "peer", "open", "--print")
         assert ended.returncode == 5
         assert b"has no web app" in ended.stderr

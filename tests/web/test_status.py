@@ -46,7 +46,7 @@ def test_views_have_plain_names(visit: Play) -> None:
     visit(scene)
 
 
-def test_a_peer_that_passed_on_what_was_not_signed_is_told_until_it_is_blocked(
+def test_a_peer_that_passed_on_what_was_not_signed_is_reported_until_it_is_blocked(
     visit: Play, writer: Any
 ) -> None:
     async def scene(house: Any) -> None:
@@ -76,7 +76,7 @@ def test_a_peer_that_passed_on_what_was_not_signed_is_told_until_it_is_blocked(
     visit(scene)
 
 
-def test_damage_that_was_met_is_told_with_what_mends_it(
+def test_damage_that_was_met_is_reported_with_what_repairs_it(
     visit: Play, writer: Any, monkeypatch: Any
 ) -> None:
     async def scene(house: Any) -> None:

@@ -92,7 +92,7 @@ def test_a_change_keeps_the_rest_of_the_file(lichen: Lichen, home: Path, encodin
         (b"prot = 1", Exit.DONE, "config.toml:1: There is no setting prot. Try: port"),
     ],
 )
-def test_a_fault_in_the_file_is_named(
+def test_an_error_in_the_file_is_named(
     lichen: Lichen, home: Path, data: bytes, code: Exit, words: str
 ) -> None:
     file = write(home, data)
@@ -155,7 +155,7 @@ def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
     assert redact({"feeds": [text]}, Path("/home/a b/data")) == {"feeds": [left]}
 
 
-def test_pasted_values_work_and_a_slip_is_told_to_scripts(lichen: Lichen, home: Path) -> None:
+def test_pasted_values_work_and_a_typo_is_reported_to_scripts(lichen: Lichen, home: Path) -> None:
     write(home, 'verify\xa0= "ALL "\nlan = "No"\nproxi = "off"'.encode())
     assert [told(lichen, name)[0] for name in ("verify", "lan")] == ["all", "off"]
     assert "Try: proxy" in lichen("whoami", "--json").fault["warning"]

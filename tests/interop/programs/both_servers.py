@@ -9,7 +9,7 @@ from typing import Any
 
 import same_log
 from accounts import Account, Client
-from comparing import Call, received
+from comparison import Call, received
 from peers import wait_until
 
 

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from comparing import all_calls
+from comparison import all_calls
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "compatibility.md"
 COMPARED = "Different answers"

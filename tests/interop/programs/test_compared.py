@@ -7,7 +7,7 @@ from typing import Any
 import differences
 import pytest
 from both_servers import Servers, both_servers
-from comparing import all_calls
+from comparison import all_calls
 
 CALLS = all_calls()
 

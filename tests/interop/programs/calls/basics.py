@@ -1,6 +1,6 @@
 """The calls that show that both servers hold the same."""
 
-from comparing import Call
+from comparison import Call
 from same_log import BLOB, ROOT
 
 CALLS = [

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from comparing import Call
+from comparison import Call
 from same_log import FAR, FRIEND, GAME, ME
 
 MOVE = {"type": "chess_move", "root": GAME, "ply": 2, "orig": "e7", "dest": "e5"}

@@ -5,7 +5,7 @@ import json
 import socket
 from typing import Any
 
-from comparing import Call
+from comparison import Call
 from same_log import (
     BLOB,
     BLOCKED,

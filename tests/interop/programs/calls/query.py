@@ -3,7 +3,7 @@
 import json
 from typing import Any
 
-from comparing import Call, received
+from comparison import Call, received
 from same_log import BEGAN_MS, BLOB, FAR, FRIEND, GAME, ME, REPLY, ROOT, VOTE, blob_of, boxed
 
 AUTHOR, SEQUENCE, CLAIMED = ["value", "author"], ["value", "sequence"], ["value", "timestamp"]

@@ -3,7 +3,7 @@
 from itertools import product
 from typing import Any
 
-from comparing import Call, received
+from comparison import Call, received
 from same_log import (
     BEGAN_MS,
     BLOB,

@@ -47,7 +47,7 @@ def test_other_contents_pass(value: Any) -> None:
     assert not reveals_key({"type": "any", "member": value})
 
 
-def test_every_method_refuses_until_the_person_insists_once(visit: Visit) -> None:
+def test_every_method_refuses_until_the_user_confirms_once(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         first = await house.call("publish", {"type": "post", "text": "harmless"})
         for method, argument in [
@@ -100,7 +100,7 @@ def test_a_form_asks_and_loses_nothing(visit: Visit) -> None:
     visit(scene)
 
 
-def test_settings_choose_what_strangers_are_told(visit: Visit) -> None:
+def test_settings_choose_what_strangers_are_reported(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for value, expected in (("on", True), ("off", False)):
             await house.post("/settings", {"strangers": value})

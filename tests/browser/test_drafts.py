@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import Page, expect
 from village import Person, bring
 from windows import MakeWebPeer, OpenWindow, WebPeer
@@ -46,7 +46,7 @@ def test_a_window_that_is_closed_while_typing_loses_nothing(
         window.page = window.context.new_page()
         window.go(path)
         expect(window.page.locator("textarea")).to_have_value("typed to the last letter")
-        look_through(window.page)
+        audit_page(window.page)
         window.page.locator("textarea").fill("")
         expect(window.page.get_by_text("Draft saved on this computer.")).to_be_visible()
 
@@ -82,7 +82,7 @@ def test_two_windows_write_two_drafts(open_window: OpenWindow, peer: WebPeer) ->
         window.page.locator("section[aria-labelledby=begun] bdi").inner_text(),
     ]
     assert sorted(begun) == ["another", "one thought goes on"]
-    look_through(window.page)
+    audit_page(window.page)
     for _draft in begun:
         window.page.get_by_role("button", name="Publish").click()
         expect(window.page.get_by_role("article")).to_be_visible()
@@ -132,7 +132,7 @@ def test_a_window_that_takes_a_draft_over_keeps_the_focus(
     window.forget_draft()
 
 
-def test_what_is_said_to_a_peer_that_has_stopped_is_sent_when_it_is_back(
+def test_what_is_reported_to_a_peer_that_has_stopped_is_sent_when_it_is_back(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
     peer = make_web_peer()
@@ -152,7 +152,7 @@ def test_what_is_said_to_a_peer_that_has_stopped_is_sent_when_it_is_back(
     held = page.locator("[data-held]")
     expect(held).to_contain_text("this has not been sent yet")
     page.mouse.move(0, 0)
-    look_through(page)
+    audit_page(page)
     page.get_by_role("button", name="Do not send it").click()
     expect(held).to_be_hidden()
     page.get_by_role("button", name="Publish").click()
@@ -179,7 +179,7 @@ def test_words_typed_while_the_peer_was_gone_outlive_the_window(
     expect(answered).to_contain_text(
         re.compile("Replying to Runa:.*Who comes on Sunday?", re.DOTALL)
     )
-    look_through(page)
+    audit_page(page)
     peer.stop()
     page.get_by_label("Your text").press_sequentially("I do.")
     page.close(run_before_unload=True)

@@ -22,7 +22,7 @@ def home(lichen: Lichen, tmp_path: Path) -> str:
     return path
 
 
-def spoil(home: str) -> None:
+def corrupt(home: str) -> None:
     db = apsw.Connection(str(Path(home) / "log.db"))
     db.execute(
         "UPDATE messages SET data = CAST(replace(data, 'number 9', 'number 8') AS BLOB)"
@@ -38,8 +38,8 @@ def test_whole_folder(lichen: Lichen, home: str) -> None:
     assert "No damage found." in ended.err
 
 
-def test_damage_is_named_healed_and_told(lichen: Lichen, home: str) -> None:
-    spoil(home)
+def test_damage_is_named_repaired_and_reported(lichen: Lichen, home: str) -> None:
+    corrupt(home)
     ended = lichen("fsck", "--home", home)
     assert ended.code == Exit.DAMAGED
     assert ", from message 1" in ended.out
@@ -58,14 +58,14 @@ def test_damage_is_named_healed_and_told(lichen: Lichen, home: str) -> None:
     assert ended.code == Exit.REFUSED
 
 
-def test_damaged_views_are_healed_without_loss(lichen: Lichen, home: str) -> None:
+def test_damaged_views_are_repaired_without_loss(lichen: Lichen, home: str) -> None:
     (Path(home) / "views.db").write_bytes(b"nothing" * 1000)
     assert lichen("fsck", "--quick", "--home", home).code == Exit.DAMAGED
     assert lichen("fsck", "--heal", "--home", home).code == Exit.DONE
     assert lichen("fsck", "--quick", "--home", home).code == Exit.DONE
 
 
-def test_healing_is_no_quick_thing(lichen: Lichen, home: str) -> None:
+def test_repair_needs_a_full_check(lichen: Lichen, home: str) -> None:
     assert lichen("fsck", "--quick", "--heal", "--home", home).code == Exit.USAGE
 
 
@@ -77,7 +77,7 @@ def test_nothing_there(lichen: Lichen, tmp_path: Path) -> None:
         assert ended.fault["error"] == "no-identity"
 
 
-def test_log_that_does_not_open_says_how_to_heal_it(lichen: Lichen, home: str) -> None:
+def test_log_that_does_not_open_says_how_to_repair_it(lichen: Lichen, home: str) -> None:
     path = Path(home) / "log.db"
     path.write_bytes(b"\xa5" * 8192 + path.read_bytes()[8192:])
     ended = lichen("status", "--home", home)
@@ -88,7 +88,7 @@ def test_log_that_does_not_open_says_how_to_heal_it(lichen: Lichen, home: str) -
     assert lichen("log", "--home", home).code == Exit.DONE
 
 
-def test_views_are_made_anew(lichen: Lichen, home: str) -> None:
+def test_views_are_rebuilt(lichen: Lichen, home: str) -> None:
     assert lichen("rebuild", "--home", home).code == Exit.DONE
     last = lichen("rebuild", "contacts", "--home", home, "--json").lines[-1]
     (view,) = last["views"]
@@ -133,7 +133,7 @@ def test_damaged_backup(lichen: Lichen, home: str, tmp_path: Path) -> None:
     assert lichen("restore", str(tmp_path), "--home", str(tmp_path / "x")).code == Exit.REFUSED
 
 
-def test_progress_tells_rate_and_time_left() -> None:
+def test_progress_reports_rate_and_time_left() -> None:
     assert format_progress("messages", 0, 1000, 5.0) == "messages: 0 of 1,000"
     assert format_progress("messages", 250, 1000, 0.5) == "messages: 250 of 1,000"
     assert (

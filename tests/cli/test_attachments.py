@@ -57,7 +57,7 @@ def test_a_picture_needs_no_text_and_a_private_one_is_encrypted(
     assert json.loads(shown)["text"].endswith(".boxs)")
 
 
-def test_faults_are_told_before_anything_is_published(
+def test_errors_are_reported_before_anything_is_published(
     lichen: Lichen, home: tuple[str, str], tmp_path: Path
 ) -> None:
     file = tmp_path / "photo.jpg"
@@ -83,7 +83,7 @@ def test_a_scan_of_several_pages_is_attached_whole(
     assert "several pages" in json.loads(ended.err)["warning"]
 
 
-def test_the_location_of_a_film_is_told_and_a_terminal_is_asked(
+def test_the_location_of_a_film_is_reported_and_a_terminal_is_asked(
     lichen: Lichen, home: tuple[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     film, terminal = tmp_path / "garden.mp4", tmp_path / "terminal"
@@ -102,7 +102,7 @@ def test_the_location_of_a_film_is_told_and_a_terminal_is_asked(
     assert lichen(*home, "status", "--json").lines[0]["ownSequence"] == 2
 
 
-def test_room_is_shown_and_changed_and_blobs_are_pinned(
+def test_quota_is_shown_and_changed_and_blobs_are_pinned(
     lichen: Lichen, home: tuple[str, str], oven: Path
 ) -> None:
     blob = lichen(*home, "blob", "add", str(oven)).out.strip()

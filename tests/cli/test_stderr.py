@@ -94,7 +94,7 @@ def pipe() -> Iterator[Pipe]:
         made.stream.close()
 
 
-def test_what_has_no_room_is_left_out_and_counted(pipe: Pipe) -> None:
+def test_what_does_not_fit_is_dropped_and_counted(pipe: Pipe) -> None:
     print("first", file=pipe.error)
     print("ж" * 10_000, file=pipe.error)
     for _ in range(5):
@@ -107,7 +107,7 @@ def test_what_has_no_room_is_left_out_and_counted(pipe: Pipe) -> None:
     assert pipe.read() == "on\n"
 
 
-def test_a_reader_that_has_gone_is_no_fault(pipe: Pipe) -> None:
+def test_a_reader_that_has_gone_is_no_error(pipe: Pipe) -> None:
     os.close(pipe.reading)
     for _ in range(3):
         print("x" * 10_000, file=pipe.error)

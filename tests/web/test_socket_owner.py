@@ -81,7 +81,7 @@ def test_a_line_missed_once_is_found(
     assert is_own(CLIENT, SERVER, tables) is True
 
 
-def test_where_the_system_does_not_tell_the_session_is_the_guard(tmp_path: Path) -> None:
+def test_where_the_system_cannot_tell_the_session_is_the_guard(tmp_path: Path) -> None:
     assert is_own(CLIENT, SERVER, tmp_path) is True
     (tmp_path / "tcp").write_text("something else\n1 2\n")
     assert is_own(CLIENT, SERVER, tmp_path) is False, "it is a table, without this connection"

@@ -7,7 +7,7 @@ import pytest
 
 from lichen.node.errors import ApiError
 from lichen.store.errors import DraftRefused
-from lichen.web.application import _fault_page
+from lichen.web.application import _error_page
 from lichen.words import N_, words_for
 
 
@@ -29,10 +29,10 @@ from lichen.words import N_, words_for
         (ApiError("failed", "schon gesagt"), 500, "schon gesagt", ""),
     ],
 )
-def test_faults_speak_the_language_of_the_browser(
+def test_errors_speak_the_language_of_the_browser(
     fault: Any, status: int, message: str, hint: str
 ) -> None:
     visit: Any = SimpleNamespace(words=words_for("de"), form={"text": "typed"})
-    page = _fault_page(fault, visit)
+    page = _error_page(fault, visit)
     assert page.status == status
     assert page.data == {"message": message, "hint": hint, "typed": {"text": "typed"}}

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
@@ -19,4 +19,4 @@ def test_the_warning_passes_axe_and_fits_a_phone(
     page = open_window(peer).page
     page.goto(f"{peer.origin}/write")
     expect(page.locator("#fork-warning")).to_contain_text(old.name)
-    look_through(page)
+    audit_page(page)

@@ -42,7 +42,7 @@ class Peer:
             text=True,
         )  # fmt: skip
 
-    def hear(self, topic: str) -> Any:
+    def wait_for(self, topic: str) -> Any:
         assert self.process.stdout is not None
         for line in self.process.stdout:
             notice = json.loads(line)
@@ -55,7 +55,7 @@ class Peer:
         self.process.communicate(timeout=WAIT_S_MAX)
         return self.process.returncode
 
-    def spoil(self, sequence: int) -> None:
+    def corrupt(self, sequence: int) -> None:
         """Corrupt a message on disk without the peer's knowledge."""
         db = apsw.Connection(str(self.home / "log.db"))
         db.execute(
@@ -84,13 +84,13 @@ def wait_until(is_so: Callable[[], bool]) -> None:
 
 def begin(peer: Peer, lichen: Lichen) -> tuple[Any, Any]:
     """Publish something, and return the peer's startup records."""
-    said = peer.hear("started"), peer.hear("web")
+    said = peer.wait_for("started"), peer.wait_for("web")
     lines = b"".join(b'{"type":"post","text":"number %d"}\n' % n for n in range(POSTS))
     assert lichen("publish", "--home", str(peer.home), stdin=lines).code == Exit.DONE
     return said
 
 
-def test_a_healthy_peer_is_left_in_peace(peer: Peer, lichen: Lichen) -> None:
+def test_a_healthy_peer_is_not_interrupted(peer: Peer, lichen: Lichen) -> None:
     begin(peer, lichen)
     home = ("--home", str(peer.home))
     before = lichen("status", *home, "--json").lines[0]["startedAt"]
@@ -101,9 +101,9 @@ def test_a_healthy_peer_is_left_in_peace(peer: Peer, lichen: Lichen) -> None:
     assert lichen("status", *home, "--json").lines[0]["startedAt"] == before
 
 
-def test_a_damaged_peer_is_healed_and_comes_back_where_it_was(peer: Peer, lichen: Lichen) -> None:
+def test_a_damaged_peer_is_repaired_and_comes_back_where_it_was(peer: Peer, lichen: Lichen) -> None:
     started, web = begin(peer, lichen)
-    peer.spoil(11)
+    peer.corrupt(11)
     home = ("--home", str(peer.home))
     assert lichen("hops", "3", *home).code == Exit.DONE
     ended = lichen("fsck", "--heal", *home)
@@ -111,8 +111,11 @@ def test_a_damaged_peer_is_healed_and_comes_back_where_it_was(peer: Peer, lichen
     assert "The peer pauses" in ended.err
     assert f"10 messages kept, {POSTS - 10} set aside" in ended.out
     assert "The peer is running again." in ended.err
-    peer.hear("aside")
-    assert (peer.hear("started")["addresses"], peer.hear("web")) == (started["addresses"], web)
+    peer.wait_for("aside")
+    assert (peer.wait_for("started")["addresses"], peer.wait_for("web")) == (
+        started["addresses"],
+        web,
+    )
     status = lichen("status", *home, "--json").lines[0]
     assert (status["ownSequence"], status["isGuarded"], status["isRunning"]) == (10, True, True)
     assert status["hops"] == 3, "what was set since it started counts"
@@ -121,7 +124,7 @@ def test_a_damaged_peer_is_healed_and_comes_back_where_it_was(peer: Peer, lichen
     assert peer.end() == Exit.DONE
 
 
-def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
+def test_what_a_peer_cannot_read_is_reported_with_the_command_that_repairs_it(
     peer: Peer, lichen: Lichen
 ) -> None:
     begin(peer, lichen)
@@ -142,7 +145,7 @@ def test_what_a_peer_cannot_read_is_told_with_the_command_that_mends_it(
         file.seek(log.read_bytes().index(b"number 20") // PAGE_BYTES * PAGE_BYTES)
         file.write(b"\xa5" * 64)
     peer.start()
-    assert peer.hear("damaged")["detail"] == "the database is damaged"
+    assert peer.wait_for("damaged")["detail"] == "the database is damaged"
     ended = lichen("log", "--author", own, "--limit", "400", *home, "--json")
     assert ended.code == Exit.DAMAGED
     fault = ended.fault
@@ -180,7 +183,7 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     return healer
 
 
-def test_a_peer_comes_back_when_its_healer_dies(peer: Peer, lichen: Lichen) -> None:
+def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) -> None:
     healer = step_aside(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
@@ -191,12 +194,12 @@ def test_a_peer_comes_back_when_its_healer_dies(peer: Peer, lichen: Lichen) -> N
     finally:
         os.kill(healer.pid, signal.SIGKILL)
         healer.wait()
-    peer.hear("started")
+    peer.wait_for("started")
     assert lichen("post", "on we go", "--home", str(peer.home)).code == Exit.DONE
     assert peer.end() == Exit.DONE
 
 
-def test_a_peer_that_stands_aside_can_be_stopped(peer: Peer, lichen: Lichen) -> None:
+def test_a_peer_that_is_paused_for_repair_can_be_stopped(peer: Peer, lichen: Lichen) -> None:
     healer = step_aside(peer, lichen)
     try:
         assert peer.end() == Exit.DONE
@@ -205,13 +208,13 @@ def test_a_peer_that_stands_aside_can_be_stopped(peer: Peer, lichen: Lichen) -> 
         healer.wait()
 
 
-def test_what_dies_instead_of_coming_back_is_told(
+def test_what_dies_instead_of_coming_back_is_reported(
     peer: Peer, lichen: Lichen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from lichen.node.api import keeper  # noqa: PLC0415 (not in other tests' imports)
 
     begin(peer, lichen)
-    peer.spoil(11)
+    peer.corrupt(11)
     source = keeper.LoneKeeper.source
 
     async def and_kill(self: Any, name: str, *args: Any) -> Any:

@@ -1,7 +1,7 @@
 """Choosing whom a mention means: with radio buttons and keyboard, with and without scripts."""
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
@@ -37,7 +37,7 @@ def test_who_is_meant_is_asked_and_chosen_by_keyboard(
     expect(page.get_by_role("textbox", name="Channel")).to_have_value("#late")
     expect(page.get_by_text("You know nobody called @Zoe.")).to_be_visible()
     if has_scripts:
-        look_through(page)
+        audit_page(page)
     page.keyboard.press("Space")
     page.keyboard.press("ArrowDown")
     expect(radios.nth(1)).to_be_checked()

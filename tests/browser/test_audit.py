@@ -1,7 +1,7 @@
 """A contrast that passed earlier does not hide a later violation."""
 
 import pytest
-from looking import look_through
+from audit import audit_page
 from windows import MakeWebPeer, OpenWindow
 
 FAULTS = (
@@ -18,9 +18,9 @@ def test_a_faint_post_is_found(open_window: OpenWindow, make_web_peer: MakeWebPe
     peer.wait_until_ready(60)
     window = open_window(peer)
     window.go("/")
-    look_through(window.page)
+    audit_page(window.page)
     for fault in FAULTS:
         window.go("/")
         window.page.get_by_text("Bread is ready.").evaluate(f"(text) => {{ {fault} }}")
         with pytest.raises(AssertionError, match="color-contrast"):
-            look_through(window.page)
+            audit_page(window.page)

@@ -51,7 +51,9 @@ def told(capfd: pytest.CaptureFixture[str]) -> list[str]:
     return [line.partition("  ")[2] for line in capfd.readouterr().out.splitlines()]
 
 
-def test_a_text_is_told_by_its_first_words(client: Any, capfd: pytest.CaptureFixture[str]) -> None:
+def test_a_text_is_reported_by_its_first_words(
+    client: Any, capfd: pytest.CaptureFixture[str]
+) -> None:
     client.answers["social.names"] = {ANNA: "anna"}
     text = "hello\x1b[2J\n" + "word " * 50
     tell(client, [Notice(0, "message", feed=ANNA, key=KEY, type="post", text=text)])
@@ -63,7 +65,7 @@ def test_a_text_is_told_by_its_first_words(client: Any, capfd: pytest.CaptureFix
     assert told(capfd) == ["anna (@AQEBAQ…): hello  not checked yet"]
 
 
-def test_other_messages_are_told_by_what_they_do(
+def test_other_messages_are_reported_by_what_they_do(
     client: Any, capfd: pytest.CaptureFixture[str]
 ) -> None:
     content = {"type": "contact", "contact": BERT, "blocking": True}
@@ -122,7 +124,7 @@ def test_a_slow_terminal_loses_events_not_the_peer(
     assert "3 events were not shown" in ended.err
 
 
-def test_who_is_nearby_is_told_with_the_next_step(
+def test_who_is_nearby_is_reported_with_the_next_step(
     client: Any, capfd: pytest.CaptureFixture[str]
 ) -> None:
     client.answers["social.names"] = {ANNA: "anna"}
@@ -139,7 +141,7 @@ def test_who_is_nearby_is_told_with_the_next_step(
     ]
 
 
-def test_what_is_heard_is_told_in_german(
+def test_events_are_reported_in_german(
     client: Any, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     german = words_for("de")

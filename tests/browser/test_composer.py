@@ -2,7 +2,7 @@
 
 import json
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import Page, expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
@@ -37,13 +37,13 @@ def test_a_post_is_suggested_undone_published_and_found(
     plain.page.get_by_role("button", name="Save").click()
     expect(plain.page.get_by_text("Saved.")).to_be_visible()
     window.go("/settings/writing")
-    look_through(page)
+    audit_page(page)
 
     window.go("/write")
     page.get_by_label("Content warning").fill(HOSTILE)
     text.focus()
     choose(page, "Spiders @be", HOSTILE)
-    look_through(page)
+    audit_page(page)
     page.keyboard.press("Enter")
     choose(page, "#ga", "#garden")
     page.keyboard.press("Tab")
@@ -53,7 +53,7 @@ def test_a_post_is_suggested_undone_published_and_found(
     page.keyboard.insert_text("ing:")
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("button", name="Undo")).to_be_focused()
-    look_through(page)
+    audit_page(page)
 
     plain.go("/")
     plain.page.get_by_role("button", name="Undo").click()

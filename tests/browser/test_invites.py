@@ -4,8 +4,8 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
+from audit import audit_page
 from lichen_room import LichenRoom
-from looking import look_through
 from playwright.sync_api import expect
 from windows import MakeWebPeer, OpenWindow
 
@@ -26,7 +26,7 @@ def test_from_no_room_to_friends(
         page = host.page
         page.get_by_role("link", name="Invite a friend").click()
         expect(page.get_by_text("There is no place to meet")).to_be_visible()
-        look_through(page)
+        audit_page(page)
         page.get_by_label("Invite or peer address").fill(room.invite(days=-1))
         page.keyboard.press("Enter")
         expect(page.get_by_role("alert")).to_contain_text("expired")
@@ -37,7 +37,7 @@ def test_from_no_room_to_friends(
         page.get_by_label("Note for your friend").fill(NOTE)
         page.get_by_role("button", name="Make a link").click()
         expect(page.get_by_alt_text("QR code")).to_be_visible()
-        look_through(page)
+        audit_page(page)
         link = page.get_by_label("Link", exact=True).input_value()
         with page.expect_download() as download:
             page.get_by_role("link", name="Save as a file").click()
@@ -55,10 +55,10 @@ def test_from_no_room_to_friends(
 
         host.go(f"/network/connect?address={quote(link)}")
         expect(page.get_by_role("heading", name="<b>Host invites you")).to_be_visible()
-        look_through(page)
+        audit_page(page)
         host.peer.wait_for({guest.peer.feed: 1})
         host.go("/network")
-        look_through(page)
+        audit_page(page)
         page.locator("#rooms a").first.click()
         page.get_by_label("New alias").fill("host")
         page.keyboard.press("Enter")
@@ -66,7 +66,7 @@ def test_from_no_room_to_friends(
         page.get_by_role("button", name="Sign in to its website").click()
         expect(page.get_by_role("link", name="Open the website")).to_be_visible()
         page.get_by_text("Leave", exact=True).click()
-        look_through(page)
+        audit_page(page)
         page.get_by_role("button", name="Leave this room").click()
         expect(page.get_by_role("link", name="Find a room")).to_be_visible()
 

@@ -40,7 +40,7 @@ def test_nearby_lists_who_is_seen(lichen: Lichen, client: Any) -> None:
 
 
 @pytest.mark.parametrize(("is_live", "hint"), [(True, "lichen lan"), (False, "lichen start")])
-def test_nobody_nearby_is_said_with_the_next_step(
+def test_nobody_nearby_is_reported_with_the_next_step(
     lichen: Lichen, client: Any, is_live: bool, hint: str
 ) -> None:
     client.answers["lichen.nearby"] = []

@@ -48,7 +48,7 @@ def test_the_test_language_is_offered_to_developers(monkeypatch: pytest.MonkeyPa
     assert "pseudo" in offered_languages(words_for("en"))
 
 
-def test_status_has_boxes_for_faults_only(
+def test_status_has_boxes_for_errors_only(
     visit: Callable[[Any], None], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     verdicts = {"clock": "ok", "disk": "ok", "apps": "warn", "lan": "warn"}

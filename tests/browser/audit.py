@@ -56,7 +56,7 @@ def load_axe(page: Page) -> None:
         page.evaluate(SHARE_CONTRASTS, "\n".join(_passed_paints))
 
 
-def look_through(page: Page) -> None:
+def audit_page(page: Page) -> None:
     """Audit the open page in every theme and width."""
     if not page.evaluate("Boolean(window.axe?.run)"):
         load_axe(page)

@@ -2,7 +2,7 @@
 
 import hashlib
 
-from looking import look_through
+from audit import audit_page
 from playwright.sync_api import expect
 from scenes import befriend
 from windows import MakeWebPeer, OpenWindow
@@ -25,7 +25,7 @@ def test_edit_tag_bookmark_write_and_delete(
     def look_at(path: str) -> None:
         other.wait_for({one.feed: one.received(one.feed)})
         page.goto(other.origin + path)
-        look_through(page)
+        audit_page(page)
 
     plain.goto(one.origin)
     plain.get_by_role("link", name="More actions").click()
