@@ -45,4 +45,4 @@ def test_threads_share_it() -> None:
     keys = [chr(ord("a") + number % 8) for number in range(4000)]
     with ThreadPoolExecutor(4) as pool:
         assert list(pool.map(lambda key: cache.html(key, key), keys)) == [k.upper() for k in keys]
-    assert cache._characters == sum(map(len, cache._kept.values())) <= 20
+    assert cache._characters == sum(map(len, cache._cached.values())) <= 20

@@ -37,6 +37,7 @@ class NameLookup(Protocol):
 
 
 Content: TypeAlias = "dict[str, JsonValue]"
+"""The content of a message, as a ``LineRenderer`` receives it."""
 LineRenderer = Callable[[Content, str, NameLookup], str]
 """Renders a message, given its content, its author and a name lookup.
 

@@ -17,6 +17,7 @@ from lichen.node.errors import ApiError, no_file
 
 ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
+"""The exit codes of any command that opens the data directory; the default of ``exits``."""
 
 PAGE_MAX = 200
 """The most results that the local API returns in one page."""

@@ -21,11 +21,15 @@ if TYPE_CHECKING:
     from lichen.node.client import Client
 
 CANDIDATES_SHOWN_MAX = 10
+"""The most candidates that are listed for an ambiguous id."""
 NAMES_AT_ONCE = 500
 """Names requested per call. The method accepts up to a thousand."""
 FEED = "feed"
+"""The ``kind`` for which ``resolve_id`` accepts only feeds."""
 MESSAGE = "msg"
+"""The ``kind`` for which ``resolve_id`` accepts only messages."""
 ANY = "any"
+"""The ``kind`` for which ``resolve_id`` accepts feeds and messages."""
 
 _KIND_WORDS = {FEED: _("feed"), MESSAGE: _("message"), ANY: _("message or feed")}
 

@@ -36,6 +36,7 @@ mention_option = click.option(
     multiple=True,
     help=_("Whom @NAME in the text mentions; NAME= means nobody."),
 )
+"""Adds ``--mention`` to a command, which receives ``mentions`` for ``parse_mentions``."""
 
 
 class PostMethod(NamedTuple):
@@ -50,7 +51,9 @@ class PostMethod(NamedTuple):
     named: str = "people"
 
 
-PUBLIC_POST, PRIVATE_POST = PostMethod(), PostMethod("private.write", "mentions", "named")
+PUBLIC_POST = PostMethod()
+PRIVATE_POST = PostMethod("private.write", "mentions", "named")
+"""The ``PostMethod`` for a private message."""
 GROUP_POST = PostMethod("groups.write", "mentions", "named")
 
 

@@ -109,6 +109,7 @@ class Output:
             self.warning(text)
 
     words = info
+    """An alias of ``info``."""
 
     def end_quiet(self) -> None:
         """Print the messages that ``--quiet`` suppressed. Called when the command fails."""

@@ -19,6 +19,7 @@ from lichen.people.rules import believable_ms
 from lichen.text.reading import blocks_of
 
 INDENT = "    "
+"""The indentation of a message's body below its header."""
 FIRST_WORDS_CELLS = 60
 _MS_MAX = 253_402_300_799_000.0
 

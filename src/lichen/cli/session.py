@@ -179,6 +179,6 @@ def count_member(value: JsonValue, *path: str) -> str:
 
 
 def with_counts(words: str, record: JsonValue, **others: object) -> str:
-    """Fill each placeholder with the count of that name in a record, or from ``others``."""
+    """Fill a text's placeholders with the formatted counts in a record, or from ``others``."""
     names = filter(None, (name for _, name, _, _ in Formatter().parse(words)))
     return words.format_map({name: count_member(record, name) for name in names} | others)

@@ -96,3 +96,4 @@ since_option = click.option(
     callback=_read,
     help=_("Only entries from this time on, such as 2d, 12h or 2026-03-01."),
 )
+"""Adds ``--since`` to a command, which receives it as ``since: Since``."""

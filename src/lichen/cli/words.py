@@ -11,9 +11,12 @@ from click import core, decorators, exceptions, formatting, parser, types
 from lichen.words import language_of_environment, words_for
 
 WORDS = words_for(language_of_environment(os.environ))
+"""The terminal's language: translates phrases, and formats numbers, sizes and times."""
 
 _ = WORDS.gettext
+"""Translate a text into the terminal's language."""
 ngettext = WORDS.ngettext
+"""Translate a text in the plural form that fits a number."""
 
 # Click has no translations, and imports gettext separately in each module.
 for _module in (core, decorators, exceptions, formatting, parser, types):

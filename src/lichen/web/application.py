@@ -70,7 +70,7 @@ class Application:
         self._frames = frames
         self._renderer = renderer
         self._live = live
-        self._forms = FormDeduplicator()
+        self._sending = FormDeduplicator()
         routes = [
             Route("/enter/{token}", self._enter),
             Route("/static/{digest}/{file:path}", self._static),
@@ -183,7 +183,7 @@ class Application:
             seen = visit.for_app(app.name)
             try:
                 answer = await (
-                    self._forms.answer(
+                    self._sending.answer(
                         request.url.path,
                         fields,
                         uploads,
