@@ -9,51 +9,44 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from lichen.web.faces import FACES_MAX, describe_face, face_svg
+from lichen.web.faces import FACES_MAX, face_svg
 from lichen.web.faces.colours import PALETTES
 
 KEYS = st.binary(min_size=32, max_size=32)
 
 
 @pytest.mark.parametrize(
-    ("key", "sha256", "words"),
+    ("key", "sha256"),
     [
         (
             "0001010700c80001000102030405060708090a0b0c0d0e0f1011121314151617",
             "45a3e9f01bb41b7e911e3ac292b15b82a0cfc6229faab255ffe0a3aebb664c51",
-            "parmelia leaf, 6 lobes",
         ),
         (
             "0103022f01aa0102000102030405060708090a0b0c0d0e0f1011121314151617",
             "7ef8232489140fa6e99fc9ce415403b25f71dce01ca76f5fc6229f3b78a3cff7",
-            "lungwort ring, 7 lobes",
         ),
         (
             "02050357028c0203000102030405060708090a0b0c0d0e0f1011121314151617",
             "926f242dd592447e9141eb8ac3117a1e1fbeadf3204d66bf2ab13c0382f455d0",
-            "dog map, 8 lobes",
         ),
         (
             "0307047f036e0304000102030405060708090a0b0c0d0e0f1011121314151617",
             "7f36ad9edbe9103b98802c7ea18682e678f97c5e5738d024372a5c87b67ede9a",
-            "atlas branch, 9 lobes",
         ),
         (
             "040905a700500005000102030405060708090a0b0c0d0e0f1011121314151617",
             "88689fd154f1736faf75e0ac49725452eaf96b9331d83a9b46ec860f0b44fd80",
-            "rain cup, 10 lobes",
         ),
         (
             "050b06cf01320106000102030405060708090a0b0c0d0e0f1011121314151617",
             "aea0587d37d06ac883a7f82c2affd75fd30cb32998cf7dc8cab5d0a555687838",
-            "tar script, 5 lobes",
         ),
     ],
     ids=["leaf", "ring", "map", "branch", "cup", "script"],
 )
-def test_known_answers(key: str, sha256: str, words: str) -> None:
+def test_known_answers(key: str, sha256: str) -> None:
     assert hashlib.sha256(face_svg(bytes.fromhex(key)).encode()).hexdigest() == sha256
-    assert describe_face(bytes.fromhex(key)) == words
 
 
 def test_known_end_of_a_drawing() -> None:

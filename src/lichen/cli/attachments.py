@@ -12,7 +12,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import member, text_member
 from lichen.cli.words import _
-from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
 if TYPE_CHECKING:
@@ -61,14 +61,10 @@ def _warn_about(out: Output, file: Path, attached: JsonValue) -> None:
         words = _(
             "{name} says where it was recorded. Whoever gets the file can read that location."
         )
+        out.alert(words.format(name=name))
     elif name.endswith(".pdf") and not file.name.endswith(".pdf"):
         words = _("This scan has several pages. All of them are attached, as {name}.")
-    else:
-        return
-    if out.is_json:
-        click.echo(encode_compact({"warning": words.format(name=name)}), err=True)
-    else:
-        out.warning(words.format(name=name))
+        out.alert(words.format(name=name))
 
 
 def _is_declined(out: Output) -> bool:

@@ -2,13 +2,14 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import click
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
+from lichen.cli.group import CONTEXT, write_examples
 from lichen.cli.output import Output, OutputClosed
 from lichen.cli.retry import TYPED, offer_retry_with_input
 from lichen.cli.session import Session
@@ -19,9 +20,9 @@ ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
 DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
 """The exit codes of any command that opens the data directory; the default of ``exits``."""
 
+OPENS_DATA = DATA_EXITS  # the released name, which installed apps may import
 PAGE_MAX = 200
 """The most results that the local API returns in one page."""
-CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 
 
 class LichenCommand(click.Command):
@@ -38,7 +39,6 @@ class LichenCommand(click.Command):
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples, usage, description, options, exit codes."""
         write_examples(formatter, self.examples)
-        formatter.write_paragraph()
         super().format_help(ctx, formatter)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -67,7 +67,6 @@ class CommandGroup(click.Group):
         inner = [self.commands[name] for name in self.list_commands(ctx)]
         examples = [line for made in inner for line in getattr(made, "examples", ())]
         write_examples(formatter, examples)
-        formatter.write_paragraph()
         super().format_help(ctx, formatter)
 
 
@@ -80,13 +79,6 @@ def command_group(name: str, words: str, *commands: click.Command) -> CommandGro
         no_args_is_help=False,
         context_settings=dict(CONTEXT),
     )
-
-
-def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:
-    """Write example lines exactly as they are to be typed."""
-    with formatter.section(_("Examples")):
-        for example in examples:
-            formatter.write(f"{'':{formatter.current_indent}}{example}\n")
 
 
 def command(

@@ -1,6 +1,7 @@
 """The top-level Click group: its options, its help and the lookup of commands."""
 
 import sys
+from collections.abc import Iterable
 
 import click
 
@@ -9,6 +10,7 @@ from lichen.cli import settings
 from lichen.cli.tree import find_command, whole_tree
 from lichen.cli.words import _
 
+CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 START = "start"
 EXAMPLES = (
     "lichen                          # be a peer: the same as lichen start",
@@ -51,10 +53,7 @@ class LichenGroup(click.Group):
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples first."""
-        with formatter.section(_("Examples")):
-            for example in EXAMPLES:
-                formatter.write(f"{'':{formatter.current_indent}}{example}\n")
-        formatter.write_paragraph()
+        write_examples(formatter, EXAMPLES)
         super().format_help(ctx, formatter)
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
@@ -73,6 +72,14 @@ class LichenGroup(click.Group):
         formatter.write_text(
             _("See also: lichen help exit-codes, ids, settings. Lichen sends no usage data.")
         )
+
+
+def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:
+    """Write example lines exactly as they are to be typed."""
+    with formatter.section(_("Examples")):
+        for example in examples:
+            formatter.write(f"{'':{formatter.current_indent}}{example}\n")
+    formatter.write_paragraph()
 
 
 def build_group() -> LichenGroup:
@@ -99,7 +106,7 @@ def build_group() -> LichenGroup:
             ),
             click.Option(["--version"], is_flag=True, help=_("Print the version.")),
         ],
-        context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+        context_settings=dict(CONTEXT),
     )
 
 

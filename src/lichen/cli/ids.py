@@ -72,6 +72,9 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
     raise AmbiguousId(clean_line(typed, 60), shown, descriptions)
 
 
+resolve = resolve_id  # the released name, which installed apps may import
+
+
 class Names:
     """A cache of the display names of feeds. Call ``learn`` before ``name``."""
 

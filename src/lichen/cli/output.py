@@ -17,6 +17,7 @@ import time
 from collections import deque
 from collections.abc import Sequence
 
+import click
 from msgspec import Struct, json
 
 from lichen.cli.exits import Exit
@@ -121,6 +122,12 @@ class Output:
         if not self.is_json:
             self.end_progress()
             _print_message(text)
+
+    def alert(self, text: str) -> None:
+        """Print a warning that scripts must see too: with ``--json``, as ``{"warning": text}``."""
+        if self.is_json:
+            click.echo(json_line({"warning": text}).decode(), nl=False, err=True)
+        self.warning(text)
 
     def progress(self, text: str) -> None:
         """Redraw the progress line on a terminal, or print a new line elsewhere."""

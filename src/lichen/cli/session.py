@@ -5,13 +5,12 @@ offline. The same methods are available in both cases.
 """
 
 import os
-import sys
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from string import Formatter
 from typing import TYPE_CHECKING
 
-from lichen.cli.output import Output, json_line
+from lichen.cli.output import Output
 from lichen.cli.settings import LAN_MODES, LAN_WORDS, START, Plain, plain
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
@@ -60,14 +59,8 @@ class Session:
         from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
 
         if home not in self._files:
-            self._files[home] = read_config(home.directory, warn or self._warn)
+            self._files[home] = read_config(home.directory, warn or self.out.alert)
         return self._files[home]
-
-    def _warn(self, words: str) -> None:
-        """Warn even with ``--json``: a misspelt proxy must not go unnoticed."""
-        if self.out.is_json:
-            print(json_line({"warning": words}).decode(), end="", file=sys.stderr)  # noqa: T201
-        self.out.warning(words)
 
     def given(self, home: "Home | None" = None) -> dict[str, object]:
         """Return the settings from flags, variables and the config file. Raises ApiError."""
@@ -88,7 +81,7 @@ class Session:
                 self.reconfigure(name, LAN_WORDS[str(value)] if name == "lan" else plain(value))
             except ApiError as error:
                 words = _("The next start may undo this change of {name}.").format(name=name)
-                self._warn(f"{words} {error.told(WORDS)[0]}")
+                self.out.alert(f"{words} {error.told(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
         """Return the settings for a run in a data directory. Raises ApiError."""

@@ -229,12 +229,8 @@ def chosen(
     group: Mapping[str, object],
 ) -> dict[str, object]:
     """Return each setting's value: the command's flag, the group's flag, the variable, None."""
-    values: dict[str, object] = {}
-    for setting in settings:
-        for given in (own.get(setting.name), group.get(setting.name)):
-            if given is not None:
-                values[setting.name] = given
-                break
-        else:
-            values[setting.name] = setting.from_environment()
-    return values
+    flags = {name: value for name, value in (*group.items(), *own.items()) if value is not None}
+    return {
+        each.name: flags[each.name] if each.name in flags else each.from_environment()
+        for each in settings
+    }

@@ -195,9 +195,7 @@ class Application:
                     else page.function(seen)
                 )
             except (ApiError, StoreError) as error:
-                if isinstance(error, StoreError):
-                    visit.service.store.faults.note_fault(error)
-                answer = _error_page(error, visit)
+                answer = _error_page(_as_api_error(error, visit), visit)
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
@@ -410,10 +408,10 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
 
 
 def _error_page(error: ApiError | StoreError, visit: OwnVisit) -> Shown:
-    api_error = store_fault(error) if isinstance(error, StoreError) else error
-    message, hint = api_error.told(visit.words)
+    error = store_fault(error) if isinstance(error, StoreError) else error
+    message, hint = error.told(visit.words)
     data = {"message": message, "hint": hint, "typed": dict(visit.form)}
-    return Shown("web/fault.html", data, STATUSES.get(api_error.slug, 500))
+    return Shown("web/fault.html", data, STATUSES.get(error.slug, 500))
 
 
 async def _handle_disconnect(_request: Request, _error: Exception) -> Response:

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.web.faces.shapes import Point, Wobble, closed
+from lichen.web.faces.shapes import Point, Wobble, between, closed
 
 NODES_MAX = 24
 """More faces than this cannot be told apart on one screen; the rest is counted."""
@@ -257,7 +257,7 @@ def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
     span = last - first
     if length > INNER.width + RADIUS or abs(down) > INNER.height + RADIUS:
         gap = _gap_towards(end)
-        return _between(MIDDLE, gap, 0.2), _between(MIDDLE, gap, 0.75), gap, point(last, 0)
+        return between(MIDDLE, gap, 0.2), between(MIDDLE, gap, 0.75), gap, point(last, 0)
     return (
         point(first, 0),
         point(first + span / 3, bend),
@@ -271,14 +271,7 @@ def _gap_towards(end: Point) -> Point:
     angle = math.atan2((end[1] - MIDDLE[1]) / OUTER.height, (end[0] - MIDDLE[0]) / OUTER.width)
     step = math.tau / INNER.places
     gap = INNER.turn + (math.floor((angle - INNER.turn) / step) + 0.5) * step
-    return _between(MIDDLE, INNER.at(gap), 1.3)
-
-
-def _between(start: Point, end: Point, share: float) -> Point:
-    return (
-        start[0] + (end[0] - start[0]) * share,
-        start[1] + (end[1] - start[1]) * share,
-    )
+    return between(MIDDLE, INNER.at(gap), 1.3)
 
 
 def _curve(course: Sequence[Point]) -> str:

@@ -7,8 +7,9 @@ login link over the local socket (``web.open``).
 import asyncio
 import errno
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
+from functools import partial
 
 import uvicorn
 from uvicorn.protocols.http.h11_impl import H11Protocol
@@ -144,35 +145,29 @@ async def open_web(service: Service, port: int | None = None) -> AsyncIterator[W
     """
     check_names([WEB_APP, *service.apps], TAKEN)
     server = WebServer(service, _listen(port))
-    methods = {"web.open": answer(_opener(server))}
-    service.methods.update(methods)
+    service.methods["web.open"] = answer(partial(_open_link, server))
     task = asyncio.create_task(server.serve())
     try:
         yield server
     finally:
-        for name in methods:
-            service.methods.pop(name, None)
+        service.methods.pop("web.open", None)
         server.close()
         await task
 
 
-def _opener(server: WebServer) -> Callable[[OwnCall], Awaitable[Item]]:
-    async def open_link(_call: OwnCall) -> Item:
-        """Return a one-time login link: ``{url, file, seconds}``."""
-        try:
-            link = server.open_link()
-        except OSError as error:
-            raise ApiError(
-                "failed",
-                N_(
-                    "The sign-in file for the browser cannot be written: {words}.",
-                    words=error.strerror,
-                ),
-                N_("Free up disk space, and check that you own the data directory."),
-            ) from error
-        return {"url": link.url, "file": str(link.file), "seconds": limits.LINK_S_MAX}
-
-    return open_link
+async def _open_link(server: WebServer, _call: OwnCall) -> Item:
+    """Return a one-time login link: ``{url, file, seconds}``."""
+    try:
+        link = server.open_link()
+    except OSError as error:
+        raise ApiError(
+            "failed",
+            N_(
+                "The sign-in file for the browser cannot be written: {words}.", words=error.strerror
+            ),
+            N_("Free up disk space, and check that you own the data directory."),
+        ) from error
+    return {"url": link.url, "file": str(link.file), "seconds": limits.LINK_S_MAX}
 
 
 def _listen(port: int | None) -> socket.socket:

@@ -167,7 +167,6 @@ async def pin_command(session: Session, blob: str, is_end: bool) -> None:
 @command(
     "room",
     examples=("lichen blob room", "lichen blob room --quota 10"),
-    exits=DATA_EXITS,
 )
 @click.option(
     "--quota",

@@ -277,7 +277,6 @@ def _refusal_words(refusal: JsonValue) -> str:
         "lichen export | grep gathering",
         "lichen export --sqlite public.db",
     ),
-    exits=DATA_EXITS,
 )
 @click.argument("file", type=click.Path(path_type=Path), required=False)
 @click.option("--force", is_flag=True, help=_("Replace the file if it exists."))

@@ -35,9 +35,9 @@ async def health_command(session: Session, ready: bool) -> int:
     return _EXITS.get(status, Exit.FAILED)
 
 
-async def ask_health(session: Session, *, ready: bool = False) -> str:
-    """Return the state of the running peer, without opening the data directory."""
-    return text_member(await _ask(session, ready=ready), "status")
+async def is_peer_reachable(session: Session) -> bool:
+    """Return whether a running peer answers, without opening the data directory."""
+    return text_member(await _ask(session, ready=False), "status") != "unreachable"
 
 
 async def _ask(session: Session, *, ready: bool) -> JsonValue:

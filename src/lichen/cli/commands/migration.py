@@ -108,7 +108,7 @@ def _data_exists_error(home: Path, command: str) -> ApiError:
 
 def _refuse_second_log(home: Path, folder: Path) -> None:
     if _has_log(folder) and folder.resolve() != home.resolve():
-        # A backup must not be started as it is: it lacks the newest own messages.
+        # A backup must not be started as it is: it lacks the owner's newest messages.
         command = _start_in(folder) if is_ssb_folder(folder) else "lichen restore --help"
         raise _data_exists_error(folder, command)
 

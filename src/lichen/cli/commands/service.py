@@ -11,7 +11,7 @@ import click
 
 from lichen.cli import settings
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.health import ask_health
+from lichen.cli.commands.health import is_peer_reachable
 from lichen.cli.commands.service_managers import Program, Unit, unit_for
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
@@ -57,7 +57,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
             _("Neither systemd nor launchd runs for this user."),
             _("Log in directly, without su or sudo, or let another supervisor run: lichen start"),
         )
-    if not _succeeds(unit.is_loaded) and asyncio.run(ask_health(session)) != "unreachable":
+    if not _succeeds(unit.is_loaded) and asyncio.run(is_peer_reachable(session)):
         raise ApiError(
             Exit.LOCKED.slug,
             _("A peer already runs on this data directory."),
@@ -121,7 +121,7 @@ def uninstall_command(session: Session) -> None:
     unit = unit_for(session.home.directory)
     was_installed = unit.path.exists()
     if was_installed:
-        if not _succeeds(unit.stop) and asyncio.run(ask_health(session)) != "unreachable":
+        if not _succeeds(unit.stop) and asyncio.run(is_peer_reachable(session)):
             _run(unit.stop)  # to report why it cannot be stopped
         try:
             unit.path.unlink()

@@ -34,12 +34,5 @@ def face_svg(key: bytes) -> str:
         notch=(0.0, 0.0, 0.10, 0.17)[key[4] % 4],
         fullness=1.0 + key[5] / 255 * 0.35,
     )
-    _name, draw = FORMS[key[0] % len(FORMS)]
-    draw(canvas, traits)
+    FORMS[key[0] % len(FORMS)](canvas, traits)
     return canvas.markup()
-
-
-def describe_face(key: bytes) -> str:
-    """Describe a face in words. The palettes are named after lichens."""
-    form, _draw = FORMS[key[0] % len(FORMS)]
-    return f"{PALETTES[key[1] % len(PALETTES)].name} {form}, {5 + key[2] % 6} lobes"

@@ -4,7 +4,6 @@ Nothing is ever marked with two or three dots: they would look like the face of 
 """
 
 import math
-from collections.abc import Callable
 
 import msgspec
 
@@ -144,11 +143,4 @@ def _script(canvas: Canvas, traits: Traits) -> None:
         canvas.disc(50, 50, 3.5 + traits.fruit * 1.6, mark if can_be_seen else ink)
 
 
-FORMS: tuple[tuple[str, Callable[[Canvas, Traits], None]], ...] = (
-    ("leaf", _leaf),
-    ("ring", _ring),
-    ("map", _map),
-    ("branch", _branch),
-    ("cup", _cup),
-    ("script", _script),
-)
+FORMS = (_leaf, _ring, _map, _branch, _cup, _script)

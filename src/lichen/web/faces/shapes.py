@@ -93,7 +93,7 @@ def _cut(shape: Sequence[Point], seed: Point, other: Point, gap: float) -> list[
         d0 = (before[0] - seed[0]) * nx + (before[1] - seed[1]) * ny - limit
         d1 = (point[0] - seed[0]) * nx + (point[1] - seed[1]) * ny - limit
         if (d0 > 0) != (d1 > 0):
-            kept.append(_between(before, point, d0 / (d0 - d1)))
+            kept.append(between(before, point, d0 / (d0 - d1)))
         if d1 <= 0:
             kept.append(point)
     return kept
@@ -105,13 +105,14 @@ def _rounded(shape: Sequence[Point]) -> list[Point]:
     for i, point in enumerate(shape):
         after = shape[(i + 1) % len(shape)]
         if math.dist(point, after) > ROUNDING_EDGE_MIN:
-            rounded += [_between(point, after, share) for share in (0.25, 0.75)]
+            rounded += [between(point, after, share) for share in (0.25, 0.75)]
         else:
             rounded.append(((point[0] + after[0]) / 2, (point[1] + after[1]) / 2))
     return rounded
 
 
-def _between(one: Point, two: Point, share: float) -> Point:
+def between(one: Point, two: Point, share: float) -> Point:
+    """Return the point ``share`` of the way from one to two."""
     return one[0] + (two[0] - one[0]) * share, one[1] + (two[1] - one[1]) * share
 
 

@@ -18,5 +18,3 @@ lab_command = command_group(
     replay_command,
     corpus_command,
 )
-
-__all__ = ["lab_command"]

@@ -130,10 +130,10 @@ def _sweep(
         raise
     results.put_in_order()
     made = results.of(tasks)
-    for run in made:
-        if out.is_json:
+    if out.is_json:
+        for run in made:
             out.line_of_json(msgspec.to_builtins(run))
-    if not out.is_json:
+    else:
         words = ngettext("{count} run in {path}", "{count} runs in {path}", len(made))
         out.text(words.format(count=WORDS.number(len(made)), path=folder / "results.jsonl"))
     if made:

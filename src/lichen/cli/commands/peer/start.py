@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, cast
 import click
 
 from lichen.cli import settings
-from lichen.cli.command import DATA_EXITS, command
+from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.commands.peer.events import EventPrinter
 from lichen.cli.notices import warn_if_paused
@@ -34,7 +34,6 @@ if TYPE_CHECKING:
         "lichen start --lan                  # let peers on the local network see you",
         "lichen start --as-ssb-server        # for the programs that use ~/.ssb",
     ),
-    exits=DATA_EXITS,
     sets=settings.START,
 )
 @click.option(
