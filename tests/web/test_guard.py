@@ -1,4 +1,4 @@
-"""Every route of the real application turns away what does not come from this peer's own pages."""
+"""Every route of the real application rejects requests from other origins."""
 
 import re
 from collections import Counter
@@ -12,14 +12,14 @@ from starlette.routing import Route
 
 from lichen.apps import all_apps
 from lichen.store.errors import StoreReadFailed
-from lichen.web.forms import Sending
+from lichen.web.forms import FormDeduplicator
 from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live
 from lichen.web.pages import PAGES
 
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
-"""What needs no session: the way in, and files that are the same for everybody."""
+"""The routes that need no session: login, and files that are the same for everybody."""
 CHECKS = {"/-/health", "/-/ready"}
 SECRET_NAME, SECRET_TEXT = "Zephyrine", "cinnabar lighthouse"
 
@@ -99,7 +99,7 @@ def watch_pages(monkeypatch: pytest.MonkeyPatch) -> list[str]:
         reached.append("live")
         raise AssertionError("a watch was asked")
 
-    monkeypatch.setattr(Sending, "answer", answered)
+    monkeypatch.setattr(FormDeduplicator, "answer", answered)
     monkeypatch.setattr(Live, "questions", asked)
     return reached
 
@@ -221,7 +221,7 @@ def test_headers_are_on_every_answer(visit: Visit, monkeypatch: pytest.MonkeyPat
     visit(scene)
 
 
-def test_a_mistake_of_ours_is_no_window(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_internal_error_reveals_nothing(visit: Visit, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(house: Any) -> None:
         await make_known(house)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from lichen.web.text.links import PATHS
-from lichen.web.text.markdown import PICTURES_MAX, TEXT_CHARACTERS_MAX, first_words, plain, render
+from lichen.web.text.markdown import PICTURES_MAX, TEXT_CHARACTERS_MAX, plain, render
 
 inspect = runpy.run_path(str(Path(__file__).with_name("inert.py")))["inspect"]
 
@@ -112,7 +112,7 @@ def test_the_web_outside(text: str, markup: str) -> None:
     assert shown(text) == f"<p>{markup}</p>"
 
 
-def test_every_link_keeps_its_distance() -> None:
+def test_every_link_has_a_safe_rel() -> None:
     for text in (FEED, "https://a.b", "#garden"):
         assert 'rel="noopener noreferrer nofollow"' in render(text, PATHS)
         assert "target" not in render(text, PATHS)
@@ -162,7 +162,7 @@ def test_paths_are_the_callers() -> None:
 def test_texts_written_to_cost_time_give_little(text: str) -> None:
     markup = render(text[:TEXT_CHARACTERS_MAX], PATHS)
     inspect(markup)
-    # Time follows what is made of a text; of the worst of them without bounds it is 700,000.
+    # Time is proportional to the output, which without bounds is 700,000 for the worst case.
     assert len(markup) < 80_000
 
 
@@ -177,25 +177,6 @@ def test_longer_than_a_message_is_plain() -> None:
     text = "*a*\n" * (TEXT_CHARACTERS_MAX // 4 + 1)
     assert render(text, PATHS) == plain(text)
     assert plain("<a>\n*b* & \u202e'") == "<p>&lt;a&gt;<br>*b* &amp; '</p>"
-
-
-@pytest.mark.parametrize(
-    ("text", "words"),
-    [
-        ("# Title\n\nand *text*", "Title and text"),
-        (f"hello [@anna]({FEED}) and {FEED}", "hello @anna and @+MDEgx…"),
-        (f"![a tree]({BLOB}) x", "a tree x"),
-        ("one\ntwo  \nthree\n\n- four", "one two three four"),
-        ("```\ncode\n```", "code"),
-        ("<b>x</b>", "<b>x</b>"),
-        ("abcdefghij klmnopqrst uvwxyz 0123456789", "abcdefghij klmnopqrst uvwxyz…"),
-        ("x" * 50, "x" * 31 + "…"),
-        ("y " * 3000, "y " * 14 + "y…"),
-        ("", ""),
-    ],
-)
-def test_first_words(text: str, words: str) -> None:
-    assert first_words(text, 32) == words
 
 
 def test_a_post_shows_so_many_pictures_and_links_the_others() -> None:

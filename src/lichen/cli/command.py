@@ -1,30 +1,28 @@
-"""What all commands share: ``--json``, ``--quiet``, help that begins with examples, exit codes.
-
-``@command`` turns a function into a command. The function gets a ``Session`` and its parameters;
-it may be a coroutine. It returns an exit code, or None for 0, and raises ``ApiError`` for faults.
-"""
+"""The ``@command`` decorator: ``--json``, ``--quiet``, examples in the help, exit codes."""
 
 import asyncio
 import inspect
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 import click
 
 from lichen.cli import settings
-from lichen.cli.again import TYPED, giving_input_back
 from lichen.cli.exits import Exit
+from lichen.cli.group import CONTEXT, write_examples
 from lichen.cli.output import Output, OutputClosed
+from lichen.cli.retry import TYPED, offer_retry_with_input
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError, no_file
 
 ALWAYS = (Exit.DONE, Exit.FAILED, Exit.USAGE, Exit.INTERRUPTED)
-OPENS_DATA = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
+DATA_EXITS = (Exit.LIMIT, Exit.REFUSED, Exit.LOCKED, Exit.WRONG_KEY, Exit.DAMAGED)
+"""The exit codes of any command that opens the data directory; the default of ``exits``."""
 
+OPENS_DATA = DATA_EXITS  # the released name, which installed apps may import
 PAGE_MAX = 200
-"""People or messages of one page: what the local API gives at once."""
-CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
+"""The most results that the local API returns in one page."""
 
 
 class LichenCommand(click.Command):
@@ -34,29 +32,28 @@ class LichenCommand(click.Command):
     exits: Sequence[Exit] = ()
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Keep the arguments as typed, to give the command back if it is refused."""
+        """Save the arguments as typed, for the retry hint."""
         ctx.meta[TYPED] = tuple(args)
         return super().parse_args(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples, usage, description, options, exit codes."""
         write_examples(formatter, self.examples)
-        formatter.write_paragraph()
         super().format_help(ctx, formatter)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the exit codes this command ends with."""
+        """Write the command's exit codes."""
         with formatter.section(_("Exit codes")):
             formatter.write_dl([(str(int(code)), code.words) for code in sorted(self.exits)])
 
 
-class Section(click.Group):
-    """A word that several commands begin with."""
+class CommandGroup(click.Group):
+    """A command with subcommands."""
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command, or say which there are."""
+        """Find the subcommand, or list the available ones."""
         if self.get_command(ctx, args[0]) is None and not args[0].startswith("-"):
             names = ", ".join(self.list_commands(ctx))
             words = _("{path} has no {name}. Available: {names}.")
@@ -70,13 +67,12 @@ class Section(click.Group):
         inner = [self.commands[name] for name in self.list_commands(ctx)]
         examples = [line for made in inner for line in getattr(made, "examples", ())]
         write_examples(formatter, examples)
-        formatter.write_paragraph()
         super().format_help(ctx, formatter)
 
 
-def section(name: str, words: str, *commands: click.Command) -> Section:
-    """Return a group of commands under one word."""
-    return Section(
+def command_group(name: str, words: str, *commands: click.Command) -> CommandGroup:
+    """Return the command ``lichen NAME`` with these subcommands; ``words`` is its help."""
+    return CommandGroup(
         name,
         help=words,
         commands=list(commands),
@@ -85,21 +81,21 @@ def section(name: str, words: str, *commands: click.Command) -> Section:
     )
 
 
-def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:
-    """Write example lines exactly as they are to be typed."""
-    with formatter.section(_("Examples")):
-        for example in examples:
-            formatter.write(f"{'':{formatter.current_indent}}{example}\n")
-
-
 def command(
     name: str,
     *,
     examples: Sequence[str],
-    exits: Sequence[Exit] = OPENS_DATA,
+    exits: Sequence[Exit] = DATA_EXITS,
     sets: Sequence[settings.Setting] = settings.COMMON,
 ) -> Callable[[Callable[..., object]], LichenCommand]:
-    """Return a decorator that makes a command of a function; its docstring is the description."""
+    """Return a decorator that turns a function into a command. Its docstring is the help.
+
+    The function takes a ``Session`` and its Click parameters, and may be a coroutine. It returns an
+    ``Exit``, or None for success, and raises ``ApiError`` on failure.
+
+    The help starts with ``examples``, and lists ``exits`` with the codes that every command has.
+    ``sets`` are the settings that get an option. ``--json`` and ``--quiet`` are always added.
+    """
 
     def decorate(function: Callable[..., object]) -> LichenCommand:
         own = list(reversed(getattr(function, "__click_params__", [])))
@@ -121,7 +117,7 @@ def command(
 
 
 def limit_option(default: int) -> Callable[[Callable[..., object]], Callable[..., object]]:
-    """Return the option that says how long a page is."""
+    """Return the option ``--limit``, which passes a page size of at most ``PAGE_MAX``."""
     return click.option(
         "--limit",
         type=click.IntRange(min=1, max=PAGE_MAX),
@@ -135,7 +131,7 @@ def limit_option(default: int) -> Callable[[Callable[..., object]], Callable[...
 def _runner(
     function: Callable[..., object], sets: Sequence[settings.Setting]
 ) -> Callable[..., int]:
-    def run(is_json: bool, says_less: bool = False, **parameters: object) -> int:
+    def run(is_json: bool, hides_info: bool = False, **parameters: object) -> int:
         context = click.get_current_context()
         group = context.find_root().obj or {}
         own = {setting.name: parameters.pop(setting.name) for setting in sets}
@@ -143,17 +139,17 @@ def _runner(
             Output(
                 is_json=is_json or bool(group.get("is_json")),
                 colour=group.get("color", "auto"),
-                is_quiet=says_less or bool(group.get("says_less")),
+                is_quiet=hides_info or bool(group.get("hides_info")),
             ),
             settings.chosen(settings.START, own, group),
         )
         try:
-            with giving_input_back(session, context):
+            with offer_retry_with_input(session, context):
                 code = finish(function(session, **parameters))
             session.out.flush()
         except OutputClosed as closed:
-            if closed.fault is not None:
-                raise closed.fault from closed
+            if closed.error is not None:
+                raise closed.error from closed
             return Exit.DONE
         except ApiError:
             session.out.end_quiet()
@@ -175,12 +171,12 @@ def finish(result: object) -> int:
 
 
 def usage_error(message: str, hint: str = "") -> ApiError:
-    """Return the fault of wrong usage."""
+    """Return an error for wrong usage (exit code 2). ``hint`` says what to do instead."""
     return ApiError(Exit.USAGE.slug, message, hint)
 
 
-def whole_path(file: Path, *, must_exist: bool = False) -> str:
-    """Return the whole path: the running peer works in another directory. Raises ApiError."""
+def absolute_path(file: Path, *, must_exist: bool = False) -> str:
+    """Return the absolute path, since the peer has another working directory. Raises ApiError."""
     if must_exist and not file.is_file():
         raise no_file(file)
     return str(file.absolute())

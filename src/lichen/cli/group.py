@@ -1,6 +1,7 @@
-"""The command ``lichen`` as Click sees it: its options, its help, its commands by name."""
+"""The top-level Click group: its options, its help and the lookup of commands."""
 
 import sys
+from collections.abc import Iterable
 
 import click
 
@@ -9,6 +10,7 @@ from lichen.cli.tree import find_command, whole_tree
 from lichen.cli.words import _
 from lichen.version import __version__
 
+CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 START = "start"
 EXAMPLES = (
     "lichen                          # be a peer: the same as lichen start",
@@ -37,7 +39,7 @@ class LichenGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command, or suggest the one that was meant."""
+        """Find the command, or suggest a similar name."""
         name = args[0]
         if self.get_command(ctx, name) is None and not name.startswith("-"):
             import difflib  # noqa: PLC0415 (slow, and only for a slip)
@@ -46,33 +48,38 @@ class LichenGroup(click.Group):
             words = _("There is no command {name}.").format(name=name)
             if near:
                 words += " " + _("Did you mean: lichen {name}").format(name=near[0])
-            raise click.UsageError("\n".join([words, *whole_tree().faults.values()]), ctx)
+            raise click.UsageError("\n".join([words, *whole_tree().errors.values()]), ctx)
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples first."""
-        with formatter.section(_("Examples")):
-            for example in EXAMPLES:
-                formatter.write(f"{'':{formatter.current_indent}}{example}\n")
-        formatter.write_paragraph()
+        write_examples(formatter, EXAMPLES)
         super().format_help(ctx, formatter)
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the commands by section, without importing any, and whose are missing."""
+        """List the commands by section without importing them, then the apps that failed."""
         tree = whole_tree()
         for title, section in tree.sections.items():
             with formatter.section(title):
                 formatter.write_dl(list(section.items()))
-        for fault in tree.faults.values():
+        for error in tree.errors.values():
             formatter.write_paragraph()
-            formatter.write_text(fault)
+            formatter.write_text(error)
 
     def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Say where to read on."""
+        """Point to the help topics."""
         formatter.write_paragraph()
         formatter.write_text(
             _("See also: lichen help exit-codes, ids, settings. Lichen sends no usage data.")
         )
+
+
+def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:
+    """Write example lines exactly as they are to be typed."""
+    with formatter.section(_("Examples")):
+        for example in examples:
+            formatter.write(f"{'':{formatter.current_indent}}{example}\n")
+    formatter.write_paragraph()
 
 
 def build_group() -> LichenGroup:
@@ -99,7 +106,7 @@ def build_group() -> LichenGroup:
             ),
             click.Option(["--version"], is_flag=True, help=_("Print the version.")),
         ],
-        context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 100},
+        context_settings=dict(CONTEXT),
     )
 
 

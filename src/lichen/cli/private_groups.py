@@ -1,14 +1,14 @@
-"""Private groups in the terminal: what people type for one, how it is called, writing to it."""
+"""Private groups in commands: look one up, label it, and write to it."""
 
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from lichen.cli.attaching import with_files
+from lichen.cli.attachments import attach_files
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve
-from lichen.cli.naming import IN_A_GROUP, parse_mentions, say
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.mentions import GROUP_POST, parse_mentions, publish_with_mentions
 from lichen.cli.output import AmbiguousId
 from lichen.cli.session import Session, list_member, member, text_member
 from lichen.cli.terminal import clean_line, short_id, short_name
@@ -23,18 +23,18 @@ NAME_CELLS = 40
 
 
 async def find_group(client: "Client", text: str) -> JsonValue:
-    """Return the one group that a text means, as ``groups.list`` gives it. Raises ApiError."""
+    """Return the group with this name or id prefix, from ``groups.list``. Raises ApiError."""
     groups = list_member(await client.call("groups.list"))
     named = [(each, text_member(each, "name")) for each in groups]
     return _find(named, text, _("Your groups: lichen group list"))
 
 
 async def find_invitation(client: "Client", text: str) -> JsonValue:
-    """Return the one invitation that a text means: it begins with the group's name."""
+    """Return the invitation to the group with this name or id prefix. Raises ApiError."""
     found = list_member(await client.call("groups.invitations", {"declined": True}))
     named = [(each, text_member(each, "text").partition("\n")[0]) for each in found]
     hint = _("Open invitations: lichen group list")
-    with suppress(ApiError):  # an open one goes before a declined one of the same name
+    with suppress(ApiError):  # prefer an open invitation to a declined one of the same name
         return _find([pair for pair in named if not member(pair[0], "declined")], text, hint)
     return _find(named, text, hint)
 
@@ -61,8 +61,8 @@ def _has_id(group: JsonValue, beginning: str) -> bool:
     return any(text_member(group, name).startswith(beginning) for name in ("id", "root"))
 
 
-def called(group: JsonValue, names: Names) -> str:
-    """Return what a group is called, with a fragment of its id; else its members."""
+def group_label(group: JsonValue, names: Names) -> str:
+    """Return a group's name and short id, or its short id and first members if it has no name."""
     ref, name = text_member(group, "id"), text_member(group, "name")
     if name:
         return short_name(ref, name)
@@ -84,10 +84,14 @@ async def write_to_group(
     is_as_written: bool = False,
     warning: str | None = None,
 ) -> None:
-    """Publish a text for the members of a group, and say who can read it. Raises ApiError."""
+    """Publish a text in a group, and print who can read it. Raises ApiError.
+
+    ``group`` and ``root`` are resolved from what the user typed. ``mentions``, ``files`` and
+    ``descriptions`` are the values of ``--mention``, ``--attach`` and ``--describe``.
+    """
     async with session.client() as client:
         found = await find_group(client, group)
-        body = await with_files(
+        body = await attach_files(
             session.out, client, text, files, descriptions, is_private=True, is_dry_run=is_dry_run
         )
         request: dict[str, JsonValue] = {"group": text_member(found, "id"), "text": body}
@@ -95,17 +99,19 @@ async def write_to_group(
         if warning:
             request["contentWarning"] = warning
         if root is not None:
-            request["root"] = await resolve(client, root, MESSAGE)
+            request["root"] = await resolve_id(client, root, MESSAGE)
         if is_as_written:
             request["asWritten"] = True
         if mentions:
             request["mentions"] = await parse_mentions(client, mentions)
-        answer = await say(session, client, request, is_piped=is_piped, way=IN_A_GROUP)
+        answer = await publish_with_mentions(
+            session, client, request, is_piped=is_piped, way=GROUP_POST
+        )
         await _report(session, client, found, answer)
 
 
 async def _report(session: Session, client: "Client", group: JsonValue, answer: JsonValue) -> None:
-    """Say what became of a message, and who can read it."""
+    """Print the result of writing to a group, and who can read it."""
     message, people = member(answer, "message"), list_member(answer, "people")
     if message is None:
         session.out.value(answer, encode_compact(member(answer, "content")))
@@ -113,12 +119,12 @@ async def _report(session: Session, client: "Client", group: JsonValue, answer: 
         session.out.value(answer, text_member(message, "key"))
     names = Names(client)
     await names.learn(map(str, people))
-    count = len(people) + 1  # oneself
+    count = len(people) + 1  # with the owner
     readers = WORDS.ngettext("{n} person", "{n} people", count)
-    session.out.words(
+    session.out.info(
         _("To everyone in {group}, {people}").format(
-            group=called(group, names), people=readers.format(n=WORDS.number(count))
+            group=group_label(group, names), people=readers.format(n=WORDS.number(count))
         )
     )
     if message is None:
-        session.out.words(_("Nothing was published."))
+        session.out.info(_("Nothing was published."))

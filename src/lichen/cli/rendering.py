@@ -1,11 +1,11 @@
-"""How messages look in a terminal: one line of who, when and what, the text below it."""
+"""Render messages for a terminal: a header with time, author and summary, then the body."""
 
 import datetime as dt
 from collections.abc import Sequence
 from functools import cache
 from typing import cast
 
-from lichen.cli.app import Line, Naming
+from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
 from lichen.cli.output import Output
 from lichen.cli.session import member, number_member, text_member
@@ -19,47 +19,48 @@ from lichen.people.rules import believable_ms
 from lichen.text.reading import blocks_of
 
 INDENT = "    "
+"""The indentation of a message's body below its header."""
 FIRST_WORDS_CELLS = 60
 _MS_MAX = 253_402_300_799_000.0
 
 
 def local_time(ms: float) -> str:
-    """Return a time of day in the zone of this machine; claimed times may be nonsense."""
+    """Format a timestamp in the local time zone. One that is out of range gives "never"."""
     if not 0 <= ms <= _MS_MAX:
         return _("never")
     moment = dt.datetime.fromtimestamp(ms / 1000, tz=dt.UTC).astimezone()
     return moment.strftime("%Y-%m-%d %H:%M")
 
 
-def failure_words(reason: str) -> str:
-    """Return in words why a connection did not come about or ended; an unknown one stays."""
-    from lichen.node.net.failures import FAILURES  # noqa: PLC0415 (slow, and not for --help)
+def describe_failure(reason: str) -> str:
+    """Translate the reason why a connection failed or ended. An unknown one is returned as is."""
+    from lichen.node.api.people import FAILURES  # noqa: PLC0415 (slow, and not for --help)
 
     return WORDS.tell(FAILURES.get(reason, reason))
 
 
-class _Noting:
-    """Notes which feeds are named, before their names are known."""
+class _FeedRecorder:
+    """A name lookup that only records which feeds are asked for."""
 
     def __init__(self) -> None:
         self.refs: list[str] = []
 
     def name(self, ref: str) -> str:
-        """Note a feed."""
+        """Record a feed."""
         if is_feed_id(ref):
             self.refs.append(ref)
         return ref
 
 
-def refs_shown(item: JsonValue) -> list[str]:
-    """Return the feeds whose names a rendered message needs."""
-    noting = _Noting()
-    _tell(item, noting)
-    return [text_member(item, "value", "author"), *noting.refs]
+def feeds_to_name(item: JsonValue) -> list[str]:
+    """Return the feeds whose names are needed to render a message, for ``Names.learn``."""
+    recorder = _FeedRecorder()
+    _render_content(item, recorder)
+    return [text_member(item, "value", "author"), *recorder.refs]
 
 
 async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -> None:
-    """Write messages, each a ``{key, value, timestamp}``, and bring them to the reader."""
+    """Print messages, each a ``{key, value, timestamp}``, and flush the output."""
     if out.is_json:
         for item in items:
             out.line_of_json(item)
@@ -67,35 +68,35 @@ async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -
         for item in items:
             if text_member(item, "value", "content", "type") == "about":
                 names.forget(text_member(item, "value", "content", "about"))
-        await names.learn(ref for item in items for ref in refs_shown(item))
+        await names.learn(ref for item in items for ref in feeds_to_name(item))
         for item in items:
             out.text(_render_message(item, names, out))
     out.flush()
 
 
 def _render_message(item: JsonValue, names: Names, out: Output) -> str:
-    words, line_break, text = _tell(item, names).partition("\n")
+    words, line_break, text = _render_content(item, names).partition("\n")
     if member(item, "deleted"):
         line_break = ""
-    head = _render_head(item, words, names, out)
+    head = _render_header(item, words, names, out)
     if not line_break:
         return head
     return head + "\n" + indented(clean_block(text).strip("\n")) + "\n"
 
 
-def render_head(item: JsonValue, names: Names, out: Output) -> str:
-    """Return the line above a message: when, who, what, and its id."""
-    return _render_head(item, what_words(item, names), names, out)
+def render_header(item: JsonValue, names: Names, out: Output) -> str:
+    """Return the header line of a message: time, author, summary and short id."""
+    return _render_header(item, summarize_message(item, names), names, out)
 
 
 def written_ms(item: JsonValue) -> float:
-    """Return the time that is shown for a ``{key, value, timestamp}``."""
+    """Return the displayed time of a ``{key, value, timestamp}``, never after its receipt."""
     return believable_ms(
         number_member(item, "value", "timestamp"), number_member(item, "timestamp")
     )
 
 
-def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
+def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> str:
     notes = {
         _("not checked yet"): member(item, "audited") is False,
         _("edited"): member(item, "edited"),
@@ -114,37 +115,38 @@ def _render_head(item: JsonValue, words: str, names: Names, out: Output) -> str:
 
 
 def indented(text: str) -> str:
-    """Return a block set in from the left, so that no text can pass for a headline."""
+    """Indent every line, so that untrusted text cannot pass for a header."""
     return "\n".join(INDENT + line for line in text.split("\n"))
 
 
 def first_words(text: str) -> str:
-    """Return the beginning of a Markdown text on one line, without its signs."""
+    """Return the start of a Markdown text on one line, without markup."""
     return clean_line(" ".join(blocks_of(text)), FIRST_WORDS_CELLS)
 
 
-def what_words(item: JsonValue, names: Naming) -> str:
-    """Return what the author of a message does with it, in a few words."""
-    return clean_line(_tell(item, names).partition("\n")[0])
+def summarize_message(item: JsonValue, names: NameLookup) -> str:
+    """Return a short summary of what a message does."""
+    return clean_line(_render_content(item, names).partition("\n")[0])
 
 
-def _tell(item: JsonValue, names: Naming) -> str:
-    """Return what an app says of a message, else its type."""
+def _render_content(item: JsonValue, names: NameLookup) -> str:
+    """Render a message with its app's ``LineRenderer``, or else return its type."""
     content = member(item, "value", "content")
     if isinstance(content, str):
         return _("private")
     type_name = text_member(content, "type")
     place = find_line(type_name)
-    said = ""
+    text = ""
     if place is not None and isinstance(content, dict):
         try:
-            said = cast("Line", place.load())(content, text_member(item, "value", "author"), names)
-        except Exception as error:  # noqa: BLE001 (no stranger's message may hide all others)
-            _note_fault(place.app, type(error).__name__)
-    return said or clean_line(type_name, 40) or _("message")
+            render = cast("LineRenderer", place.load())
+            text = render(content, text_member(item, "value", "author"), names)
+        except Exception as error:  # noqa: BLE001 (one bad message must not hide the others)
+            _log_failure(place.app, type(error).__name__)
+    return text or clean_line(type_name, 40) or _("message")
 
 
 @cache
-def _note_fault(app: str, error: str) -> None:
-    """Say once that an app fails on messages of its own type."""
+def _log_failure(app: str, error: str) -> None:
+    """Log once that an app's renderer has failed."""
     log.warning("line-failed", app=app, error=error)

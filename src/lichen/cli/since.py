@@ -1,4 +1,4 @@
-"""``--since``: the option of every list that has times."""
+"""The option ``--since``, for lists whose entries have times."""
 
 import datetime as dt
 import time
@@ -20,29 +20,34 @@ Asked = dict[str, JsonValue]
 
 
 class Since(NamedTuple):
-    """The earliest time that a list shows; None: it shows everything."""
+    """The value of ``--since``: the earliest time to show, or None to show everything."""
 
     ms: float | None = None
 
-    def holds(self, ms: float) -> bool:
-        """Tell whether an entry of this time is shown."""
+    def includes(self, ms: float) -> bool:
+        """Return whether an entry with this timestamp is shown."""
         return self.ms is None or ms >= self.ms
 
     def keep(self, items: Iterable[JsonValue], field: str) -> list[JsonValue]:
-        """Return the items that are shown; ``field`` holds their time."""
-        return [each for each in items if self.holds(number_member(each, field))]
+        """Return the items that are shown. ``field`` is the key of their timestamp."""
+        return [each for each in items if self.includes(number_member(each, field))]
+
+    def holds(self, ms: float) -> bool:
+        """Do the same as ``includes``."""
+        return self.includes(ms)
 
     def if_empty(self, words: str) -> str:
-        """Return what to say of an empty list: ``words``, unless older entries may exist."""
+        """Return the message for an empty list: ``words``, unless older entries may exist."""
         return words if self.ms is None else _("Nothing found.")
 
     async def fill(
         self, read: Callable[[Asked], Awaitable[list[JsonValue]]], asked: Asked, field: str
     ) -> list[JsonValue]:
-        """Return a page of ``asked["limit"]`` items that are shown.
+        """Call ``read`` until ``asked["limit"]`` items that are shown have been found.
 
-        Old messages may have been received last, so an old item does not end the search. The list
-        continues ``after`` an id if ``asked`` has that member, else ``before`` a ``receivedNo``.
+        Old messages may have been received last, so an old item does not end the search. Paging
+        uses ``after`` with an id if ``asked`` has that member, and otherwise ``before`` with a
+        ``receivedNo``.
         """
         if self.ms is None:
             return await read(asked)
@@ -57,7 +62,7 @@ class Since(NamedTuple):
     async def page(
         self, client: "Client", method: str, asked: Mapping[str, JsonValue], field: str
     ) -> list[JsonValue]:
-        """Return such a page of a source method."""
+        """Return a page of a source method, as ``fill`` does."""
 
         async def read(options: Asked) -> list[JsonValue]:
             return [each async for each in client.source(method, options)]
@@ -66,15 +71,15 @@ class Since(NamedTuple):
 
 
 def parse_since(text: str, now_s: float) -> float:
-    """Return the milliseconds that a span, date or timestamp means. Raises ``BadParameter``."""
+    """Parse a time span, date or timestamp into milliseconds. Raises ``BadParameter``."""
     from lichen.node import times  # noqa: PLC0415 (few commands need it)
 
     examples = "30m, 12h, 2d, 1w, 6mo, yesterday, 2026-03-01, 2026-03-01T18:00Z"
     try:
         moment = times.parse_past(text, dt.datetime.fromtimestamp(now_s, times.local_zone().rules))
-    except ApiError as fault:
+    except ApiError as error:
         words = _("Examples: {examples}").format(examples=examples)
-        raise click.BadParameter(f"{WORDS.tell(fault.message)} {words}") from fault
+        raise click.BadParameter(f"{WORDS.tell(error.message)} {words}") from error
     if moment is None:
         words = _("{value} is not a time. Examples: {examples}")
         raise click.BadParameter(words.format(value=text, examples=examples))
@@ -91,3 +96,4 @@ since_option = click.option(
     callback=_read,
     help=_("Only entries from this time on, such as 2d, 12h or 2026-03-01."),
 )
+"""Adds ``--since`` to a command, which receives it as ``since: Since``."""

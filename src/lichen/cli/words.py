@@ -1,7 +1,7 @@
-"""The language of the terminal: every text a person reads passes through here.
+"""Translation for the terminal. Every text that a user reads passes through here.
 
-It is chosen once, by ``LICHEN_LANGUAGE`` or the usual variables (``LANGUAGE``, ``LC_ALL``,
-``LC_MESSAGES``, ``LANG``). Click, which reads the arguments, speaks it too.
+The language is chosen once, from ``LICHEN_LANGUAGE`` or the usual variables (``LANGUAGE``,
+``LC_ALL``, ``LC_MESSAGES``, ``LANG``). It also applies to Click's own messages.
 """
 
 import os
@@ -11,11 +11,14 @@ from click import core, decorators, exceptions, formatting, parser, types
 from lichen.words import language_of_environment, words_for
 
 WORDS = words_for(language_of_environment(os.environ))
+"""The terminal's language: translates phrases, and formats numbers, sizes and times."""
 
 _ = WORDS.gettext
+"""Translate a text into the terminal's language."""
 ngettext = WORDS.ngettext
+"""Translate a text in the plural form that fits a number."""
 
-# Click looks for its texts under a name of its own in each module, and brings no translations.
+# Click has no translations, and imports gettext separately in each module.
 for _module in (core, decorators, exceptions, formatting, parser, types):
     for _name, _function in (("_", _), ("ngettext", ngettext)):
         if hasattr(_module, _name):

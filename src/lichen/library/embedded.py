@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Self
 from lichen.feed.message import FeedId
 from lichen.library.calls import NOT_STARTED, TIMEOUT_S
 from lichen.library.client import Client
-from lichen.library.connecting import Location, open_socket, parse_key
+from lichen.library.connections import Location, open_socket, parse_key
 from lichen.library.errors import DisconnectedError, StartError
 from lichen.node.errors import ApiError
 from lichen.node.home import BLOB_LIMIT_DEFAULT, BLOB_LIMIT_MAX, Settings, find_home
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Peer(Client):
-    """A peer that runs for the time of an ``async with`` block, and a client of it.
+    """A peer that runs during an ``async with`` block, and a client of it.
 
     A new folder gets a new identity. By default only this machine can reach the peer, on a free
     port. ``discover`` makes it look for peers on the local network and in ``pub`` messages.
@@ -76,7 +76,7 @@ class Peer(Client):
         return listeners.addresses()[0]
 
     async def __aenter__(self) -> Self:
-        from lichen.library.running import embedded_run  # noqa: PLC0415 (a client needs no store)
+        from lichen.library.runner import embedded_run  # noqa: PLC0415 (a client needs no store)
 
         if self._task is not None:
             raise StartError("This peer is running already.", "locked")
@@ -104,7 +104,7 @@ class Peer(Client):
 
     @asynccontextmanager
     async def _serve(self, service: "Service") -> AsyncIterator[None]:
-        """Be the client of a service. After a repair of the folder there is a new one."""
+        """Connect to the service as its client. A repair of the folder creates a new service."""
         channel = await open_socket(self._home.socket)
         self._service, self._channel = service, channel
         self._settled.set()

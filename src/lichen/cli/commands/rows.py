@@ -1,4 +1,4 @@
-"""A list that a method returns, as a table or as lines of JSON."""
+"""Print the list that a method returns, as a table or as JSON lines."""
 
 from collections.abc import Callable, Sequence
 
@@ -19,9 +19,10 @@ async def list_rows(
     needs_peer: bool = False,
     is_shown: Callable[[JsonValue], bool] = lambda _row: True,
 ) -> bool:
-    """Print the answer of a method; tell whether it has rows.
+    """Print the result of a method, and return whether it has rows.
 
-    ``who`` is the member whose name the rows need. ``needs_peer``: only a running peer has any.
+    ``who`` is the member with the feed to be named. ``needs_peer`` means that only a running peer
+    has rows.
     """
     async with session.client() as client:
         found = list(filter(is_shown, list_member(await client.call(method, *args))))
@@ -34,7 +35,7 @@ async def list_rows(
             session.out.table(header, [row(each, names) for each in found])
         elif needs_peer and not client.is_live:
             next_step = _("Next: {command}").format(command="lichen start")
-            session.out.words(_("No peer is running here.") + " " + next_step)
+            session.out.info(_("No peer is running here.") + " " + next_step)
         else:
-            session.out.words(empty)
+            session.out.info(empty)
     return bool(found)

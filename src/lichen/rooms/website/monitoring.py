@@ -10,21 +10,21 @@ from lichen.rooms.website.visit import Visit, no_page
 
 
 async def health(visit: Visit) -> Response:
-    """Answer 200 while the server works, else 503."""
+    """Return 200 while the server is healthy, otherwise 503."""
     if visit.server.is_healthy:
         return JSONResponse({"status": "ok"})
     return JSONResponse({"status": "failing"}, 503)
 
 
 async def metrics(token: str | None, visit: Visit) -> Response:
-    """Answer with counts; they name no peer."""
+    """Return the metrics. They identify no peer."""
     if not token:
         raise no_page()
     sent = visit.request.headers.get("authorization", "")
     if not secrets.compare_digest(sent.encode("latin-1"), f"Bearer {token}".encode()):
         return Response(status_code=401, headers={"www-authenticate": "Bearer"})
     prefix = f"lichen_{visit.site.kind}"
-    figures = {"members": visit.book.members.count(), **visit.server.figures()}
+    figures = {"members": visit.db.members.count(), **visit.server.figures()}
     values: dict[str, float] = {f"{prefix}_{name}": value for name, value in figures.items()}
     values["process_resident_memory_bytes"] = psutil.Process().memory_info().rss
     values["process_cpu_seconds_total"] = time.process_time()

@@ -1,6 +1,6 @@
 """Routes for scripts and monitors: the methods of the local API, and the health checks.
 
-A session counts for nothing here. A method needs a token in the header ``Authorization``.
+Sessions are ignored here. A method needs a token in the ``Authorization`` header.
 """
 
 import asyncio
@@ -23,17 +23,17 @@ from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.app import Binary, Item, Method
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.page import OwnVisit
-from lichen.web.data.fetching import read_body
-from lichen.web.data.twins import ask_for_token, bearer_of, fault_response, json_response
+from lichen.web.data.git import read_body
+from lichen.web.data.twins import ask_for_token, bearer_of, error_response, json_response
 from lichen.words import N_
 
 PUBLIC_METHODS = frozenset({"whoami", "get", "createLogStream", "createUserStream"})
-"""These give messages as they were signed, unless an option asks for decryption."""
+"""These return messages as they were signed, unless an option asks for decryption."""
 DECRYPTING_OPTIONS = ("private", "unbox")
 SILENCE_S = 1.0
-"""A silent stream gets its status after this time, and its token is checked as often."""
+"""A silent stream sends its headers after this time. Its token is checked as often."""
 ITEMS_PER_TURN = 64
-"""Items that are sent before other work gets its turn: a few milliseconds."""
+"""Items sent before yielding to other tasks: a few milliseconds."""
 
 VisitOf = Callable[[Request], OwnVisit]
 
@@ -54,7 +54,7 @@ async def _answer_health(visit_of: VisitOf, request: Request, *, needs_views: bo
 
 
 def scope_for(name: str, args: Sequence[JsonValue]) -> str:
-    """Return the scope that a call needs. Decrypted messages hold keys of groups: only admin."""
+    """Return the scope that a call needs. Decrypting needs admin: it reveals group keys."""
     options = [each for each in args if isinstance(each, dict)]
     if name == "publish":
         kind = options[0].get("type") if len(args) == len(options) == 1 else None
@@ -80,8 +80,8 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
         method = _method(visit, name)
         token.require(scope_for(name, args))
         items = method.run(OwnCall(visit.service, args))
-    except ApiError as fault:
-        return fault_response(fault, visit)
+    except ApiError as error:
+        return error_response(error, visit)
     is_valid = watch_token(visit.service.store.local, token)
     return _Answer(items, visit, is_valid, is_stream=method.kind == "source")
 
@@ -94,7 +94,7 @@ def _method(visit: OwnVisit, name: str) -> Method:
 
 
 def _parse_arguments(body: bytes) -> list[JsonValue]:
-    """Read a list of arguments, one argument, or none; PowerShell writes a BOM or UTF-16."""
+    """Parse a list of arguments, one argument, or none. PowerShell sends a BOM or UTF-16."""
     try:
         text = body.decode(json.detect_encoding(body)).strip()
         value = parse_json(text.encode()) if text else []
@@ -105,7 +105,7 @@ def _parse_arguments(body: bytes) -> list[JsonValue]:
 
 
 class _Answer(Response):
-    """Runs a method until it ends, its caller leaves, or the token of its stream ends."""
+    """Runs a method until it ends, the client disconnects, or a stream's token is invalid."""
 
     def __init__(
         self,
@@ -147,7 +147,7 @@ class _Answer(Response):
         return self._is_stream and not self._is_valid(time.time())
 
     async def _send_items(self, send: Send) -> Response | None:
-        """Send a line for each item; return the refusal if there is one."""
+        """Send a line for each item. Return the error response if the method fails."""
         count, piece = 0, {"type": "http.response.body", "more_body": True}
         try:
             with store_faults():
@@ -159,8 +159,8 @@ class _Answer(Response):
                         await send({**piece, "body": _line(item)})
                         if (count := count + 1) % ITEMS_PER_TURN == 0:
                             await asyncio.sleep(0)
-        except ApiError as fault:
-            return fault_response(fault, self._visit)
+        except ApiError as error:
+            return error_response(error, self._visit)
         return None
 
     async def _begin(self, send: Send, first: Item = None) -> None:

@@ -1,20 +1,18 @@
-"""The six ways to grow: leaf, ring, map, branch, cup, script.
+"""The six growth forms: leaf, ring, map, branch, cup and script.
 
 Nothing is ever marked with two or three dots: they would look like the face of an animal.
 """
 
 import math
-from collections.abc import Callable
 
 import msgspec
 
-from lichen.web.faces.canvas import Canvas
 from lichen.web.faces.colours import Palette, mix, shade
-from lichen.web.faces.shapes import cell, closed, patch, polar
+from lichen.web.faces.shapes import Canvas, cell, closed, patch, polar
 
 
 class Traits(msgspec.Struct, frozen=True):
-    """What the bytes of a key choose, beside the form."""
+    """The traits that a key's bytes select, besides the form."""
 
     palette: Palette
     lobes: int
@@ -145,11 +143,4 @@ def _script(canvas: Canvas, traits: Traits) -> None:
         canvas.disc(50, 50, 3.5 + traits.fruit * 1.6, mark if can_be_seen else ink)
 
 
-FORMS: tuple[tuple[str, Callable[[Canvas, Traits], None]], ...] = (
-    ("leaf", _leaf),
-    ("ring", _ring),
-    ("map", _map),
-    ("branch", _branch),
-    ("cup", _cup),
-    ("script", _script),
-)
+FORMS = (_leaf, _ring, _map, _branch, _cup, _script)

@@ -1,4 +1,4 @@
-"""Your data: a backup, files to take away, and the tokens of feed readers and scripts."""
+"""The page "Your data": backup, downloads, and tokens for feed readers and scripts."""
 
 import asyncio
 import os
@@ -14,7 +14,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.store.saving import saving
-from lichen.web.data.onlooker import Onlooker
+from lichen.web.data.readonly import ScriptPeer
 from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
 from lichen.words import N_
@@ -29,28 +29,28 @@ async def show_data(visit: OwnVisit) -> Answer:
     return _show(visit)
 
 
-def _show(visit: OwnVisit, fault: ApiError | None = None, token: str = "") -> Shown:
+def _show(visit: OwnVisit, error: ApiError | None = None, token: str = "") -> Shown:
     local, log = visit.service.store.local, visit.peer.log
     last = local.setting(BACKUP)
     folder = str(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
         "last_backup": last,
         "is_backing_up": visit.peer.lock(BACKUP).locked(),
-        "typed": {"folder": folder, "name": "", **(visit.form if fault else {})},
+        "typed": {"folder": folder, "name": "", **(visit.form if error else {})},
         "own_count": log.received(visit.peer.id),
         "count": log.count(),
-        "tokens": [] if isinstance(visit.peer, Onlooker) else tokens.all_tokens(local),
+        "tokens": [] if isinstance(visit.peer, ScriptPeer) else tokens.all_tokens(local),
         "now_s": visit.now,
         "new_token": token,
         "origin": visit.origin,
         "done": visit.query.get("done", ""),
-        "fault": fault,
+        "fault": error,
     }
-    return Shown("web/data.html", data, 400 if fault else 200)
+    return Shown("web/data.html", data, 400 if error else 200)
 
 
 async def act_on_data(visit: OwnVisit) -> Answer:
-    """Do what a button of the page says."""
+    """Handle the page's buttons."""
     local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
     try:
         if act == "create":
@@ -65,8 +65,8 @@ async def act_on_data(visit: OwnVisit) -> Answer:
             await tokens.revoke_token(local, form.get("digest", ""))
         else:
             return Moved(PATH)
-    except ApiError as fault:
-        return _show(visit, fault)
+    except ApiError as error:
+        return _show(visit, error)
     return Moved(f"{PATH}?done={act}#{act}")
 
 
@@ -77,7 +77,7 @@ async def _back_up(visit: OwnVisit) -> None:
         options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
         async for record in OfflineClient(visit.service).source("lichen.backup", options):
             if isinstance(record, dict) and record.get("done"):
-                with saving():  # the backup is made, even if a full disk cannot note that
+                with saving():  # the backup exists even if a full disk cannot record it
                     visit.service.store.local.set_setting(BACKUP, record)
 
 
@@ -85,7 +85,7 @@ def _new_folder(typed: str, day: str) -> Path:
     text = typed.strip().strip("\"'“”„")
     if text.startswith("file://"):  # as file managers copy it
         text = unquote(text.removeprefix("file://"))
-    # Unlike those of Path, these functions raise nothing for a name that is too long or forbidden.
+    # Unlike Path's methods, these functions do not raise for a long or forbidden name.
     parent = Path(os.path.expanduser(text.replace("\0", "\ufffd")))  # noqa: PTH111
     if not parent.is_absolute():
         raise ApiError("usage", N_("A backup needs the full path of its folder."))
@@ -103,7 +103,7 @@ def _new_folder(typed: str, day: str) -> Path:
 
 
 async def send_own_feed(visit: OwnVisit) -> Answer:
-    """Send the own feed as HTML, Markdown and JSON with its files."""
+    """Send the owner's feed as HTML, Markdown and JSON with its files."""
     from lichen.web.data.archive import feed_pieces  # noqa: PLC0415 (not at every start)
 
     await visit.peer.folded()
@@ -119,7 +119,7 @@ async def send_log(visit: OwnVisit) -> Answer:
 
 
 async def send_feed_blob(visit: OwnVisit) -> Answer:
-    """Send a file to a feed reader as peers get it: no key in the address opens it."""
+    """Send a file to a feed reader as peers get it, ignoring any decryption key in the URL."""
     return await show_blob(msgspec.structs.replace(visit, query={}))
 
 

@@ -1,4 +1,4 @@
-"""Using an invite, and inviting a friend. What is published or signed is confirmed first."""
+"""Pages for using an invite and inviting a friend. Publishing or signing needs confirmation."""
 
 import asyncio
 from contextlib import suppress
@@ -23,7 +23,7 @@ _SECRET = {"cache-control": "no-store"}
 
 
 async def show_join(visit: OwnVisit) -> Answer:
-    """Show a link that the browser has handed over; nothing is done with it yet."""
+    """Show a link that the browser has passed in, without using it yet."""
     return await _join(visit, visit.query.get("address", ""), may_act=False)
 
 
@@ -43,20 +43,20 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         question = await _question(visit, invite)
         if not may_act or (question and not visit.form.get("confirmed")):
             return Shown("web/join.html", data | question)
-        joined = await finish(join.join(visit.service, invite))
-    except ApiError as fault:
+        joined = await finish(joining.join(visit.service, invite))
+    except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
                 if page.retry_invite and page.path == back_of(visit):
-                    return await page.retry_invite(visit.for_app(app.name), text, fault)
-        return Shown("web/join.html", data | {"fault": fault}, 400)
+                    return await page.retry_invite(visit.for_app(app.name), text, error)
+        return Shown("web/join.html", data | {"fault": error}, 400)
     if isinstance(invite, invites.PeerAddress) and joined.kind != "room":
         return Moved(back_of(visit))
     return Moved(f"{back_of(visit)}?{urlencode({'joined': joined.kind, 'peer': joined.peer})}")
 
 
 async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:
-    """Return what the page needs to ask for consent; nothing if none is needed."""
+    """Return the data for the confirmation page, or nothing if none is needed."""
     match invite:
         case invites.FriendLink():
             asks, peer, claimed = "friend", invite.friend.peer, invite.name
@@ -78,8 +78,8 @@ async def _question(visit: OwnVisit, invite: invites.Invite) -> dict[str, object
     }
 
 
-async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answer:
-    """Show the form for a friend link, or first that there is no place to meet."""
+async def show_inviting(visit: OwnVisit, error: ApiError | None = None) -> Answer:
+    """Show the form for a friend link, or explain that there is no place to meet yet."""
     service = visit.service
     suggested = await rendezvous.friends_aliases(service)
     joined = join.joined_in(visit.query, dict(visit.peer.standing().rooms))
@@ -93,9 +93,9 @@ async def show_inviting(visit: OwnVisit, fault: ApiError | None = None) -> Answe
         "suggested": suggested,
         "faces": await visit.peer.faces(named),
         "typed": dict(visit.form),
-        "fault": fault,
+        "fault": error,
     }
-    return Shown("web/inviting.html", data, 400 if fault else 200)
+    return Shown("web/inviting.html", data, 400 if error else 200)
 
 
 async def invite_friend(visit: OwnVisit) -> Answer:
@@ -108,8 +108,8 @@ async def invite_friend(visit: OwnVisit) -> Answer:
     }
     try:
         made = await OfflineClient(visit.service).call("invite.friend", options)
-    except ApiError as fault:
-        return await show_inviting(visit, fault)
+    except ApiError as error:
+        return await show_inviting(visit, error)
     assert isinstance(made, dict), "it answers with the link"
     return Moved(f"/network/invite/{segment_of(str(made['id']))}")
 
@@ -126,8 +126,8 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
-    """Tell that a link was used, or that its user's name has arrived."""
-    with suppress(ApiError):  # it was forgotten meanwhile
+    """Return a version that changes when a link is used, or its user's name arrives."""
+    with suppress(ApiError):  # it has been deleted
         return {"version": await _link_version(visit)}
     return {"version": ""}
 
@@ -151,7 +151,7 @@ async def send_file(visit: OwnVisit) -> Answer:
 
 
 async def revoke_link(visit: OwnVisit) -> Answer:
-    """Make a link useless."""
+    """Revoke a link."""
     await visit.service.friend_links.revoke(_given(visit))
     return Moved("/network#invites")
 

@@ -1,4 +1,4 @@
-"""Who is near: links that are open, people at the door, addresses and when they are tried again."""
+"""The Network page: open connections, nearby peers, and addresses with their next attempt."""
 
 import asyncio
 from collections.abc import Iterable
@@ -29,12 +29,12 @@ LINKS_SHOWN_MIN = 5
 """The latest friend links are shown even if they are used or expired."""
 PUBS_SHOWN_MAX = 5
 """Announced pubs that are not connected; ``lichen peers --why`` lists more."""
-FAULT_CHARACTERS_MAX = 200
-"""Characters of a reason: ours are a sentence."""
+REASON_CHARACTERS_MAX = 200
+"""The length limit for a reason. Lichen's own are one sentence."""
 
 
 class LinkRow(msgspec.Struct, frozen=True):
-    """A link that is open. ``way`` says how we met, as the map's colours do."""
+    """An open connection. ``way`` is how the peers met, as in the map's colours."""
 
     peer: FeedId
     way: str
@@ -47,7 +47,7 @@ class LinkRow(msgspec.Struct, frozen=True):
 
 
 class AddressRow(msgspec.Struct, frozen=True):
-    """An address that is not connected now. ``next_s``: when it is tried again, None for never."""
+    """An address that is not connected. ``next_s`` is the next attempt, or None for never."""
 
     peer: FeedId
     address: str
@@ -59,8 +59,8 @@ class AddressRow(msgspec.Struct, frozen=True):
     advice: str = ""
 
 
-class DoorRow(msgspec.Struct, frozen=True):
-    """Somebody who can be heard nearby and is not connected."""
+class NearbyRow(msgspec.Struct, frozen=True):
+    """A peer on the local network that is not connected."""
 
     peer: FeedId
     address: str
@@ -68,9 +68,9 @@ class DoorRow(msgspec.Struct, frozen=True):
 
 
 async def show_network(visit: OwnVisit) -> Answer:
-    """Show the links, the door and the address book."""
+    """Show the connections, the nearby peers and the address book."""
     service = visit.service
-    links, attempts, door = rows_of(visit)
+    links, attempts, nearby = rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
     staged, given, joined = (
         _staged(visit),
@@ -82,7 +82,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     brought = {each.peer: each.brought for each in choices.links}
     pubs = _pubs(visit, choices)
     advice = reasons.advice_for(service.shell.core, choices)
-    feeds = {row.peer for rows in (links, addresses, pubs, door, staged) for row in rows}
+    feeds = {row.peer for rows in (links, addresses, pubs, nearby, staged) for row in rows}
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
@@ -92,10 +92,11 @@ async def show_network(visit: OwnVisit) -> Answer:
         {
             "links": links,
             "addresses": addresses,
-            "door": door,
+            "door": nearby,
             "pubs": pubs,
             "brought": brought,
-            # Functions, which no JSON twin shows: reasons tell of private follows and blocks.
+            # These are functions so that JSON twins omit them: reasons reveal private follows and
+            # blocks.
             "why": lambda peer: _why(chosen.get(peer), visit.words),
             "advice": lambda: advice,
             "outgoing": visit.words.tell(reasons.places_words(choices)),
@@ -114,7 +115,7 @@ async def show_network(visit: OwnVisit) -> Answer:
                 service.keyring.id,
                 [Neighbour(row.peer, row.way, row.met, brought.get(row.peer, 0)) for row in links],
                 [Neighbour(row.peer, "", row.met) for row in addresses],
-                [row.peer for row in door],
+                [row.peer for row in nearby],
             ),
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
@@ -132,16 +133,16 @@ def _choices(visit: OwnVisit) -> Choices:
 
 
 def _why(choice: Choice | None, words: Words) -> str:
-    """Return why a peer is connected or not. Its row tells of attempts already."""
+    """Return why a peer is connected or not, omitting attempts, which its row shows."""
     if choice is None:
         return ""
-    is_told = choice.why in {"dialling", "failed", choice.last_error}
-    reason = [] if is_told else [reasons.REASONS[choice.why]]
+    is_in_row = choice.why in {"dialling", "failed", choice.last_error}
+    reason = [] if is_in_row else [reasons.REASONS[choice.why]]
     return " ".join(map(words.tell, [*reason, *reasons.carried_words(choice)]))
 
 
 def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
-    """Return the best candidates that only messages have named."""
+    """Return the best candidates that are known only from ``pub`` messages."""
     began_s = visit.now - asyncio.get_running_loop().time()
     return [
         AddressRow(
@@ -150,7 +151,7 @@ def _pubs(visit: OwnVisit, choices: Choices) -> list[AddressRow]:
             met=_met(each.source, visit.words),
             failures=each.misses,
             next_s=None if each.next_at is None else began_s + each.next_at,
-            fault=fault_words(each.last_error, visit.words),
+            fault=describe_failure(each.last_error, visit.words),
             is_dialling=each.why == "dialling",
         )
         for each in choices.candidates
@@ -176,8 +177,8 @@ def _given(visit: OwnVisit) -> list[GivenLink]:
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
 
 
-def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[DoorRow]]:
-    """Return what there is to show of connections, as of now."""
+def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
+    """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
     links = [
@@ -189,7 +190,7 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             since_s=visit.now - (loop_now - peer.since_s),
             received=peer.messages_received,
             sent=peer.messages_sent,
-            fault=fault_words(peer.last_error, visit.words),
+            fault=describe_failure(peer.last_error, visit.words),
         )
         for peer in status.peers
         if peer.peer not in visit.service.rooms.joined
@@ -202,27 +203,27 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Door
             met=_met(entry.source, visit.words),
             failures=entry.failures,
             next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
-            fault=fault_words(entry.last_error, visit.words),
+            fault=describe_failure(entry.last_error, visit.words),
             is_dialling=entry.is_dialling,
             advice=visit.words.tell(next_step(entry.last_error or "", entry.address)),
         )
         for entry in status.addresses
         if entry.peer not in connected
     ]
-    door = [
-        DoorRow(seen.peer, seen.address, seen.is_verified)
+    nearby = [
+        NearbyRow(seen.peer, seen.address, seen.is_verified)
         for seen in status.staged
         if seen.peer not in connected
     ]
-    return links, addresses, door
+    return links, addresses, nearby
 
 
-def fault_words(reason: str | None, words: Words) -> str:
-    """Return in words why a connection did not come about or did not last."""
+def describe_failure(reason: str | None, words: Words) -> str:
+    """Translate the reason why a connection failed or ended."""
     if not reason:
         return ""
-    # An unknown reason may be a text of the peer.
-    return clean_line(words.tell(FAILURES.get(reason, reason)), FAULT_CHARACTERS_MAX)
+    # An unknown reason may be untrusted text from the peer.
+    return clean_line(words.tell(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
 
 
 def _source(source: str, address: str) -> str:
@@ -234,7 +235,7 @@ def _way(source: str) -> str:
 
 
 def _ways(words: Words) -> list[tuple[str, str]]:
-    """Return the ways of meeting that the map tells apart, each with its words."""
+    """Return the map's legend: each way of meeting with its label."""
     return [
         ("wifi", words.gettext("on this Wi-Fi")),
         ("room", words.gettext("via a room")),
@@ -249,7 +250,7 @@ def _met(source: str, words: Words) -> str:
 
 
 async def watch_network(visit: OwnVisit) -> JsonValue:
-    """Tell that the network page would look otherwise now."""
+    """Return a version that changes when the Network page does."""
     return {"version": version_of(visit)}
 
 
@@ -277,12 +278,12 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
 
 
 def _in_minutes(choice: Choice, now: float) -> Choice:
-    """Return a candidate with the minutes that it still waits, so that the page counts down."""
+    """Return a candidate with its remaining wait in minutes, so that the page counts down."""
     return msgspec.structs.replace(choice, next_at=max(0.0, (choice.next_at or now) - now) // 60)
 
 
 async def watch_sync(visit: OwnVisit) -> JsonValue:
-    """Tell how far catching up is: text, value and max; null when there is nothing to catch up."""
+    """Return the sync progress as text, value and max, or null when up to date."""
     progress = visit.service.catching_up()
     if progress is None:
         return None
@@ -298,25 +299,25 @@ async def watch_sync(visit: OwnVisit) -> JsonValue:
 
 
 async def disconnect_peer(visit: OwnVisit) -> Answer:
-    """Hang up on a peer."""
+    """Disconnect from a peer."""
     await OfflineClient(visit.service).call("conn.disconnect", visit.form.get("peer", ""))
     return Moved("/network")
 
 
 async def forget_address(visit: OwnVisit) -> Answer:
-    """Take an address out of the address book."""
+    """Remove an address from the address book."""
     await OfflineClient(visit.service).call("conn.forget", visit.form.get("address", ""))
     return Moved("/network")
 
 
 async def allow_lan(visit: OwnVisit) -> Answer:
-    """Say whether this peer may be seen on the local network."""
+    """Set whether this peer is visible on the local network."""
     await OfflineClient(visit.service).call("lichen.lan", visit.form.get("lan", ""))
     return Moved(back_of(visit))
 
 
 async def set_neighbours(visit: OwnVisit) -> Answer:
-    """Say whether the connection is metered, or whether announced pubs are dialled."""
+    """Set whether the connection is metered, or whether announced pubs are dialled."""
     candidates = visit.service.candidates
     for name, change in (("metered", candidates.set_metered), ("pubs", candidates.set_pubs)):
         if visit.form.get(name) in {"on", "off"}:
@@ -333,6 +334,6 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 
 
 def back_of(visit: OwnVisit) -> str:
-    """Return the page to which a form leads back."""
+    """Return the page that a form redirects back to."""
     back = visit.form.get("back", "")
     return back if back in {"/network/invite", "/welcome"} else "/network"

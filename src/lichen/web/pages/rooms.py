@@ -1,4 +1,4 @@
-"""One joined room: who is in it, aliases, its website, leaving."""
+"""The page of a joined room: attendants, aliases, its website, and leaving."""
 
 from contextlib import suppress
 
@@ -22,7 +22,7 @@ _ACTS = {
 
 
 async def show_room(
-    visit: OwnVisit, fault: ApiError | None = None, done: JsonValue = None
+    visit: OwnVisit, error: ApiError | None = None, done: JsonValue = None
 ) -> Answer:
     """Show a room; ``done`` is the answer to a sign-in or sign-out."""
     room, asked = _room(visit), visit.query.get("from", "")
@@ -37,29 +37,29 @@ async def show_room(
         "version": _version(visit),
         "faces": await visit.peer.faces(each.peer for each in everybody[first:end]),
         "typed": dict(visit.form),
-        "fault": fault,
+        "fault": error,
         "done": done,
     }
-    return Shown("web/room.html", data, 400 if fault else 200)
+    return Shown("web/room.html", data, 400 if error else 200)
 
 
 async def watch_room(visit: OwnVisit) -> JsonValue:
-    """Tell that somebody came, went or was connected."""
-    with suppress(ApiError):  # it was left meanwhile
+    """Return a version that changes when somebody arrives, leaves or connects."""
+    with suppress(ApiError):  # the room has been left
         return {"version": _version(visit)}
     return {"version": ""}
 
 
 async def act_in_room(visit: OwnVisit) -> Answer:
-    """Do what a button of the page says."""
+    """Handle the page's buttons."""
     room, act = _room(visit), visit.form.get("act", "")
     args = room.id, visit.form.get("alias", ""), bool(visit.form.get("publish"))
     try:
         done = await OfflineClient(visit.service).call(_ACTS[act], *args) if act in _ACTS else None
-    except ApiError as fault:
-        return await show_room(visit, fault)
+    except ApiError as error:
+        return await show_room(visit, error)
     if act.startswith("sign-"):
-        return await show_room(visit, done=done)  # a form may not lead to another site
+        return await show_room(visit, done=done)  # a form may not redirect to another site
     return Moved("/network" if act == "leave" else f"/network/room/{segment_of(room.id)}")
 
 

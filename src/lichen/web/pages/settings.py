@@ -1,6 +1,6 @@
-"""What a person sets: how far to keep, who sees this peer, language, look, which browsers come in.
+"""The Settings page: hops, visibility, language, appearance and sessions.
 
-A form says one thing at a time; each field that is there is saved, others stay as they are.
+Each form changes one thing: the fields that are present are saved, and the others are unchanged.
 """
 
 from lichen.api.client import OfflineClient
@@ -11,7 +11,7 @@ from lichen.node.net.failures import explain_failure
 from lichen.node.net.transports.proxy import find_problem, set_proxy
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
 from lichen.web.access import SESSIONS_SETTING
-from lichen.web.framing import CHOICES, LANGUAGE_SETTING
+from lichen.web.frame import CHOICES, LANGUAGE_SETTING
 from lichen.words import LANGUAGES, N_
 
 STEPS_OFFERED = (1, 2, 3)
@@ -20,11 +20,11 @@ QUOTA_DIGITS_MAX = 16
 
 
 async def show_settings(visit: OwnVisit) -> Answer:
-    """Show all settings with what they are."""
+    """Show all settings with their values."""
     return await _show(visit)
 
 
-async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
+async def _show(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     service, local = visit.service, visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
     room = await OfflineClient(service).call("blobs.room")
@@ -45,19 +45,19 @@ async def _show(visit: OwnVisit, proxy_fault: ApiError | None = None) -> Answer:
             "proxy": service.route.shown,
             "proxy_problem": problem
             and N_("Nobody can be dialled: {reason}.", reason=explain_failure(problem)),
-            "proxy_fault": proxy_fault,
-            "proxy_typed": visit.form["proxy"] if proxy_fault else "",
+            "proxy_fault": proxy_error,
+            "proxy_typed": visit.form["proxy"] if proxy_error else "",
             "room": room,
             "quotas_offered": sorted({*QUOTAS_OFFERED, quota_of(service.context)}),
             "session_count": len(sessions) if isinstance(sessions, dict) else 0,
             "is_saved": "saved" in visit.query,
         },
-        status=400 if proxy_fault else 200,
+        status=400 if proxy_error else 200,
     )
 
 
 async def save_settings(visit: OwnVisit) -> Answer:
-    """Save the fields of a form. Raises ApiError for a value that cannot be."""
+    """Save the fields of a form. Raises ApiError for an invalid value."""
     service, form = visit.service, visit.form
     if "hops" in form:
         service.set_hops(_parse_hops(form["hops"]))
@@ -85,7 +85,7 @@ async def save_settings(visit: OwnVisit) -> Answer:
 
 
 def _parse_hops(text: str) -> int:
-    # Python reads no number of more than 4300 digits.
+    # int() refuses more than 4300 digits.
     if not text.isascii() or not text.isdigit() or len(text) > 9 or int(text) > HOPS_MAX:
         raise ApiError("usage", N_("Steps must be a whole number from 0 to {most}.", most=HOPS_MAX))
     return int(text)

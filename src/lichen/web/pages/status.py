@@ -1,11 +1,10 @@
-"""How the peer does: what the doctor finds, and how far the views are."""
+"""The Status page, with the doctor's findings and the progress of the views, and the guide."""
 
 from lichen.api.client import OfflineClient
 from lichen.api.doctor import TITLES, examine
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.version import __version__
-from lichen.web.pages.network import fault_words
+from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 
 REMEDIES = {
@@ -16,11 +15,11 @@ REMEDIES = {
     "lan": ("/settings#lan", N_("Change local discovery")),
     "proxy": ("/settings#proxy", N_("Change the proxy")),
 }
-"""The page that helps when a check finds something, and what the link to it says."""
+"""For each check, the page that helps with a finding, and the text of its link."""
 
 
 async def show_status(visit: OwnVisit) -> Answer:
-    """Show everything that was examined, what is wrong first; with ``?log`` the whole log too."""
+    """Show all findings, problems first. With ``?log``, check the whole log too."""
     service = visit.service
     is_thorough = "log" in visit.query
     findings = await examine(service, is_thorough=is_thorough)
@@ -40,7 +39,7 @@ async def show_status(visit: OwnVisit) -> Answer:
             "feeds": len(service.store.log.clock()),
             "started_s": service.started_at,
             "closed": [
-                (fault_words(reason, visit.words), count)
+                (describe_failure(reason, visit.words), count)
                 for reason, count in service.shell.close_reasons.items()
             ],
         },
@@ -48,12 +47,17 @@ async def show_status(visit: OwnVisit) -> Answer:
 
 
 async def trust_peer(visit: OwnVisit) -> Answer:
-    """Trust a peer again that was doubted."""
+    """Trust a distrusted peer again."""
     await OfflineClient(visit.service).call("lichen.trust", visit.form.get("peer", ""))
     return Moved("/status")
 
 
 async def watch_views(visit: OwnVisit) -> JsonValue:
-    """Tell that views are further than they were."""
+    """Return a version that changes as the views progress."""
     progress = visit.service.store.views.progress()
     return {"version": digest_of([view.folded for view in progress])}
+
+
+async def show_guide(_visit: OwnVisit) -> Answer:
+    """Show what to know before the first message."""
+    return Shown("web/guide.html")

@@ -1,8 +1,8 @@
 """The text of a post as safe HTML.
 
-``lichen.text`` reads it; here the tokens are led to this peer's pages. Headings begin at the third
-level, below those of the page, and skip none. Images from elsewhere are never loaded: they become
-links. At the end an exact list of tags and attributes decides what remains, whatever was parsed.
+``lichen.text`` parses it, and this module points its links at the peer's pages. Headings start at
+the third level, below those of the page, and skip none. External images are never loaded: they
+become links. Finally, an allowlist of tags and attributes filters the result, whatever was parsed.
 """
 
 import html
@@ -17,12 +17,14 @@ from markdown_it.token import Token
 
 from lichen.text.parser import Parser, has_room_for_tables, make_text
 from lichen.text.pieces import readable_pieces
-from lichen.text.reading import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
 
 PICTURES_MAX = 16
-"""Pictures of one post that are shown; further ones are links. To show one is to ask the people
-near for it, and no stranger shall make me ask for hundreds by being displayed."""
+"""The most pictures shown in one post. Further ones become links.
+
+Showing a picture requests it from peers, and a stranger's post must not trigger hundreds of
+requests.
+"""
 LONG_TEXT_S_MAX = 0.6
 """Processor time for one long text. The longest article takes 0.4 s; a hostile one took 12 s."""
 
@@ -35,6 +37,13 @@ ATTRIBUTES = {"a": {"href"}, "img": {"src", "alt", "loading"}, "ol": {"start"}}
 MENTION_CLASS = "at"
 SIDED = frozenset({"blockquote", "ol", "table", "ul"})
 """Blocks whose layout follows their script. The style sheet does that for paragraphs."""
+LINES_MAX = 15
+"""The most lines shown in full. A collapsed text shows 12, so expanding always adds a few."""
+LINE_CHARACTERS = {"wide": 70, "narrow": 34}
+"""Latin letters in a line of a post, in a wide window and on a phone."""
+PICTURE_LINES = 8
+"""The lines that each picture after the first counts as. A single one never collapses a text."""
+
 
 _cleaner = nh3.Cleaner(
     tags=set(TAGS),
@@ -42,22 +51,23 @@ _cleaner = nh3.Cleaner(
     attributes=ATTRIBUTES,
     allowed_classes={"a": {MENTION_CLASS}},
     tag_attribute_values={tag: {"dir": {"auto"}} for tag in SIDED},
-    # What may be wider than the page is scrolled, with the keyboard too.
+    # Blocks that may be wider than the page must be scrollable by keyboard.
     set_tag_attribute_values={"pre": {"tabindex": "0"}, "table": {"tabindex": "0"}},
     url_schemes={"http", "https", "mailto"},
     link_rel="noopener noreferrer nofollow",
 )
 
-# Marks that turn the direction of all that follows; the ones that isolate stay.
+# Direction overrides and embeddings, which affect all that follows. Isolates are kept.
 _TURNING = re.compile("[\u202a-\u202e]")
 _RIGHT_TO_LEFT = re.compile("[\u0590-\u08ff\ufb1d-\ufdff\ufe70-\ufefc\U0001e800-\U0001efff]")
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _HEADING = re.compile(r"<(/?)h([3-6])>")
-_SPACES = re.compile(r"\s+")
+_TAG = re.compile(r"<(?:/t[dh]>\n|[^>]*>)")
+_BROAD = re.compile("[\u2e80-\ud7a3\uff01-\uff60\U0001f300-\U0001faff]+")
 
 
 def render(text: str, links: Links, *, is_piece: bool = False) -> str:
-    """Return a text as HTML that can stand in a page; a piece after ``join_pieces``."""
+    """Render a text as safe HTML. With ``is_piece``, pass the results to ``join_pieces``."""
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
@@ -67,7 +77,7 @@ def render(text: str, links: Links, *, is_piece: bool = False) -> str:
 
 
 def render_long(text: str, render_piece: Callable[[str], str]) -> str:
-    """Return a text of any length as HTML; what is left when its time is over stays plain."""
+    """Render a text of any length. What is left when the time limit is reached stays plain."""
     end_s = time.thread_time() + LONG_TEXT_S_MAX
     return join_pieces(
         render_piece(piece) if time.thread_time() < end_s else plain(piece)
@@ -76,7 +86,7 @@ def render_long(text: str, render_piece: Callable[[str], str]) -> str:
 
 
 def join_pieces(pieces: Iterable[str]) -> str:
-    """Join the HTML of the pieces of a long text; its headings then skip no level."""
+    """Join the rendered pieces of a long text, so that its headings skip no level."""
     above: list[str] = []
 
     def place(found: re.Match[str]) -> str:
@@ -92,25 +102,31 @@ def plain(text: str) -> str:
     return f"<p>{'<br>'.join(lines)}</p>"
 
 
-def first_words(text: str, characters: int) -> str:
-    """Return the beginning of a text, without its Markdown, on one line."""
-    # What stands far behind the part that is shown need not be read.
-    blocks = blocks_of(_readable(text)[: 4 * characters + 400])
-    words = _SPACES.sub(" ", " ".join(blocks)).strip()
-    if len(words) <= characters:
-        return words
-    cut = words[: characters - 1]
-    at_space = cut.rfind(" ")
-    return (cut[:at_space] if at_space > characters // 2 else cut).rstrip() + "…"
+def folded_at(markup: str) -> str:
+    """Return the widest layout in which a text is collapsed: ``wide``, ``narrow`` or "".
+
+    Lines are estimated here, so that a page needs no script and does not shift after loading.
+    """
+    text = _TAG.sub("", markup)
+    lines = [
+        len(line) if line.isascii() else 2 * len(line) - len(_BROAD.sub("", line))
+        for line in text.split("\n")
+        if line
+    ]
+    others = PICTURE_LINES * max(0, markup.count("<img ") - 1) + markup.count("<p>") // 3
+    for page, characters in LINE_CHARACTERS.items():
+        if others + sum(-(-length // characters) for length in lines) > LINES_MAX:
+            return page
+    return ""
 
 
 def _readable(text: str) -> str:
-    """Return a text that UTF-8 can write, and that cannot turn around what stands beside it."""
+    """Replace lone surrogates, and remove marks that would reverse the surrounding text."""
     return _SURROGATE.sub("\ufffd", _TURNING.sub("", text))
 
 
 def _lower_headings(state: StateCore) -> None:
-    """Put headings below those of the page; who listens to a page goes from level to level."""
+    """Put headings below those of the page, without gaps: screen readers navigate by level."""
     level = 2
     for token in state.tokens:
         if token.type == "heading_open":
@@ -120,22 +136,22 @@ def _lower_headings(state: StateCore) -> None:
 
 
 def _direct_blocks(state: StateCore) -> None:
-    """Give each list, quote and table its own direction, where a text may have both."""
+    """Give each list, quote and table its own direction, if the text has right-to-left parts."""
     if _RIGHT_TO_LEFT.search(state.src):
         for token in state.tokens:
             if token.level == 0 and token.nesting == 1 and token.tag in SIDED:
                 token.attrSet("dir", "auto")
 
 
-def _lead_links(state: StateCore) -> None:
-    """Make every link and image lead where it may."""
+def _rewrite_links(state: StateCore) -> None:
+    """Rewrite the target of every link and image."""
     links = cast("Links", state.env["links"])
     for token in state.tokens:
         if token.type == "inline":
-            token.children = _led(token.children or [], links, state.env["pictures"])
+            token.children = _rewritten(token.children or [], links, state.env["pictures"])
 
 
-def _led(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
+def _rewritten(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -> list[Token]:
     led: list[Token] = []
     depth = 0
     for token in tokens:
@@ -177,13 +193,13 @@ def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: b
 
 
 class _PageParser(Parser):
-    """Reads posts for this peer's pages."""
+    """Parses posts for this peer's pages."""
 
     def __init__(self, *, has_tables: bool) -> None:
         super().__init__(has_tables=has_tables)
         self.core.ruler.push("lower_headings", _lower_headings)
         self.core.ruler.push("direct_blocks", _direct_blocks)
-        self.core.ruler.push("lead_links", _lead_links)
+        self.core.ruler.push("rewrite_links", _rewrite_links)
 
 
 _PARSER = _PageParser(has_tables=True)

@@ -377,7 +377,7 @@ async def write_command(
         )
 
 
-group_command = section(
+group_command = command_group(
     "group",
     _("Private groups: only their members can read what is written in them."),
     list_command,

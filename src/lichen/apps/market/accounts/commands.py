@@ -10,10 +10,10 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
-from lichen.cli.command import OPENS_DATA, command, limit_option, section
+from lichen.cli.command import DATA_EXITS, command, command_group, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group
 from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
@@ -21,7 +21,7 @@ from lichen.cli.terminal import short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.message import FeedId, MsgId
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _Change = (
     api.AgreeToAccount
@@ -92,7 +92,7 @@ async def show_command(
             statement = replace(statement, entries=shown, older=None)
         account, names, out = statement.account, Names(client), session.out
         await names.learn(account.balances)
-        await tell_missing(out, client)
+        await warn_if_incomplete(out, client)
     if out.is_json:
         out.line_of_json(statement)
         return
@@ -258,7 +258,7 @@ def _amount(account: Account, value: Decimal | None) -> str:
 
 
 COMMANDS = (
-    section(
+    command_group(
         "account",
         _("Keep count of hours, credit or money with neighbours."),
         list_command,

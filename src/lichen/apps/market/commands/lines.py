@@ -1,7 +1,7 @@
 """The one-line summary of an offer or need in message listings."""
 
 from lichen.apps.market.offers.content import parse_offer
-from lichen.cli.app import Content, Naming
+from lichen.cli.app import Content, NameLookup
 from lichen.cli.words import _
 
 

@@ -9,8 +9,9 @@ from lichen.apps.market.export.api import ExportMarket
 from lichen.cli.command import OPENS_DATA, command
 from lichen.cli.commands.files import refuse_existing, whole_file
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, resolve
+from lichen.cli.files import atomic_file, refuse_existing
+from lichen.cli.ids import MESSAGE, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 
@@ -22,7 +23,7 @@ from lichen.cli.words import WORDS, _
         "lichen market export due due.ics",
         "lichen market export all",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("what", type=click.Choice(["entries", "deals", "due", "all"], case_sensitive=False))
 @click.argument("file", type=click.Path(path_type=Path, dir_okay=False), required=False)
@@ -43,7 +44,7 @@ async def export_command(
         key = "" if account is None else await resolve(client, account, MESSAGE)
         pieces = ExportMarket(what, key, WORDS.language).stream(client)
         if file:
-            with whole_file(file) as opened:
+            with atomic_file(file) as opened:
                 os.fchmod(opened.fileno(), 0o600)
                 async for piece in pieces:
                     opened.write(piece.encode())

@@ -14,8 +14,8 @@ from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.command import OPENS_DATA, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import check_files, dry_run_option
 from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
@@ -23,7 +23,7 @@ from lichen.cli.terminal import clean_block, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import encode_compact
 
-FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _KIND = click.option(
     "--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("The kind of thing.")

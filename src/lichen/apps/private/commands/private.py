@@ -7,8 +7,8 @@ import click
 from lichen.apps.private import api
 from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
         "lichen private --mark-read                # all conversations",
         "lichen private --json | jq -r .last.text",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("people", metavar="[NAME]...", nargs=-1)
 @limit_option(api.LIMIT_DEFAULT)

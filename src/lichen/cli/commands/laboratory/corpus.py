@@ -1,4 +1,4 @@
-"""``lab corpus``: realistic messages from a seed, for measuring and for trying things out."""
+"""``lab corpus``: realistic messages from a seed, for benchmarks and trials."""
 
 from pathlib import Path
 
@@ -53,4 +53,4 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
             path=out / "corpus.jsonl.gz",
         ),
     )
-    session.out.words(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))
+    session.out.info(_("Next: lichen import {path}").format(path=out / "corpus.jsonl.gz"))

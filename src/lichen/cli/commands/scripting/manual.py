@@ -1,4 +1,4 @@
-"""``man``: manual pages in roff (man(7)), made of the same texts as ``--help``."""
+"""``man``: manual pages in roff (man(7)), generated from the texts of ``--help``."""
 
 import inspect
 import os
@@ -19,7 +19,7 @@ from lichen.version import __version__
 from lichen.words import phrase_of
 
 HELPER = "git-remote-ssb"
-# Roff would make typographic signs of these, and an example could not be copied.
+# Roff would turn these into typographic characters, and examples could not be copied.
 _ESCAPES = {
     "\\": r"\e",
     "-": r"\-",
@@ -66,7 +66,7 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
             words.format(path=folder, words=WORDS.tell(phrase_of(reason))),
         ) from error
     session.out.value({"folder": str(folder), "pages": len(written)}, str(folder))
-    session.out.words(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))
+    session.out.info(_("Next: {command}").format(command=f"man {next(iter(written)).stem}"))
 
 
 def _pages_of(topic: tuple[str, ...]) -> Iterator[tuple[str, str]]:
