@@ -1,4 +1,4 @@
-"""What must hold when the power is back, whatever the disk has kept of what was not synced."""
+"""The invariants after a power cut, whatever part of the unsynced data survived."""
 
 import hashlib
 from collections.abc import Sequence
@@ -21,23 +21,23 @@ from lichen.store.views.rows import FoldRow, decode_row
 
 Rows = dict[str, list[tuple[object, ...]]]
 GOES_ON = 5
-"""Messages of each feed received after a cut: to see that it goes on; signatures take most time."""
+"""Messages of each feed ingested after a cut, to show that the store still works."""
 KEYS_USED = "group_keys_used"
-"""The one table that is no fold's."""
+"""The one table that no fold writes."""
 
 
 class LostError(AssertionError):
-    """A promise was broken, or something on the disk is not what it should be."""
+    """A durability guarantee was broken, or the data on disk is wrong."""
 
 
 def claim(is_so: bool, words: object) -> None:
-    """Raise what is wrong unless it is so."""
+    """Raise ``LostError`` unless a condition holds."""
     if not is_so:
         raise LostError(words)
 
 
 class Expected:
-    """The log as it grew, up to each cut, and what views show of it."""
+    """The log as it was before each truncation, and the expected rows of its views."""
 
     def __init__(self, logs: Sequence[list[Stored]], views: Sequence[View]) -> None:
         self.logs = logs
@@ -63,7 +63,7 @@ class Expected:
 
 
 def fold_all(views: Sequence[View], rows: Sequence[FoldRow]) -> Rows:
-    """Return what views make of rows at once."""
+    """Fold rows into fresh views and return their tables."""
     with apsw.Connection(":memory:") as db:
         for view in views:
             db.execute(view.schema)
@@ -91,7 +91,7 @@ def rows_of(db: apsw.Connection) -> Rows:
 
 
 def check_image(directory: Path, memory: Memory, expected: Expected, identity: Identity) -> Memory:
-    """Open what a power cut left and look at everything. Returns what may be remembered of it."""
+    """Open and check what a power cut left. Returns the guarantees for the next run."""
     notices: list[str] = []
     with by_turns():
         store = open_store(directory, expected.views, notices.append, 1.8e12)
@@ -151,7 +151,7 @@ def check_chains(found: Sequence[Stored], store: Store) -> None:
 
 
 def check_audit(found: Sequence[Stored], store: Store) -> None:
-    """Only what its author wrote is audited; what waits for it may have lowered letters."""
+    """Audited messages are authentic; unaudited ones may have lowered letters."""
     written = {message.key: message.data for person in everybody() for message in person.messages}
     for stored in found:
         text = written.get(stored.key)
@@ -252,7 +252,7 @@ def _check_future(store: Store, identity: Identity) -> None:
 
 
 def _remembered(store: Store, memory: Memory) -> Memory:
-    """Return what is promised from now on: all that was, and what was found is on the disk."""
+    """Return the guarantees from now on: the earlier ones, plus all that was found on disk."""
     after = memory.copy()
     after.noted = _noted(store)
     after.halved = set(range(1, after.noted + 1)) - _drafted(store)
@@ -262,7 +262,7 @@ def _remembered(store: Store, memory: Memory) -> Memory:
 
 
 def audit(store: Store) -> None:
-    """Check all signatures that wait for it."""
+    """Verify all deferred signatures."""
     assert isinstance(store._auditor, AuditByTurns)
     store._auditor.check_all()
 

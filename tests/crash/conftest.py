@@ -1,4 +1,4 @@
-"""What these tests are made of lies beside them: a recorded disk, lives and stories by seed."""
+"""The helpers of these tests are next to them: a recorded disk and seeded scenarios."""
 
 import sys
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Data of an earlier version: a folder as it was before the last steps of its formats."""
+"""Downgrades a folder to the formats of an earlier version."""
 
 from pathlib import Path
 from random import Random
@@ -14,7 +14,7 @@ DRAFTS_SINCE = 2
 
 
 def make_older(directory: Path, rng: Random) -> bool:
-    """Bring files back to an earlier format by chance; tell whether drafts were lost by it."""
+    """Downgrade files to a random earlier format; return whether that dropped the drafts."""
     log = directory / "log.db"
     if log.exists() and not _has_unaudited(log):  # earlier versions had checked everything
         _make_older(log, LOG_SCHEMA, rng.randint(1, LOG_SCHEMA.version))

@@ -1,4 +1,4 @@
-"""Feeds to receive: a few people, written once, with all that the views look at."""
+"""Feeds to receive: a few people, generated once, with content for every view."""
 
 import json
 from functools import cache
@@ -37,12 +37,12 @@ def as_raw(message: Message) -> RawMessage:
 
 
 def lowered(message: RawMessage) -> RawMessage:
-    """Return what a relay makes of a message without changing its id, which hashes low bytes."""
+    """Return a message as a relay can alter it without changing its id, which hashes low bytes."""
     return RawMessage(message.author, message.sequence, lowered_text(message.data))
 
 
 def lowered_text(data: bytes) -> bytes:
-    """Return a text with each letter beyond ASCII as the one of its low byte."""
+    """Replace each non-ASCII letter with the character of its low byte."""
     return "".join(chr(ord(letter) & 0xFF) for letter in data.decode()).encode()
 
 
@@ -61,7 +61,7 @@ def identity_of(seed: str) -> Identity:
 
 @cache
 def people() -> tuple[Person, ...]:
-    """Return everybody who is met in lives under power cuts, one with a forked feed."""
+    """Return the people of the power cut scenarios, one with a forked feed."""
     everybody = crowd(0, PEOPLE, MESSAGES)
     forked = everybody[-1]
     other = Person(PEOPLE - 1)

@@ -1,6 +1,6 @@
-"""Bugs of keeping, planted on purpose, to see whether power cuts find them.
+"""Durability bugs, planted on purpose to check that the campaigns find them.
 
-Each takes a ``MonkeyPatch``. They are what one forgets: a flush, an order, a generation, a check.
+Each takes a ``MonkeyPatch``. They are typical omissions: a flush, an order, a generation, a check.
 """
 
 import fcntl
@@ -30,7 +30,7 @@ from lichen.store.views.intervals import with_interval
 
 Patch = pytest.MonkeyPatch
 TOLD_EARLY_S = 0.03
-"""How long before it is written a message is told of: long enough to be killed in between."""
+"""How early a message is acknowledged before its write: long enough to be killed in between."""
 
 
 def _nothing(*_args: Any, **_options: Any) -> None:
@@ -38,7 +38,7 @@ def _nothing(*_args: Any, **_options: Any) -> None:
 
 
 def _change_opening(patch: Patch, change: Callable[[apsw.Connection], None]) -> None:
-    """Have something done to each database that is opened for writing."""
+    """Apply a change to each database that is opened for writing."""
 
     def open_for_writing(path: Path, wanted: schema.Schema) -> apsw.Connection:
         db = schema.open_for_writing(path, wanted)
@@ -108,7 +108,7 @@ def names_of_blobs_are_not_flushed(patch: Patch) -> None:
     patch.setattr(blobs, "flush_folder", _nothing)
 
 
-# The order of things
+# Ordering
 
 
 def own_messages_are_told_before_they_are_written(patch: Patch) -> None:
@@ -145,7 +145,7 @@ def views_are_noted_before_they_are_folded(patch: Patch) -> None:
     patch.setattr(FoldEngine, "_fold_view", lambda _self, view, rows: waiting.append((view, rows)))
 
 
-# What is remembered of other times
+# State from earlier runs
 
 
 def a_run_is_not_marked(patch: Patch) -> None:
@@ -203,7 +203,7 @@ def views_are_not_compared_with_the_log(patch: Patch) -> None:
 
 
 def notes_are_written_in_any_order(patch: Patch) -> None:
-    """Each note once more, later: an old one comes back over a newer one."""
+    """Repeat each write later, so that an old value overwrites a newer one."""
     write = Local._write
     late: list[tuple[Any, ...]] = []
 

@@ -1,8 +1,7 @@
-"""The store's writer and auditor without threads: work is done when it is given, folding and
-auditing when it is asked.
+"""The store's writer and auditor without threads, for deterministic runs.
 
-Everything they do is the store's own code; only the order no longer hangs on the clock, so
-that a seed gives the same life each time.
+Work is done on submission, folding and auditing on request. It is all the store's own code; only
+the order is independent of the clock, so that a seed always gives the same life.
 """
 
 from collections.abc import Callable, Iterator, Sequence

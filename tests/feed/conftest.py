@@ -1,4 +1,4 @@
-"""What the tests of this room share: the vectors."""
+"""The test vectors of this package."""
 
 import json
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""The exact text: against V8's own answers, and the quick way against the exact one."""
+"""Canonical JSON: against V8's own output, and the fast path against the exact one."""
 
 import json
 import struct

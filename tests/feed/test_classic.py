@@ -1,4 +1,4 @@
-"""The classic format: every rule, each refusal by its reason, and the two ways to the text."""
+"""The classic format: every rule, each rejection reason, and the fast and exact paths."""
 
 import json
 from binascii import b2a_base64
@@ -477,11 +477,11 @@ def test_the_quick_way_and_the_exact_way_agree(
         b'{"previous":"%b",%b,%b,"timestamp":%b,"hash":"sha256","content":%b,"signature":"%b"}'
     ) % (PREVIOUS.encode(), second, third, timestamp, content, b"A" * 86 + b"==.sig.ed25519")
     quick = FORMAT.chain_alone(RawMessage(ME.id, 2, data))
-    # White space alone sends a message the exact way.
+    # White space alone sends a message down the exact path.
     exact = FORMAT.chain_alone(RawMessage(ME.id, 2, b" " + data))
     assert quick == exact
     if holds_constant(content):
-        # Python's json writes what is no JSON; both ways must say so.
+        # Python's json can write invalid JSON; both paths must reject it.
         assert exact == Rejected(Reason.NOT_JSON, ME.id, 2)
         return
     assert isinstance(exact, ChainedMessage)
@@ -493,7 +493,7 @@ def test_the_quick_way_and_the_exact_way_agree(
 
 
 def holds_constant(content: bytes) -> bool:
-    """Tell whether a number of Python's that JSON lacks is in a content; in a text it is a word."""
+    """Return whether a content has NaN or Infinity outside of a string."""
     found: list[str] = []
     json.loads(content, parse_constant=found.append)
     return bool(found)

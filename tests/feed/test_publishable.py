@@ -1,4 +1,4 @@
-"""What is signed cannot be taken back: own messages are refused what others may have signed."""
+"""Signing cannot be undone, so own messages are checked more strictly than others'."""
 
 import json
 from typing import Any

@@ -1,4 +1,4 @@
-"""The quick way beside its judge, the exact one, on texts changed at random.
+"""The fast path against the exact one, on randomly mutated texts.
 
 ``LICHEN_QUICK_COUNT`` says how many texts; ``make campaign-canonical`` takes millions.
 """
@@ -94,7 +94,7 @@ def test_the_quick_way_never_says_otherwise_than_the_exact_one() -> None:
                 state = FeedState(exact.sequence - 1, exact.previous)
                 assert FORMAT.chain(raw, state) == exact, data
         quick_count += quick is not None
-    # The sample is worth something only if both ways are gone often.
+    # The sample is useful only if both paths are taken often.
     assert quick_count > COUNT / 20
     assert taken_count > quick_count + COUNT / 50
 

@@ -1,4 +1,4 @@
-"""Objects of JSON are found wherever they stand, and become lines."""
+"""JSON objects are found in any layout, and become lines."""
 
 import json
 from typing import Any

@@ -1,7 +1,7 @@
 """Fuzz targets of private messages: each takes any bytes, and may answer or say None, never raise.
 
-``SEEDS`` are good inputs to start from. Where bytes would never get past encryption, a genuine box
-around them plays the writer who has the keys.
+``SEEDS`` are valid inputs to mutate. Where random bytes would never get past encryption, a genuine
+box around them simulates a writer who has the keys.
 """
 
 from nacl.bindings import crypto_secretbox_easy

@@ -1,6 +1,6 @@
-"""Fuzz targets of the feed room: each takes any bytes, and may only answer or refuse in its way.
+"""Fuzz targets of ``feed``: each takes any bytes, and may only return or raise its own error.
 
-``SEEDS`` are good inputs to start from: spoilt ones reach deeper than bytes from nowhere.
+``SEEDS`` are valid inputs to mutate, which reaches deeper than random bytes.
 """
 
 import pytest
@@ -134,7 +134,7 @@ def message_target(data: bytes) -> None:
         content_type(chained.content)
         parse_contact(chained)
         parse_pub(chained)
-        # Nobody here has a key, so nothing that was made up can be believed.
+        # The fuzzer has no key, so nothing that it makes up may verify.
         assert isinstance(FORMAT.verify(chained), Rejected)
 
 

@@ -1,6 +1,6 @@
-"""Fuzz targets of the gossip room: any bytes as arguments and items, and nothing may be raised.
+"""Fuzz targets of ``gossip``: any bytes as arguments and items, and nothing may be raised.
 
-``SEEDS`` are good inputs to start from: spoilt ones reach deeper than bytes from nowhere.
+``SEEDS`` are valid inputs to mutate, which reaches deeper than random bytes.
 """
 
 import random
@@ -50,7 +50,7 @@ ARGUMENTS = [
     [{"origin": lab_feed_id(2), "portal": lab_feed_id(1), "target": lab_feed_id(0)}],
     {BLOB: -1, lab_feed_id(0): 2},
 ]
-"""Good arguments and items, in which a test changes types: spoilt bytes are rarely still JSON."""
+"""Valid arguments and items whose types a test changes; mutated bytes are rarely still JSON."""
 CONNECTION = ConnectionId(1)
 
 

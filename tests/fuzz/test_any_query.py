@@ -1,4 +1,4 @@
-"""Any query over any values ends with an answer or a refusal in words."""
+"""Any query over any values ends with an answer or a clear error."""
 
 import json
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""The fuzz targets of private messages: good inputs spoilt in a few places, and any bytes.
+"""The fuzz targets of private messages, on mutated valid inputs and on random bytes.
 
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """
@@ -19,7 +19,7 @@ BOXES = runpy.run_path(str(Path(__file__).parent / "box_targets.py"))
 
 @st.composite
 def damaged(draw: st.DrawFn) -> bytes:
-    """Take a good input and spoil it in a few places, or take bytes from nowhere."""
+    """Draw a valid input mutated in a few places, or random bytes."""
     data = draw(st.sampled_from(BOXES["SEEDS"]) | st.binary(max_size=300))
     for _ in range(draw(st.integers(0, 3))):
         place = draw(st.integers(0, len(data)))

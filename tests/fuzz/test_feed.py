@@ -1,4 +1,4 @@
-"""The fuzz targets of the feed room: briefly with every test run, for long on demand.
+"""The fuzz targets of ``feed``: briefly in every test run, at length on demand.
 
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """
@@ -18,7 +18,7 @@ FEED = runpy.run_path(str(Path(__file__).parent / "feed_targets.py"))
 
 @st.composite
 def damaged(draw: st.DrawFn) -> bytes:
-    """Take a good text and spoil it in a few places, or take bytes from nowhere."""
+    """Draw a valid text mutated in a few places, or random bytes."""
     data = draw(st.sampled_from(FEED["SEEDS"]) | st.binary(max_size=64))
     for _ in range(draw(st.integers(0, 3))):
         place = draw(st.integers(0, len(data)))

@@ -1,4 +1,4 @@
-"""The fuzz targets of the gossip room: briefly with every test run, for long on demand.
+"""The fuzz targets of ``gossip``: briefly in every test run, at length on demand.
 
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """
@@ -21,7 +21,7 @@ ODD_VALUES = (None, True, -1, 0.5, 1e300, 2**64 - 1, "", "\ud800", [], [[]], {},
 
 @st.composite
 def damaged(draw: st.DrawFn) -> bytes:
-    """Take a good text and spoil it in a few places, or take bytes from nowhere."""
+    """Draw a valid text mutated in a few places, or random bytes."""
     data = draw(st.sampled_from(GOSSIP["SEEDS"]) | st.binary(max_size=64))
     for _ in range(draw(st.integers(0, 3))):
         place = draw(st.integers(0, len(data)))

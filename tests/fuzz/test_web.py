@@ -1,4 +1,4 @@
-"""The fuzz targets of the web room, on any bytes and on spoilt and joined payloads.
+"""The fuzz targets of ``web``, on random bytes and on mutated and joined payloads.
 
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """
@@ -19,7 +19,7 @@ WEB = runpy.run_path(str(Path(__file__).parent / "web_targets.py"))
 
 @st.composite
 def spoilt(draw: st.DrawFn) -> bytes:
-    """Join payloads and bytes from nowhere, and change a few places."""
+    """Join payloads and random bytes, and mutate a few places."""
     piece = st.sampled_from(WEB["SEEDS"]) | st.binary(max_size=12)
     data = b"".join(draw(st.lists(piece, max_size=4)))
     for _ in range(draw(st.integers(0, 3))):

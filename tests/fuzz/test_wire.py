@@ -1,4 +1,4 @@
-"""The fuzz targets of the wire room: any bytes, and bytes that look like frames or addresses.
+"""The fuzz targets of ``wire``: random bytes, and bytes that look like frames or addresses.
 
 ``LICHEN_FUZZ_EXAMPLES`` says how many inputs each target gets.
 """

@@ -1,4 +1,4 @@
-"""Fuzz targets of the web room: what a stranger writes becomes inert HTML, whatever it is."""
+"""Fuzz targets of ``web``: whatever a stranger writes becomes inert HTML."""
 
 import runpy
 from pathlib import Path

@@ -1,7 +1,7 @@
-"""Fuzz targets of the wire room: each takes any bytes, and may raise nothing.
+"""Fuzz targets of ``wire``: each takes any bytes, and may raise nothing.
 
-A RemoteProtocolError is a proper answer to bytes of a peer; anything else is a bug. Where bytes
-would never get past encryption, a genuine box around them plays the peer that has the keys.
+A RemoteProtocolError is a proper answer to a peer's bytes; anything else is a bug. Where random
+bytes would never get past encryption, a genuine box around them simulates a peer with the keys.
 """
 
 from contextlib import suppress

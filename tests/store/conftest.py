@@ -44,7 +44,7 @@ class Author(SignedFeed):
 
     @staticmethod
     def spoil(message: RawMessage) -> RawMessage:
-        """The same message with a well-formed signature that does not fit."""
+        """Return the message with a well-formed but invalid signature."""
         value = json.loads(message.data)
         value["signature"] = "A" * 86 + "==.sig.ed25519"
         data = json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
@@ -98,7 +98,7 @@ def open_store(tmp_path: Path) -> Iterator[OpenStore]:
 
 @pytest.fixture
 def chain_elsewhere(monkeypatch: pytest.MonkeyPatch) -> Callable[[Store], None]:
-    """Have a store give every batch to the process that chains, however small it is."""
+    """Make a store send every batch to the worker process, however small."""
 
     def begin(store: Store) -> None:
         monkeypatch.setattr(chainer, "WORTH_MESSAGES", 1)

@@ -1,9 +1,9 @@
-"""Relays that lie while signatures wait for their audit: what they get in, and for how long.
+"""Lying relays and deferred signatures: what can be smuggled in, and for how long.
 
 An id hashes the low byte of each UTF-16 unit, so a relay can swap letters that share it: A (U+0041)
-and U+0141. Whoever tries anything may at most show a text with its letters beyond ASCII lowered to
-ASCII, until its audit; and never in a message on which hangs who gets what. A lowered letter may be
-a quote or the end of a line: then what was said becomes more than one member.
+and U+0141. At most, an attacker can show a text whose non-ASCII letters are lowered to ASCII, until
+its audit, and never in a message of a critical type. A lowered letter may be a quote or a line end,
+which splits one value into several members.
 """
 
 import json
@@ -46,7 +46,7 @@ def lowered(data: bytes) -> bytes:
 
 
 def contents(target: str, turn: int) -> list[dict[str, object]]:
-    """What a feed of the adversary test says, by turns: all that a relay may want to change."""
+    """The contents of a test feed, in rotation: everything that a relay may want to change."""
     kinds: list[dict[str, object]] = [
         {"type": "post", "text": "plain words"},
         {"type": "post", "text": raised("LOWER") + " me"},

@@ -1,4 +1,4 @@
-"""Signatures that wait: when they are checked, what is written down, and what a false one does."""
+"""Deferred signatures: when they are verified, what is recorded, and what an invalid one causes."""
 
 import json
 import time
@@ -34,7 +34,7 @@ class Liar(Identity, frozen=True):
 
 @pytest.fixture
 def paused(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The audit does nothing until somebody waits for it: messages seem to pour in for ever."""
+    """The audit runs only when awaited, as if messages never stopped arriving."""
     monkeypatch.setattr(auditor, "CALM_S", 1e6)
     monkeypatch.setattr(auditor, "WAIT_S_MAX", 1e6)
 
@@ -74,7 +74,7 @@ def liars_feed(author: MakeAuthor, place: int, count: int) -> list[RawMessage]:
     return sent
 
 
-# What waits
+# What is deferred
 
 
 @pytest.mark.usefixtures("paused")
@@ -220,7 +220,7 @@ def test_the_audit_goes_on_after_a_restart(
 def test_the_audit_does_not_starve(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Messages pour in without end, and still it takes a turn now and then, and writes it down."""
+    """Under an endless stream of messages it still runs now and then, and records its progress."""
     news: list[Any] = []
     store = open_store(on_audit=news.append)
     monkeypatch.setattr(auditor, "CALM_S", 1e6)
@@ -278,7 +278,7 @@ def test_an_own_feed_from_elsewhere_is_not_built_on_before_its_audit(
     assert made.sequence == 6
 
 
-# A signature that does not hold
+# Invalid signatures
 
 
 def folded(store: Store) -> list[list[tuple[Any, ...]]]:
@@ -339,7 +339,7 @@ def test_a_cut_that_is_interrupted_is_made_later(
     monkeypatch: pytest.MonkeyPatch,
     is_restarted: bool,
 ) -> None:
-    """The views have let go of messages that the log still holds when the disk fails."""
+    """When the disk fails, the views have dropped messages that the log still holds."""
     notices: list[str] = []
     store = open_store(on_notice=notices.append)
     bad = liars_feed(author, 5, 9)
@@ -372,7 +372,7 @@ def test_a_cut_that_is_interrupted_is_made_later(
 def test_who_sent_it_is_remembered_whenever_the_peer_dies(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nobody is there to be told of it, and the log is not cut yet."""
+    """No callback has run yet, and the log is not truncated yet."""
     store = open_store()
     chain_first(store, liars_feed(author, 5, 9), CROOK)
     with monkeypatch.context() as patch:
@@ -527,7 +527,7 @@ def test_a_fork_is_proved_with_a_message_that_waits(store: Store, author: MakeAu
 def test_a_feed_that_is_cut_before_its_fork_comes_again(
     open_store: OpenStore, author: MakeAuthor, place: int
 ) -> None:
-    """Else whoever lowers a letter of a forked feed could keep all after it from here for good."""
+    """Otherwise lowering one letter of a forked feed would withhold the rest of it forever."""
     store = open_store()
     ada = author(1)
     ada.write(*({"type": "post", "text": f"\u0141 {n}"} for n in range(5)))

@@ -1,4 +1,4 @@
-"""What is said to be on the disk is on the disk itself, on macOS and without hard links too."""
+"""Acknowledged data is durable, also on macOS and without hard links."""
 
 import errno
 import fcntl
@@ -19,7 +19,7 @@ F_FULLFSYNC = 51
 
 
 class Flushes:
-    """Hears how descriptors are flushed; ``answers`` are the faults of the file system."""
+    """Records how descriptors are flushed; ``answers`` are the file system's errors."""
 
     def __init__(self, patch: pytest.MonkeyPatch, *, is_mac: bool, **answers: int) -> None:
         self.heard: list[str] = []
@@ -120,7 +120,7 @@ def test_without_hard_links_there_is_a_copy(
 
 
 class HearingFile(apsw.VFSFile):
-    """Hears how SQLite flushes a file."""
+    """Records how SQLite flushes a file."""
 
     heard: list[tuple[str, int]]
 
@@ -135,7 +135,7 @@ class HearingFile(apsw.VFSFile):
 
 
 class HearingVfs(apsw.VFS):
-    """Opens files that tell how they are flushed."""
+    """Opens files that record their flushes."""
 
     def __init__(self) -> None:
         super().__init__("hearing", "unix", makedefault=True)

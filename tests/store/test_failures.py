@@ -1,4 +1,4 @@
-"""The disk says no: nothing is half written, nothing is believed, and the next batch works."""
+"""Failing writes: nothing is half written or applied, and the next batch works."""
 
 from collections.abc import Callable
 from queue import SimpleQueue

@@ -226,7 +226,7 @@ def test_no_time_is_told_while_the_log_grows(monkeypatch: pytest.MonkeyPatch) ->
     assert left_s(100, 10_000) is None, "one sample is no pace"
     assert left_s(200, 20_000) is None
     assert left_s(300, 30_000) is None
-    # It is known again when the growth is ten seconds ago, and small growth does not matter.
+    # The estimate returns ten seconds after the growth, and small growth does not matter.
     assert [left_s(400 + 100 * each, 30_000 + each) for each in range(8)] == [None] * 8
     assert left_s(1_200, 30_008) == pytest.approx(288, abs=1)
 
@@ -262,7 +262,7 @@ def test_messages_that_leave_the_log_leave_the_views(
     store.wait_folded().result(10)
     assert store.views.read("SELECT received_no FROM links") == [(2,)]
     assert store.views.read("SELECT received_no FROM messages") == [(1,), (2,)]
-    # A view that cannot forget is made anew, and notes that no message has the last numbers.
+    # A view without ``unfold`` is rebuilt, and records that the last numbers are unused.
     assert store.views.read("SELECT received_no FROM diary") == [(1,), (2,)]
     assert diary.days == [1, 2, 3, 4, 1, 2]
     notes = store.views.read("SELECT view, last FROM view_folded WHERE last_key = x''")

@@ -1,4 +1,4 @@
-"""A further file of views: its rows are boxed messages that were opened, which takes its time."""
+"""An extra file of views, whose rows are decrypted messages that arrive with a delay."""
 
 import json
 import time
@@ -58,7 +58,7 @@ class Texts:
 
 
 class Boxes:
-    """Opens boxes when it is told to, with the keys that it had when it was asked."""
+    """Opens boxes on demand, with the keys that it had when the rows were requested."""
 
     def __init__(self, *keys: int) -> None:
         self.keys = frozenset(keys)
@@ -72,7 +72,7 @@ class Boxes:
         return rows
 
     def answer(self) -> bool:
-        """Answer everything that was asked; tell whether there was anything."""
+        """Answer everything that was asked; return whether there was anything."""
         has_asked = bool(self.asked)
         while self.asked:
             future, rows = self.asked.popleft()

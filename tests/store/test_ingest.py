@@ -1,4 +1,4 @@
-"""What becomes of batches: good prefixes, refusals, duplicates, forks."""
+"""The results of batches: valid prefixes, rejections, duplicates, forks."""
 
 import gc
 import threading
@@ -202,7 +202,7 @@ def test_message_after_another_one_than_ours_proves_a_fork(
 
 
 def test_nothing_keeps_what_was_decided(store: Store, author: MakeAuthor) -> None:
-    """A circle would: every message of a first sync, until Python looks for circles."""
+    """A reference cycle would retain every message of a first sync until it is collected."""
     claim = Claimed(author(1).posts(3), verifies_all=False)
     threads = SignatureThreads(0)
     gc.collect()

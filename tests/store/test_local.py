@@ -1,4 +1,4 @@
-"""Facts of this machine: clocks that may be trusted, the guard, the mark of a clean end."""
+"""Local state: saved clocks, the publish guard, the mark of a clean shutdown."""
 
 from collections.abc import Callable
 from pathlib import Path

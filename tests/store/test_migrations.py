@@ -1,4 +1,4 @@
-"""Files of every earlier format are brought forward whole, or stay exactly as they were."""
+"""Files of every earlier format are migrated completely, or left unchanged."""
 
 import signal
 import subprocess

@@ -170,7 +170,7 @@ def test_damage_in_the_middle_is_found(
     assert store.log.damage() != ""
     with pytest.raises(StoreReadFailed, match="damaged"):
         store.log.at(author(1).id, 151)
-    # Folding meets the damage too: whoever waits for it is told, and the writer lives on.
+    # Folding hits the damage too: waiters get the error, and the writer survives.
     with pytest.raises(StoreReadFailed, match="damaged"):
         store.wait_folded().result(10)
     assert store.ingest(author(2).posts(1)).result(10).progress

@@ -1,4 +1,4 @@
-"""Own messages: durable, in order, never beside the feed."""
+"""Own messages: durable, in order, and never forking the feed."""
 
 import json
 import math
@@ -74,7 +74,7 @@ def test_a_message_after_the_clock_was_ahead_claims_the_real_time_again(
 
 
 def test_messages_of_one_batch_all_claim_other_times(store: Store, author: MakeAuthor) -> None:
-    """Of a batch more messages than have room in the millisecond in which it was made."""
+    """The batch has more messages than fit into one millisecond."""
     ada = author(1)
     stamps = [m.timestamp for m in publish(store, ada, *["x"] * 1_500)]
     assert stamps == sorted(set(stamps))
@@ -229,7 +229,7 @@ def test_what_follows_a_damaged_message_is_not_published(
     db.execute(f"UPDATE messages SET {damage} WHERE sequence = 2")
     db.close()
     store = open_store()
-    store.local.save_guard(False).result(10)  # which another id at the end of the log has closed
+    store.local.save_guard(False).result(10)  # set because the log ends with another id
     with pytest.raises(StoreReadFailed) as caught:
         publish(store, ada, "three")
     assert "lichen fsck --heal" in caught.value.hint
@@ -246,7 +246,7 @@ def test_log_that_lost_its_newest_own_message_waits_for_peers(
     store.close()
     store = open_store()
     publish(store, ada, "two")
-    store.local.set_setting("hops", 2).result(10)  # what was noted before it is written, too
+    store.local.set_setting("hops", 2).result(10)  # this also writes the earlier changes
     copy = tmp_path / "killed"
     copy.mkdir()
     for path in store.directory.glob("*.db*"):

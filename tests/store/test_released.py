@@ -1,6 +1,6 @@
-"""Folders and backups written by released versions: today's program finds all of it again.
+"""Folders and backups written by released versions are read completely by this one.
 
-``released/make.py`` has a version write them, with what it says is in them.
+``released/make.py`` makes a version write them, with its own report of their content.
 """
 
 import json
@@ -57,7 +57,7 @@ def folder(request: pytest.FixtureRequest, tmp_path: Path) -> Folder:
 
 @pytest.fixture(autouse=True)
 def _no_audit(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What waits for the audit shall still wait when it is looked at."""
+    """Unaudited messages must stay unaudited while they are compared."""
     monkeypatch.setattr("lichen.store.audit.auditor.Auditor.start", lambda _auditor: None)
 
 
@@ -129,7 +129,7 @@ def test_its_backup_is_restored(folder: Folder, tmp_path: Path) -> None:
     assert list(work.run())
     assert (work.blobs_damaged, work.blobs_missing) == (0, 0)
     found = open_and_tell(tmp_path / "restored", folder.peers)
-    # Of another time: clocks are void, nobody was asked yet, and the end of the log is not known.
+    # After a restore, clocks are invalid, no peer was asked yet, and the log's end is unknown.
     changed = {"clocks", "guard", "end"}
     assert {name: found[name] for name in ALL - changed} == {
         name: folder.told[name] for name in ALL - changed

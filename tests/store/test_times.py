@@ -1,4 +1,4 @@
-"""Times of receipt after the clock was ahead, or behind: right again, and still in order."""
+"""Receive times after the clock was ahead or behind: corrected, and still in order."""
 
 from collections.abc import Callable
 from typing import Any
@@ -77,7 +77,7 @@ def test_once_the_clock_is_right_nothing_was_received_in_the_future(
     store.close()
     store = open_store(clock_ms=clock)
     assert times(store) == pytest.approx(right, abs=1e-3)
-    # Whoever goes on from a time, as it was or as it is, misses nothing and gets nothing twice.
+    # Resuming from an original or a corrected time misses nothing and repeats nothing.
     now = [stored.received_ms for stored in store.log.since(0, 100)]
     for number, ms in [*enumerate(given, 1), *enumerate(now, 1)]:
         assert store.log.last_no_at(ms) == number
@@ -131,7 +131,7 @@ def test_views_fold_again_what_was_received_at_another_time(
 def test_a_clock_that_is_behind_moves_nothing(
     open_store: Callable[..., Store], author: MakeAuthor, clock: Clock, behind_ms: float
 ) -> None:
-    """Others write as time passes; and no clock that was never set is believed."""
+    """Others write in real time, and a clock that was never set is not trusted."""
     store = open_store(clock_ms=clock)
     for seed in (1, 2, 3):
         store.ingest([write(author(seed), NOW_MS)]).result(10)

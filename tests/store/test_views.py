@@ -1,4 +1,4 @@
-"""The fold engine: slices, orders, faults, and starting again."""
+"""The fold engine: slices, orders, errors and rebuilds."""
 
 import random
 from collections.abc import Callable, Sequence

@@ -1,4 +1,4 @@
-"""Where a text calls somebody by name, and where an @ is something else."""
+"""Where a text mentions somebody by name, and where an @ is something else."""
 
 import pytest
 

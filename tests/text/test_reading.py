@@ -1,4 +1,4 @@
-"""One reader says what a text refers to and what its words are."""
+"""Extraction of references and plain text from Markdown."""
 
 import json
 from pathlib import Path

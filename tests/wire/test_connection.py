@@ -171,7 +171,7 @@ class TestHandshake:
 
 
 def converse(first: Connection, second: Connection, cut: Callable[[bytes], list[bytes]]) -> None:
-    """Let two strangers shake hands and talk, their bytes cut by ``cut``; check what they hear."""
+    """Let two connections shake hands and talk, split by ``cut``; check their events."""
     heard: dict[Connection, list[WireEvent]] = {first: [], second: []}
 
     def exchange() -> None:

@@ -78,7 +78,7 @@ def keys_of(side: dict[str, str]) -> BoxKeys:
 
 
 def is_refused(handshake: Handshake, message: bytes) -> bool:
-    """Feed a message; tell whether it ended the handshake in silence."""
+    """Feed a message; return whether it ended the handshake in silence."""
     try:
         handshake.receive_data(message)
     except RemoteProtocolError as error:

@@ -1,4 +1,4 @@
-"""Random lives of calls over two joined connections, against a model of what both must see."""
+"""Random call lifecycles over two joined connections, against a model of what both must see."""
 
 from collections import defaultdict
 

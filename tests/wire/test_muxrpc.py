@@ -1,4 +1,4 @@
-"""Lives of calls: what is sent, what is reported, what is refused."""
+"""Call lifecycles: what is sent, what is reported, what is refused."""
 
 import pytest
 

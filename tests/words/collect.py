@@ -47,12 +47,12 @@ PLURAL_FORMS = {
 }
 """Gettext's rules where Babel's differ: it swaps the Arabic forms "many" and "other"."""
 KEYWORDS = {**DEFAULT_KEYWORDS, "N_many": (1, 2), "RefError": None, "SecretError": None}
-"""Beside the names of gettext: what marks texts here, and errors whose texts people read."""
+"""Besides gettext's names: our own markers, and errors whose messages people read."""
 MARKED = re.compile(rf"\b(?:{'|'.join(KEYWORDS)})\(")
 TEMPLATE_OPTIONS = {"trimmed": "true", "silent": "false", "newstyle_gettext": "true"}
 
 VALUES = {"Experiment": 1, "Parameter": 2}
-"""What stands in the lab's catalogue, and which of its arguments people read."""
+"""The constructors in the lab's catalogue, and which of their arguments people read."""
 
 Found = tuple[str, str | tuple[str, ...], list[str], str | None]
 """Where, the text or its two forms, comments for translators, the context."""
@@ -62,7 +62,7 @@ Found = tuple[str, str | tuple[str, ...], list[str], str | None]
 def collect() -> dict[Path, Catalog]:
     """Return every text in the source by the folder of its catalogue, without translations."""
     found: dict[Path, Catalog] = {LOCALES: Catalog()}
-    # What is no app's comes first.
+    # Texts outside of apps come first.
     for place, text, comments, context in sorted(
         _found(), key=lambda each: (_app(each[0]), repr(each))
     ):
@@ -76,7 +76,7 @@ def collect() -> dict[Path, Catalog]:
 
 
 def _app(place: str) -> str:
-    """Return the folder of the app that a file is of; empty for none."""
+    """Return the folder of the app that a file belongs to; empty for none."""
     room, *inner = Path(place).parts
     return f"{room}/{inner[0]}" if room == "apps" and len(inner) > 1 else ""
 
@@ -126,7 +126,7 @@ def _help_texts(path: Path, place: str) -> Iterator[Found]:
 
 
 def _values_of_the_lab(path: Path, place: str) -> Iterator[Found]:
-    """Yield what experiments and their parameters say of themselves.
+    """Yield the titles and descriptions of experiments and their parameters.
 
     The lab's values know nothing of languages; the command line translates them as it shows them.
     """

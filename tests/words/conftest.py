@@ -1,4 +1,4 @@
-"""A machine that stands in Berlin."""
+"""A machine in Berlin's time zone."""
 
 import time
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-"""What runs from left to right within a sentence that does not."""
+"""Left-to-right parts within a right-to-left sentence."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Catalogues: how they are read, and that nothing in them is left open."""
+"""Catalogues: how they are parsed, and that every text is translated."""
 
 import re
 import runpy
@@ -132,7 +132,7 @@ def forms(message: Message) -> list[str]:
 
 
 def fits(english: str | tuple[str, str], translated: tuple[str, ...], numbers: list[int]) -> bool:
-    """Tell whether all forms are there, with their marks. ``numbers``: the form of 0, 1, 2, …"""
+    """Return whether all forms are there, with their marks. ``numbers``: the form of 0, 1, 2, …"""
     if isinstance(english, str):
         return [marks(text) for text in translated] == [marks(english)]
     one, many = map(marks, english)

@@ -1,4 +1,4 @@
-"""Texts that are made where no reader is known, and told in the reader's language."""
+"""Phrases: created without knowing the reader, and translated later."""
 
 import ast
 from collections.abc import Iterator
@@ -105,7 +105,7 @@ def test_any_json_is_a_phrase_or_none(plain: object) -> None:
 
 
 def test_no_fault_is_english_only() -> None:
-    """What a person reads of a fault is marked where it is raised, or comes from gettext."""
+    """Error messages for people are marked where they are raised, or come from gettext."""
     bare = [
         f"{path.relative_to(SOURCE)}:{text.lineno}"
         for path in sorted(SOURCE.rglob("*.py"))

@@ -1,4 +1,4 @@
-"""English in disguise keeps what programs read."""
+"""The pseudo-locale leaves placeholders and markup unchanged."""
 
 import pytest
 from hypothesis import given

@@ -1,1 +1,1 @@
-"""What a message is: ids, keys, the exact text, and the rules by which messages are believed."""
+"""Messages: ids, keys, canonical JSON and the rules of validation."""

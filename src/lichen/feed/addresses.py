@@ -1,11 +1,11 @@
-"""Where a peer can be reached: multiserver addresses, and the older ``HOST:PORT:@KEY`` form.
+"""Peer addresses: multiserver addresses and the legacy ``HOST:PORT:@KEY`` form.
 
-An address is ``transport~transform``, several stand in a row with ``;`` between them, each part is
-``name:data:data`` and ``!`` escapes the four marks (multiserver-address; ssb-ref for the old form).
-Addresses of the four internet transports become ``NetAddress``; others (unix, tunnel, bt, dht) and
-those with a wrong port, an unknown transform or none are kept as text, since another program may
-know them. A text of neither form is refused with ``AddressError``. An invite is an address with a
-seed, and perhaps a hint behind ``#`` to where it was found.
+An address is ``transport~transform``; ``;`` separates several. Each part is ``name:data:data``, and
+``!`` escapes the four separators (multiserver-address; ssb-ref for the legacy form). Addresses of
+the four internet transports become ``NetAddress``. Others (unix, tunnel, bt, dht), and those with
+an invalid port or an unknown or missing transform, are kept as text, since another program may
+understand them. Text in neither form raises ``AddressError``. An invite is an address with a seed
+and, optionally, a hint after ``#`` about where it was found.
 """
 
 import re
@@ -39,11 +39,11 @@ _find_pieces = re.compile(r"!.|[^!]").findall
 
 
 class AddressError(ValueError):
-    """A text that is no address, or none that can be dialled; the words say what is wrong."""
+    """The text is not an address, or not one that can be dialled."""
 
 
 class NetAddress(msgspec.Struct, frozen=True):
-    """A peer on the internet: ``transport`` is net, onion, ws or wss; ``seed`` is of an invite."""
+    """An internet address. ``transport`` is net, onion, ws or wss; invites have a ``seed``."""
 
     host: str
     port: int
@@ -53,12 +53,12 @@ class NetAddress(msgspec.Struct, frozen=True):
 
     @property
     def is_onion(self) -> bool:
-        """Tell whether it is reached only through Tor."""
+        """Whether the address is reachable only through Tor."""
         return self.transport == "onion" or is_onion_host(self.host)
 
 
 class OtherAddress(msgspec.Struct, frozen=True):
-    """An address of another kind, as it was written; ``key`` if it says whose it is."""
+    """An address of another kind, as written. ``key`` is set if it names its peer."""
 
     text: str
     key: FeedId | None = None
@@ -84,7 +84,7 @@ def parse_net_address(text: str) -> NetAddress:
 
 
 def make_net_address(host: object, port: object, key: object) -> NetAddress:
-    """Put an address together from its parts, as ``pub`` messages have them."""
+    """Build an address from the separate fields of a ``pub`` message."""
     transport, host = _split_host(host) if isinstance(host, str) else ("net", "")
     if not is_host(host):
         raise AddressError("the host is neither a domain nor an IP address")
@@ -110,7 +110,7 @@ def encode_address(address: NetAddress | OtherAddress) -> str:
 def _parse_multiserver(text: str) -> NetAddress | OtherAddress:
     protocols = [_split(protocol, ":") for protocol in _split(text, "~")]
     if len(protocols) == 1 and is_feed_id(protocols[0][-1]):
-        with suppress(AddressError):  # an older address may read like the name of a transport
+        with suppress(AddressError):  # a legacy host may look like a transport name
             return _parse_legacy(text)
     key = _key_of(protocols)
     transport, *place = (_unescape(data) for data in protocols[0])
@@ -173,13 +173,13 @@ def _parse_legacy(text: str) -> NetAddress:
 
 
 def _split_host(host: str) -> tuple[str, str]:
-    """Split the host of the older form, which names the transport if that is a web socket."""
+    """Split a legacy host into transport and host; only WebSockets name a transport."""
     name, slashes, rest = host.partition("://")
     return (name, rest) if slashes and name in WEB_PORTS else ("net", host)
 
 
 def _key_of(protocols: list[list[str]]) -> FeedId | None:
-    """Return whose address it is, by the handshake it names; later handshakes count as well."""
+    """Return the peer's key from the handshake transform (shs or a later version)."""
     for name, *data in protocols:
         if name.startswith("shs") and data:
             key = f"@{data[0]}.ed25519"
@@ -202,22 +202,22 @@ def _parse_port(text: str) -> int | None:
 
 
 def is_host(text: str) -> bool:
-    """Tell whether a text is a domain or an IP address."""
+    """Return whether a text is a domain or an IP address."""
     return _match_domain(text) is not None or is_ip(text)
 
 
 def is_onion_host(host: str) -> bool:
-    """Tell whether a host exists only within Tor."""
+    """Return whether a host exists only within Tor."""
     return host.lower().rstrip(".").endswith(".onion")
 
 
 def join_host(host: str, port: int) -> str:
-    """Write host and port as in a URL, where IPv6 stands in brackets."""
+    """Join host and port as in a URL, with brackets around IPv6."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def is_ip(text: str) -> bool:
-    """Tell whether a text is an IP address."""
+    """Return whether a text is an IP address."""
     try:
         ip_address(text)
     except ValueError:
@@ -226,7 +226,7 @@ def is_ip(text: str) -> bool:
 
 
 def _split(text: str, mark: str) -> list[str]:
-    """Split at a mark where it is not escaped; the escapes stay."""
+    """Split at unescaped separators, leaving the escapes in place."""
     parts = [""]
     for piece in _find_pieces(text):
         if piece == mark:

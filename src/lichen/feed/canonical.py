@@ -43,7 +43,7 @@ class JsonError(ValueError):
 
 
 class CanonicalText(msgspec.Struct, frozen=True):
-    """A JSON text read and written again: the value, and its two exact spellings in UTF-8."""
+    """A parsed JSON value with its two canonical encodings in UTF-8."""
 
     value: JsonValue
     compact: bytes
@@ -57,7 +57,7 @@ def canonicalize(data: bytes) -> CanonicalText:
 
 
 def canonicalize_exactly(data: bytes) -> CanonicalText:
-    """Do the same by the exact reader and writer alone: they judge the quick way."""
+    """Canonicalize without the fast path; tests compare the fast path with this."""
     value = parse_json(data)
     return CanonicalText(value, encode_compact(value).encode(), encode_indented(value).encode())
 
@@ -146,7 +146,7 @@ def _check_nesting(text: str) -> None:
 
 
 def _shortest_digits(number: float) -> tuple[str, str, int]:
-    """Split into sign, shortest digits and the place of the point: 0.digits times 10**point."""
+    """Split into sign, shortest digits and point position: 0.digits times 10**point."""
     mantissa, _, exponent = repr(number).partition("e")
     sign = "-" if mantissa.startswith("-") else ""
     whole, _, fraction = mantissa.removeprefix("-").partition(".")
@@ -206,10 +206,10 @@ def _write(value: JsonValue, put: Callable[[str], None], newline: str | None) ->
         put((newline or "") + "}")
 
 
-# The quick way: msgspec reads and writes in C, and for most messages its compact text is V8's. What
-# V8 would write otherwise is kept out of it, and goes the exact way: by the type, numbers that are
-# no integers, integers that not every double holds, and deep nesting; by a search, keys that are
-# array indexes; and lone surrogates and overflowing numbers msgspec itself refuses.
+# The fast path: msgspec reads and writes in C, and for most messages its compact text equals V8's.
+# Everything else takes the exact path. The types below exclude non-integers, integers beyond 2^53 -
+# 1 and deep nesting; a search excludes keys that are array indexes; msgspec itself rejects lone
+# surrogates and overflowing numbers.
 _PlainInteger = Annotated[int, msgspec.Meta(ge=-_INTEGER_MAX, le=_INTEGER_MAX)]
 _Plain0 = None | bool | _PlainInteger | str
 _Plain1 = _Plain0 | list[_Plain0] | dict[str, _Plain0]
@@ -229,7 +229,7 @@ _search_index_key = re.compile(rb'"[0-9]+":').search
 
 
 def has_index_keys(compact: bytes) -> bool:
-    """Tell whether compact JSON may have a key of digits only: V8 puts such keys first."""
+    """Return whether compact JSON may have a key of digits only: V8 puts such keys first."""
     return _search_digit_at_key_end(compact) is not None and _search_index_key(compact) is not None
 
 

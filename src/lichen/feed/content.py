@@ -1,7 +1,7 @@
-"""The content types that the network itself needs: who follows and blocks whom, where pubs are.
+"""The content types that replication itself needs: contacts and pubs.
 
-Everything else in content belongs to the applications. The rules for contacts are ssb-friends':
-blocking or flagging counts before following, whatever else the message says.
+All other content belongs to apps. Contacts follow ssb-friends: blocking or flagging overrides
+following, whatever else the message says.
 """
 
 from typing import Final
@@ -15,7 +15,7 @@ from lichen.feed.refs import is_feed_id
 
 
 class Contact(msgspec.Struct, frozen=True):
-    """What ``source`` last said of ``target``: 1 follow, -1 block, -2 neither.
+    """The latest relation of ``source`` to ``target``: 1 follow, -1 block, -2 neither.
 
     ``sequence`` is that of the contact message; the highest one of a source and target counts.
     """
@@ -27,7 +27,7 @@ class Contact(msgspec.Struct, frozen=True):
 
 
 class Pub(msgspec.Struct, frozen=True):
-    """Where ``source`` says that a pub can be reached."""
+    """The address of a pub, as announced by ``source``."""
 
     source: FeedId
     address: NetAddress
@@ -35,7 +35,7 @@ class Pub(msgspec.Struct, frozen=True):
 
 
 WEIGHTY_TYPES: Final = ("contact", "group", "metafeed", "invite", "peer-invite")
-"""How types begin on which hangs who gets what: the signature of such a message cannot wait."""
+"""Prefixes of the types that decide who receives what. Their signatures are verified at once."""
 _TYPE_FIRST = b'{"type":"'
 _WEIGHTY_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in WEIGHTY_TYPES)
 
@@ -59,7 +59,7 @@ def content_type(content: bytes) -> str | None:
 
 
 def is_weighty(content: bytes) -> bool:
-    """Tell whether a content is of a type on which hangs who gets what."""
+    """Return whether a content has one of the ``CRITICAL_TYPES``."""
     if content.startswith(_TYPE_FIRST):
         return content.startswith(_WEIGHTY_FIRST)
     kind = content_type(content)
@@ -67,9 +67,10 @@ def is_weighty(content: bytes) -> bool:
 
 
 def is_due(message: ChainedMessage) -> bool:
-    """Tell whether a signature cannot wait: the chain does not bind it, or too much hangs on it.
+    """Return whether a signature must be verified on receipt rather than by the audit.
 
-    An id hashes the low bytes of UTF-16 units only; so what is not ASCII can be another text.
+    That holds for critical types, and for text beyond ASCII: an id hashes only the low byte of each
+    UTF-16 unit, so the chain does not authenticate such text.
     """
     return not message.data.isascii() or is_weighty(message.content)
 
@@ -82,7 +83,7 @@ def parse_contact(message: Message | ChainedMessage) -> Contact | None:
 
 
 def contact_of(source: FeedId, sequence: int, content: dict[str, JsonValue]) -> Contact | None:
-    """Read the content of a contact message that is decoded already; None for any other."""
+    """Read an already decoded contact content; None for any other content."""
     target = content.get("contact")
     if content.get("type") != "contact" or not is_feed_id(target):
         return None
@@ -102,7 +103,7 @@ def parse_pub(message: Message | ChainedMessage) -> Pub | None:
 
 
 def pub_address_of(content: dict[str, JsonValue]) -> NetAddress | None:
-    """Read the content of a pub message that is decoded already; None for any other."""
+    """Read an already decoded pub content; None for any other content."""
     address = content.get("address")
     if content.get("type") != "pub":
         return None
@@ -127,5 +128,5 @@ def _read_object(content: bytes) -> dict[str, JsonValue]:
 
 
 def _is_truthy(value: JsonValue) -> bool:
-    """Judge as JavaScript does: an empty list or object counts as true."""
+    """Apply JavaScript's truthiness: an empty list or object is true."""
     return isinstance(value, list | dict) or bool(value)

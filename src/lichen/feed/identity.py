@@ -1,8 +1,8 @@
-"""Who one is: an Ed25519 key pair, and the ``secret`` file of the other peers that holds it.
+"""Identities: Ed25519 key pairs, and the ``secret`` file that stores one.
 
-Keys, signatures and the secret file are those of ssb-keys. Signing and verifying are libsodium's,
-through PyNaCl: other libraries accept signatures that the network refuses. Text that holds no key
-pair is refused with ``SecretError``, whose words say what to do next.
+Keys, signatures and the secret file are those of ssb-keys. Signing and verifying use libsodium,
+through PyNaCl, because other libraries accept signatures that the network rejects. Text without a
+key pair raises ``SecretError``, whose message says what to do next.
 """
 
 import hmac
@@ -37,7 +37,7 @@ _WARNING = """\
 
 
 class SecretError(ValueError):
-    """A secret file that holds no usable key pair; the words say why and what to do."""
+    """A secret file holds no usable key pair; the message says why and what to do."""
 
 
 class Identity(msgspec.Struct, frozen=True):
@@ -68,10 +68,10 @@ def generate_identity(seed: bytes) -> Identity:
 
 
 def verify_signature(public: bytes, signature: bytes, data: bytes) -> bool:
-    """Tell whether a detached signature fits a public key and the signed bytes."""
+    """Return whether a detached signature fits a public key and the signed bytes."""
     if len(public) != 32 or len(signature) != 64:
         return False
-    # Without PyNaCl's wrapper, which holds Python's global lock to copy the text out again.
+    # Bypass PyNaCl's wrapper, which holds the GIL to copy the text out again.
     signed = signature + data
     return bool(lib.crypto_sign_open(ffi.NULL, ffi.NULL, signed, len(signed), public) == 0)
 
@@ -93,9 +93,9 @@ def parse_hmac_key(text: str) -> bytes:
 def parse_secret_file(text: str | bytes) -> Identity:
     """Read a ``secret`` file as ssb-keys does, or raise ``SecretError``.
 
-    Only the private key has to be there. What else there is (curve, public key, id) must fit it; an
-    id without a sigil counts for nothing, and so do line breaks, even inside a key. A file that was
-    pasted on one line, or has lost its ``#`` signs, is read as well.
+    Only the private key is required; curve, public key and id must match it if present. An id
+    without a sigil is ignored, as are line breaks, even inside a key. A file that was pasted on one
+    line, or has lost its ``#`` signs, is accepted too.
     """
     if isinstance(text, bytes):
         try:

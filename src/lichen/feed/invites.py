@@ -1,4 +1,4 @@
-"""One parser for all that leads to another peer: invites, friend links, aliases, addresses.
+"""One parser for invites, friend links, aliases and addresses.
 
 Formats: ssb-invite, ssb-room, and the specifications of Rooms 2, HTTP invites and HTTP
 authentication. Friend links are described in docs/meeting.md. The text may have quotes and words
@@ -25,13 +25,13 @@ from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
 ROOM_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
 """The seed in every code of an open room. It is not used."""
 BEGINNINGS_MAX = 32
-"""Words of one text that are tried as the beginning of an invite."""
+"""Words of one text that are tried as the start of an invite."""
 LINK_CHARACTERS_MAX = 1_000
-"""Of a link to a room: real ones have about a hundred."""
+"""The longest link to a room; real ones have about a hundred characters."""
 LINES_MAX = 40
 """Pieces of one invite: the longest friend link, wrapped at 72 columns, has fewer."""
 TRIED_CHARACTERS_MAX = 250_000
-"""Of all readings of one text: four times what the longest friend link needs."""
+"""Characters of all candidates from one text: four times what the longest friend link needs."""
 
 _FRIEND_ACTION = "add-friend"
 _find_beginning = re.compile(
@@ -44,7 +44,7 @@ _find_port = re.compile(r":\d+:(?:@|$)").search
 
 
 class Flaw(Enum):
-    """Why a text cannot be used, the most telling first."""
+    """Why a text cannot be used, the most informative reason first."""
 
     FORGED = auto()
     INCOMPLETE = auto()
@@ -74,7 +74,7 @@ class OpenRoom(msgspec.Struct, frozen=True):
 
 
 class WebLink(msgspec.Struct, frozen=True):
-    """A page of a room: an invite, an alias or its home page. Its answer tells which."""
+    """A page of a room: an invite, an alias or its home page. The response shows which."""
 
     url: str
 
@@ -108,7 +108,7 @@ class FriendLink(msgspec.Struct, frozen=True):
     seed: bytes
     room: PeerAddress | None = None
     room_invite: str = ""
-    """A link that makes a member of the room; empty if none is needed, or none was given."""
+    """An invite to the room; empty if none is needed or none was given."""
     name: str = ""
     note: str = ""
 
@@ -117,14 +117,14 @@ Invite = FriendLink | PubInvite | OpenRoom | RoomInvite | Alias | SignIn | PeerA
 
 
 def parse_invite(text: str) -> Invite | Flaw:
-    """Return what a pasted text leads to."""
+    """Return the invite in a pasted text, or why there is none."""
     text = text[:PASTED_CHARACTERS_MAX].replace("](", ") (")  # a link in Markdown
     words = [word.strip("*") for word in text.split() if word.strip(">*")]
     return min(map(_parse, _candidates(words)), key=_rank, default=Flaw.UNKNOWN)
 
 
 def text_of_file(data: bytes) -> str:
-    """Return the text of a file with an invite. Invites are ASCII, so other letters may be lost."""
+    """Decode a file with an invite. Invites are ASCII, so other characters may be lost."""
     return data[: 4 * PASTED_CHARACTERS_MAX].decode(find_encoding(data[:64]), "replace")
 
 
@@ -175,12 +175,13 @@ def _candidates(words: Sequence[str]) -> Iterator[str]:
 
 
 def _readings(words: Sequence[str]) -> Iterator[str]:
-    """Yield the texts that begin in the first word. The first ends where prose seems to begin."""
+    """Yield candidates that start in the first word, first the one that ends before prose."""
     beginning = _find_beginning(words[0])
     first = beginning[0].lower() + words[0][beginning.end() :] if beginning else words[0]
     ends = range(1, len(words) + 1)
     likely = next((at for at in ends[:-1] if _is_apart(words[at - 1], words[at])), len(words))
-    # A web link is valid wherever it ends: a longer reading would send its host the other words.
+    # Any prefix of a web link is valid, so a longer candidate would leak the other words to its
+    # host.
     for end in (likely,) if first.startswith(("https://", "http://")) else (likely, *ends):
         yield undress(re.split(r'["<>]', undress("".join((first, *words[1:end]))))[0])
 
@@ -195,7 +196,7 @@ def _is_apart(before: str, word: str) -> bool:
 
 
 def _rank(found: Invite | Flaw) -> int:
-    """Order what one text contains: a link to some website counts less than a damaged invite."""
+    """Rank the findings in one text: a link to some website ranks below a damaged invite."""
     if isinstance(found, Flaw):
         return found.value + (2 if found in {Flaw.FORGED, Flaw.INCOMPLETE} else 5)
     if isinstance(found, WebLink):

@@ -1,7 +1,7 @@
-"""A log as lines of JSON, as other programs write it too: what stands in them.
+"""Parsing a log in JSON Lines, as other programs write it too.
 
-A line is either ``{key, value, timestamp}`` or a message value alone. What is quick is done for a
-whole block at once, so that it can be done elsewhere: nothing here knows a log.
+A line is either ``{key, value, timestamp}`` or a bare message value. Blocks of lines are processed
+without access to a log, so that another process can do it.
 """
 
 from codecs import BOM_UTF8
@@ -15,7 +15,7 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.message import ChainedMessage, RawMessage, Reason, Rejected
 
 LINE_BYTES_MAX: Final = 256 * 1024
-"""A longer line is no message; only its beginning is kept, and refused."""
+"""A longer line cannot be a message; it is truncated and rejected."""
 
 
 class _Line(msgspec.Struct, gc=False):
@@ -29,10 +29,10 @@ _decode_line = msgspec.json.Decoder(_Line).decode
 def chain_lines(
     block: bytes, feed_format: FeedFormat
 ) -> tuple[list[ChainedMessage | None], dict[int, str]]:
-    """Chain every line of a block alone: all is checked but its signature and its place.
+    """Check each line of a block, except for its signature and its position in the feed.
 
-    None: somebody has to ``open_line`` it, for it is blank, odd, or no message. Beside them, by
-    line, the ids that the file gives messages that have another.
+    None stands for a blank, unusual or invalid line; pass that to ``open_line``. The second result
+    maps line numbers to the ids that the file claims wrongly.
     """
     messages: list[ChainedMessage | None] = []
     claimed: dict[int, str] = {}
@@ -57,8 +57,8 @@ def chain_lines(
 def open_line(
     line: bytes, parse: Callable[[bytes], RawMessage | Rejected]
 ) -> tuple[RawMessage | Rejected, str | None] | None:
-    """Open one line: its message, or why it is none, and the id that it is given. None: blank."""
-    line = line.removeprefix(BOM_UTF8)  # of a file that another one was joined to
+    """Parse one line into its message or rejection, and its claimed id. None if blank."""
+    line = line.removeprefix(BOM_UTF8)  # left by concatenating files
     if not line.strip():
         return None
     if len(line) > LINE_BYTES_MAX:
@@ -76,7 +76,7 @@ def open_line(
 
 
 def _open_odd_line(line: bytes) -> tuple[bytes, str | None]:
-    """Open a line with a surrogate that stands alone: msgspec reads none."""
+    """Parse a line with a lone surrogate, which msgspec cannot read."""
     try:
         members = parse_json(line)
     except ValueError:

@@ -1,13 +1,13 @@
-"""What a message is, at each step of being believed.
+"""The message types, one for each stage of validation.
 
-A message arrives as bytes and gains trust in three steps, each with a type of its own, so that the
-type says what was proved and nothing downstream checks again:
+A message arrives as bytes and is validated in three steps. Each step has its own type, so the type
+says what was proved and nothing downstream checks again:
 
 ``RawMessage``      it parses and names an author and a sequence; nothing is proved
 ``ChainedMessage``  its text is canonical, its id is computed, it follows the message before it
 ``Message``         its signature is the author's as well
 
-What fails is a value, not an exception: ``Rejected`` says why, ``ForkProof`` holds two validly
+Failures are values, not exceptions: ``Rejected`` says why, and ``ForkProof`` holds two validly
 signed messages that cannot both be part of one append-only feed.
 """
 
@@ -25,7 +25,7 @@ BlobId = NewType("BlobId", str)
 
 
 class RawMessage(msgspec.Struct, frozen=True, gc=False):
-    """A message as a peer or a file gave it: ``author`` and ``sequence`` are its own claims."""
+    """A message as a peer or a file gave it; ``author`` and ``sequence`` are unverified."""
 
     author: FeedId
     sequence: int
@@ -34,7 +34,7 @@ class RawMessage(msgspec.Struct, frozen=True, gc=False):
 
 
 class FeedState(msgspec.Struct, frozen=True, gc=False):
-    """Where a feed stands: sequence and key of its last message."""
+    """The sequence and key of a feed's last message."""
 
     sequence: int
     key: MsgId
@@ -58,7 +58,7 @@ class ChainedMessage(msgspec.Struct, frozen=True, gc=False, array_like=True):
 
 
 class Message(msgspec.Struct, frozen=True, gc=False):
-    """A message whose text, id, place in its feed and signature all hold."""
+    """A message whose text, id, position in its feed and signature are all valid."""
 
     key: MsgId
     previous: MsgId | None
@@ -71,8 +71,7 @@ class Message(msgspec.Struct, frozen=True, gc=False):
 
 
 Candidate = RawMessage | ChainedMessage | Message
-"""A message that is to follow the last one of its feed: what its type says was proved before, but
-not its place."""
+"""A message offered as the next of its feed. Its type says what was proved, except its position."""
 Placed = TypeVar("Placed", bound=ChainedMessage | Message)
 
 
@@ -101,7 +100,7 @@ class Reason(Enum):
 
 
 class Rejected(msgspec.Struct, frozen=True):
-    """A message that is not taken, with the reason; author and sequence as claimed, if readable."""
+    """A rejected message: the reason, and the claimed author and sequence if readable."""
 
     reason: Reason
     author: FeedId | None = None
@@ -120,7 +119,7 @@ class ForkProof(msgspec.Struct, frozen=True):
 
 
 def as_verified(message: ChainedMessage) -> Message:
-    """Say that the signature is known to hold: it was checked, or just made."""
+    """Convert a message whose signature was verified or just made."""
     return Message(
         message.key,
         message.previous,
@@ -134,7 +133,7 @@ def as_verified(message: ChainedMessage) -> Message:
 
 
 def check_place(message: Placed, state: FeedState | None) -> Placed | Rejected:
-    """Check that a message follows the last one of its feed; ``state`` None: there is none."""
+    """Check that a message follows the last one of its feed; ``state`` is None if empty."""
     sequence, previous = (1, None) if state is None else (state.sequence + 1, state.key)
     if message.sequence != sequence:
         return Rejected(Reason.SEQUENCE_GAP, message.author, message.sequence)
@@ -144,10 +143,10 @@ def check_place(message: Placed, state: FeedState | None) -> Placed | Rejected:
 
 
 def prove_fork(first: Message, second: Message) -> ForkProof | None:
-    """Return the proof if two verified messages cannot both be of one feed, else None.
+    """Return the proof if two verified messages fork their feed, else None.
 
-    They cannot if they have the same place and differ, or if the second is to follow the first and
-    names another message before it.
+    They do if they have the same sequence and differ, or if the second has the next sequence and
+    names another previous message.
     """
     if first.author != second.author or first.format != second.format:
         return None

@@ -1,8 +1,7 @@
-"""What people paste where an id or an address is asked for.
+"""Extraction of an id or an address from pasted text.
 
-It comes with quotes, brackets, the comma of the sentence it stood in or a line break; as an
-``ssb:`` URI, inside a link, or shortened as this program prints it. ``clean_pasted`` returns what
-is meant. ``invites`` reads invites and the links of rooms.
+Pasted text may have quotes, brackets, punctuation or line breaks. The id may be an ``ssb:`` URI,
+part of a link, or shortened as Lichen prints it. Invites and room links are parsed by ``invites``.
 """
 
 import re
@@ -17,7 +16,7 @@ from lichen.feed.refs import RefError, extract_ref, is_blob_id, is_feed_id, is_m
 from lichen.feed.uris import AddressUri, from_uri, parse_uri
 
 PASTED_CHARACTERS_MAX: Final = 16_384
-"""A longer text is no id and no address, and left as it is."""
+"""A longer text cannot be an id or an address, and is left as it is."""
 ELLIPSIS: Final = "…"
 
 _QUOTES = "\"'`\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a"
@@ -29,9 +28,9 @@ _match_beginning = re.compile(r"[@%&][A-Za-z0-9+/]+=?(?:…[A-Za-z0-9+/]*=?(?:\.
 
 
 def clean_pasted(text: str) -> str:
-    """Return the id, the beginning of one, the address or the code that was pasted.
+    """Return the id, id prefix, address or code in a pasted text.
 
-    Any other text, a name for one, is returned without the white space around it.
+    Any other text, such as a name, is only stripped of white space.
     """
     plain = text.strip()
     if len(plain) > PASTED_CHARACTERS_MAX:
@@ -57,7 +56,7 @@ def undress(text: str) -> str:
 
 
 def feed_in(text: str) -> str | None:
-    """Return whose address a cleaned text is, None if it says nobody's."""
+    """Return the peer that a cleaned address names, or None."""
     try:
         return next((part.key for part in parse_addresses(text) if part.key is not None), None)
     except AddressError:
@@ -78,7 +77,7 @@ def _is_id(text: str) -> bool:
 
 
 def _is_address(text: str) -> bool:
-    """Tell whether a text is an address for certain: that it could be one is true of most names."""
+    """Return whether a text is certainly an address; most names parse as one, too."""
     try:
         parts = parse_addresses(text)
     except AddressError:

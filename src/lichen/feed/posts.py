@@ -1,7 +1,7 @@
-"""Posts between people: what the members of a private conversation or a group write to each other.
+"""The content of posts in private conversations and groups.
 
-Reading is tolerant: other people's programs wrote these contents, so a member of the wrong kind
-counts as absent.
+Parsing is tolerant, because other programs write these too: a field of the wrong type counts as
+absent.
 """
 
 from collections.abc import Mapping
@@ -16,10 +16,10 @@ TYPE = "post"
 
 
 class Said(msgspec.Struct, frozen=True):
-    """A text, and where it belongs. ``root`` begins its thread; ``branch`` is what it answers.
+    """A post. ``root`` is the first message of its thread, ``branch`` what it replies to.
 
-    ``warning``: for what the author asks for care before one reads on. ``mentions``: what it links,
-    for other programs; nothing here reads them.
+    ``warning`` is its content warning. ``mentions`` are written for other programs and never read
+    here.
     """
 
     text: str
@@ -30,7 +30,7 @@ class Said(msgspec.Struct, frozen=True):
 
 
 def parse_said(content: Mapping[str, JsonValue]) -> Said | None:
-    """Read an opened content; None if it is of another type."""
+    """Parse a decrypted content; None if it is not a post."""
     if content.get("type") != TYPE:
         return None
     text, warning = content.get("text"), content.get("contentWarning")
@@ -45,7 +45,7 @@ def parse_said(content: Mapping[str, JsonValue]) -> Said | None:
 
 
 def encode_said(said: Said) -> dict[str, JsonValue]:
-    """Return the content of a message; who can read it is added when it is sealed."""
+    """Return the content of a post, without ``recps``."""
     content: dict[str, JsonValue] = {"type": TYPE, "text": said.text}
     if said.root is not None:
         content["root"] = said.root

@@ -29,46 +29,45 @@ _match_typed_id = re.compile(
 _search_ref = re.compile(r"[@%&][A-Za-z0-9/+]{43}=\.[A-Za-z0-9_]+").search
 
 SPACE: Final = "\t\n\v\f\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff"
-"""What a regular expression of JavaScript calls white space, for a class of characters; Python's
-own is another one."""
+"""JavaScript's white space, for a regex character class; Python's differs."""
 _CHANNEL_DROPS = re.compile(f'[{SPACE},.?!<>()\\[\\]"#]')
 CHANNEL_UNITS_MAX = 30
 """UTF-16 units of a channel name that count; the rest is cut off."""
 
 
 class RefError(ValueError):
-    """A text that is not the reference it should be."""
+    """A text is not the expected kind of reference."""
 
 
 class Link(msgspec.Struct, frozen=True):
-    """A reference as it stands in content: the id, and the key that opens it, if it says one."""
+    """A reference in a content: the id, and its decryption key if it has one."""
 
     target: str
     unbox: str | None = None
 
 
 def is_feed_id(text: object) -> TypeGuard[FeedId]:
-    """Tell whether this is the id of a classic feed."""
+    """Return whether this is the id of a classic feed."""
     return isinstance(text, str) and _match_feed_id(text) is not None
 
 
 def is_msg_id(text: object) -> TypeGuard[MsgId]:
-    """Tell whether this is the id of a classic message."""
+    """Return whether this is the id of a classic message."""
     return isinstance(text, str) and _match_msg_id(text) is not None
 
 
 def is_blob_id(text: object) -> TypeGuard[BlobId]:
-    """Tell whether this is the id of a blob."""
+    """Return whether this is the id of a blob."""
     return isinstance(text, str) and _match_blob_id(text) is not None
 
 
 def is_cloaked_id(text: object) -> bool:
-    """Tell whether this is a cloaked message id, as groups have."""
+    """Return whether this is a cloaked message id, as groups have."""
     return isinstance(text, str) and _match_cloaked_id(text) is not None
 
 
 def is_typed_id(text: object) -> bool:
-    """Tell whether this looks like an id, perhaps of a format that is not known here."""
+    """Return whether this looks like an id, perhaps of a format that is not known here."""
     return isinstance(text, str) and _match_typed_id(text) is not None
 
 
@@ -145,9 +144,9 @@ def extract_ref(text: str) -> str | None:
 
 
 def normalize_channel(text: str) -> str | None:
-    """Return the form of a channel's name by which channels are compared; None for no channel.
+    """Return the normalized name of a channel; None if nothing is left.
 
-    Half a character, as the cut may leave it, is left out: no table and no page can hold it.
+    A lone surrogate left by truncation is dropped: neither SQLite nor a page can hold it.
     """
     name = _CHANNEL_DROPS.sub("", text.lower())
     units = name.encode("utf-16-le", "surrogatepass")[: 2 * CHANNEL_UNITS_MAX]
@@ -155,7 +154,7 @@ def normalize_channel(text: str) -> str | None:
 
 
 def is_canonical_base64(text: str) -> bool:
-    """Tell whether a text is the one spelling in standard base64 of some bytes."""
+    """Return whether a text is the one spelling in standard base64 of some bytes."""
     # Only the last four letters can spell the same bytes in two ways; decoding all is slower.
     try:
         body, last = text[:-4].encode("ascii"), text[-4:].encode("ascii")

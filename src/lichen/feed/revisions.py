@@ -1,8 +1,8 @@
 """Revisions: later messages in which an author edits a post, or asks to delete a post or article.
 
-``{type: "edit", original, text}`` replaces the text and nothing else. ``{type:
-"drop-content-request", sequence, hash}`` leaves only what says in which thread the message is,
-and whom it mentioned. A deletion is final; without one the last edit in the feed counts.
+``{type: "edit", original, text}`` replaces only the text. ``{type: "drop-content-request",
+sequence, hash}`` leaves only the thread position and the mentioned people. A deletion is final;
+otherwise the last edit in the feed counts.
 """
 
 from collections.abc import Mapping
@@ -22,7 +22,7 @@ Content = dict[str, JsonValue]
 
 
 def original_of(content: Content) -> MsgId | None:
-    """Return the message that a content says it revises; None if it is no revision."""
+    """Return the message that a content claims to revise; None if it is not a revision."""
     kind, key = content.get("type"), None
     if kind == DELETION:
         key = content.get("hash")
@@ -36,7 +36,7 @@ def revise(content: Content, revision: Content) -> Content:
     if revision["type"] == EDIT:
         return {**content, "text": revision["text"]}
     left = {name: value for name, value in content.items() if name in _KEPT}
-    # Lists of mentions were made of these, perhaps before the deletion came.
+    # Views may have indexed these mentions before the deletion arrived.
     links: list[JsonValue] = [
         {"link": each.link}
         for each in parse_mentions(content.get("mentions"))

@@ -1,7 +1,7 @@
-"""What a member signs for a room: the registration of an alias, and a sign-in to its website.
+"""Rooms: tunnel addresses, and what a member signs to register an alias or to sign in.
 
-Rules: the Rooms 2 and SSB HTTP Authentication specifications. Signatures are written as
-``BASE64.sig.ed25519``. They are also read without the suffix and in URL-safe base64, as
+Rules: ssb-tunnel, and the Rooms 2 and SSB HTTP Authentication specifications. Signatures are
+written as ``BASE64.sig.ed25519``. They are also read without the suffix and in URL-safe base64, as
 go-ssb-room writes them.
 """
 
@@ -20,12 +20,12 @@ _match_signature = re.compile(r"[A-Za-z0-9+/]{86}={0,2}").fullmatch
 
 
 def is_alias(text: object) -> TypeGuard[str]:
-    """Tell whether a text can be an alias: one label of a domain name, in lower case."""
+    """Return whether a text can be an alias: one label of a domain name, in lower case."""
     return isinstance(text, str) and _match_alias(text) is not None
 
 
 def is_challenge(text: object) -> TypeGuard[str]:
-    """Tell whether a text is base64 of at least 256 bits."""
+    """Return whether a text is base64 of at least 256 bits."""
     return isinstance(text, str) and _match_challenge(text) is not None
 
 
@@ -53,6 +53,6 @@ def parse_signature(text: object) -> bytes | None:
 
 
 def is_signed(claim: bytes, member: FeedId, signature_text: object) -> bool:
-    """Tell whether a member has signed a claim."""
+    """Return whether a member has signed a claim."""
     signature = parse_signature(signature_text)
     return signature is not None and verify_signature(a2b_base64(member[1:45]), signature, claim)

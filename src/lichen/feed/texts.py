@@ -1,9 +1,8 @@
-"""Text as people's programs save it: bytes to text, for files and pipes of every kind.
+"""Decoding of text from files and pipes.
 
-UTF-8 is what is expected. A byte order mark is left out, UTF-16 is read with and without one, and
-every line ends with a line feed. Other encodings have no mark of their own: the same bytes are good
-text in several. They are decoded only if somebody names them; else ``TextError`` says what the
-bytes look like, and nothing is guessed.
+UTF-8 is expected. A byte order mark is dropped, UTF-16 is recognized with and without one, and line
+ends become line feeds. Other encodings cannot be told apart reliably, so they are decoded only when
+named. Otherwise ``TextError`` says what the bytes look like.
 """
 
 import codecs
@@ -21,20 +20,19 @@ _MARKS = (
 MARK: Final = "\ufeff"
 """The byte order mark once it is decoded."""
 SAMPLE_BYTES: Final = 4096
-"""So much of a beginning is looked at for the zeros of UTF-16."""
+"""Bytes at the start that are searched for the zeros of UTF-16."""
 _WESTERN = "windows-1252"
-"""What Windows saves Western European text in; Latin-1 is a part of it."""
+"""Windows' encoding for Western European text, a superset of Latin-1."""
 
 _find_high_runs = re.compile(rb"[\x80-\xff]+").findall
-# No text holds these; UTF-16 that was taken for UTF-8 is full of them.
+# Real text has none of these; UTF-16 decoded as UTF-8 is full of them.
 _search_control = re.compile("[\x00-\x06\x0e-\x19]").search
 
 
 class TextError(ValueError):
-    """Bytes that are no text in the encoding, or none at all.
+    """The bytes are not text, or not in the expected encoding.
 
-    ``line``: where that shows first, 0 if nowhere more than elsewhere. ``looks_like`` names the
-    encoding that it may be, "" for none.
+    ``line`` is the first bad line, 0 if unknown. ``looks_like`` names a likely encoding, if any.
     """
 
     def __init__(self, line: int = 0, looks_like: str = "") -> None:
@@ -46,8 +44,7 @@ class TextError(ValueError):
 def decode_text(data: bytes, encoding: str | None = None) -> str:
     """Return the text of a file or a pipe. Raises ``TextError``.
 
-    ``encoding`` is what a person says it is; a byte order mark knows better. Raises ``LookupError``
-    where there is no such encoding.
+    A byte order mark overrides ``encoding``. An unknown encoding raises ``LookupError``.
     """
     proved = find_encoding(data[:SAMPLE_BYTES])
     if proved == UTF_8 and encoding is not None and not data.startswith(codecs.BOM_UTF8):
@@ -65,9 +62,9 @@ def decode_text(data: bytes, encoding: str | None = None) -> str:
 
 
 def find_encoding(beginning: bytes) -> str:
-    """Return the encoding that the first bytes prove, which is UTF-8 if they prove none.
+    """Return the encoding that the first bytes prove, by default UTF-8.
 
-    Without a mark, UTF-16 shows by its zeros: every second byte of ASCII text is one.
+    Without a mark, UTF-16 is recognized by its zeros: every second byte of ASCII text.
     """
     for mark, encoding in _MARKS:
         if beginning.startswith(mark):
@@ -82,10 +79,10 @@ def find_encoding(beginning: bytes) -> str:
 
 
 def likely_encoding(data: bytes) -> str:
-    """Name the encoding that bytes look like, "" if that cannot be told.
+    """Return the encoding that bytes look like; empty if unclear.
 
-    In Western text, letters beyond ASCII stand alone; in others they come in words, which many
-    encodings share.
+    In Western text, non-ASCII letters occur singly. In other scripts they form runs, which fit many
+    encodings.
     """
     runs = _find_high_runs(data)
     if sum(map(len, runs)) > 2 * len(runs):

@@ -1,6 +1,6 @@
-"""What a message of any type links to: its place in a thread, and what it mentions.
+"""The links of a message of any type: its position in a thread, and its mentions.
 
-Reading is tolerant: a member of the wrong kind counts as absent.
+Parsing is tolerant: a field of the wrong type counts as absent.
 """
 
 import re
@@ -25,7 +25,7 @@ class Mention(msgspec.Struct, frozen=True):
 
 
 class Place(msgspec.Struct, frozen=True):
-    """Where in which thread a message of any type says it belongs."""
+    """The thread position that a message of any type claims."""
 
     root: MsgId | None = None
     fork: MsgId | None = None
@@ -33,7 +33,7 @@ class Place(msgspec.Struct, frozen=True):
 
 
 NOWHERE = Place()
-"""The place of what belongs to no thread but its own."""
+"""The position of a message that is not a reply."""
 
 
 def parse_place(content: Mapping[str, JsonValue]) -> Place:
@@ -59,14 +59,14 @@ class ThreadMessage(msgspec.Struct, frozen=True):
 def message_links(data: bytes) -> frozenset[MsgId]:
     """Return every message id that is a value, anywhere in a message's canonical text.
 
-    Nothing is parsed: an id has one spelling there, a quotation mark within a text stands behind a
-    backslash, and one that opens a value behind a colon, a comma or a bracket.
+    Nothing is parsed. An id has only one spelling there, a quotation mark inside a string follows a
+    backslash, and one that opens a value follows a colon, a comma or a bracket.
     """
     return frozenset(MsgId(key.decode()) for key in _find_id_values(data))
 
 
 def parse_mentions(value: JsonValue) -> tuple[Mention, ...]:
-    """Read what a post says that it mentions; what is no link is left out."""
+    """Parse the ``mentions`` of a post, skipping entries that are not links."""
     if not isinstance(value, list):
         return ()
     mentions = []

@@ -5,7 +5,7 @@ from lichen.feed.refs import is_feed_id
 
 
 def tunnel_address(room: FeedId, peer: FeedId) -> str:
-    """Return the address of a peer in a room."""
+    """Return the address of a peer in a room: ``tunnel:@ROOM:@PEER~shs:KEY``."""
     return f"tunnel:{room}:{peer}~shs:{peer[1:45]}"
 
 

@@ -1,9 +1,9 @@
-"""``ssb:`` URIs: the same ids as in sigil form, and what rooms and pubs ask for by a link.
+"""``ssb:`` URIs: ids, addresses, and the actions that rooms and pubs link to.
 
-``ssb:TYPE/FORMAT/DATA`` with URL-safe base64 is what is written; ``ssb:TYPE:FORMAT:DATA`` and
-``ssb://TYPE/FORMAT/DATA`` are read too, as are the old format words (SSB URI Specification;
-ssb-uri2). Unlike ssb-uri2, data must be what its type holds: 32 bytes, whose padding may be
-missing. Everything else is refused with ``RefError``.
+URIs are written as ``ssb:TYPE/FORMAT/DATA`` with URL-safe base64. ``ssb:TYPE:FORMAT:DATA``,
+``ssb://TYPE/FORMAT/DATA`` and the old format names are read too (SSB URI Specification; ssb-uri2).
+Unlike in ssb-uri2, the data must be 32 bytes, with optional padding. Everything else raises
+``RefError``.
 """
 
 import re

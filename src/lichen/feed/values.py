@@ -1,8 +1,7 @@
-"""JSON objects that span lines or stand in a list, as programs print and save them.
+"""Conversion of multi-line JSON objects and JSON arrays to one object a line.
 
-``ssb-server log`` prints one object after the other, each over many lines; others save one list.
-Both become what logs are kept as: one object a line. Only braces and strings are looked at, so what
-is wrong inside an object is left to whoever reads the line.
+``ssb-server log`` prints indented objects one after another; other programs save one array. Only
+braces and strings are scanned, so errors inside an object are left to the line's parser.
 """
 
 import re
@@ -25,10 +24,10 @@ class Cut(msgspec.Struct, frozen=True):
 
 
 def is_one_a_line(beginning: bytes) -> bool:
-    """Tell whether a source holds one object a line, by its first line that is not blank."""
+    """Return whether a source holds one object a line, by its first line that is not blank."""
     first = beginning.lstrip().partition(b"\n")[0].rstrip()
     if not first.startswith((b"{", b"[")):
-        return True  # whoever reads the line says what is wrong with it
+        return True  # the line's parser reports the error
     depth = 0
     for token in _find_tokens(first):
         depth += {b"{": 1, b"}": -1}.get(token.group(), 0)
@@ -43,7 +42,7 @@ def cut_values(data: bytes) -> Cut:
 
 
 class ValueCutter:
-    """Cuts a source that comes in pieces; keeps no more of it than the object that is open."""
+    """Splits a source that arrives in pieces, buffering only the unfinished object."""
 
     __slots__ = ("_depth", "_is_lost", "_line", "_lines", "_numbers", "_rest", "_scanned")
 
@@ -52,10 +51,10 @@ class ValueCutter:
         self._line = 1
         """The line in which ``_rest`` begins."""
         self._scanned = 0
-        """So much of ``_rest`` is looked at, and ends ``_depth`` braces deep."""
+        """Bytes of ``_rest`` already scanned; they end ``_depth`` braces deep."""
         self._depth = 0
         self._is_lost = False
-        """The last object had no end: what follows counts from the next line with a brace."""
+        """The last object never ended: skip to the next line that starts with a brace."""
         self._lines: list[bytes] = []
         self._numbers: list[int] = []
 
@@ -63,7 +62,7 @@ class ValueCutter:
         """Take in the next piece, and return the objects that end in it."""
         self._lines, self._numbers = [], []
         data = self._find_again(self._rest + piece) if self._is_lost else self._rest + piece
-        start, scanned = 0, len(data)  # the open object, or what stands behind the last one
+        start, scanned = 0, len(data)  # start of the open object, or end of the last one
         for token in _find_tokens(data, self._scanned):
             mark = token.group()
             if mark == b"{":
@@ -88,7 +87,7 @@ class ValueCutter:
         return Cut(self._lines, self._numbers)
 
     def _take(self, data: bytes, start: int, end: int) -> int:
-        """Take what stands between two places as a line, if it is anything; return the end."""
+        """Add the text between two offsets as a line, unless it is empty; return the end."""
         found = data[start:end]
         value = found.strip(_BETWEEN)
         if value:
@@ -99,7 +98,7 @@ class ValueCutter:
         return end
 
     def _find_again(self, data: bytes) -> bytes:
-        """Leave out what is left of an object without an end."""
+        """Skip the rest of an unterminated object."""
         place = data.find(b"\n{")
         self._is_lost = place < 0
         kept = len(data) - 1 if place < 0 else place
@@ -108,9 +107,9 @@ class ValueCutter:
 
 
 def _is_next(data: bytes, start: int, place: int) -> bool:
-    """Tell whether a brace begins the next object although the open one has no end.
+    """Return whether a brace begins the next object although the open one has no end.
 
-    Where the inside of an object is indented, a brace that is not stands outside.
+    If the open object is indented, an unindented brace is outside it.
     """
     return data[place - 1 : place] == b"\n" and _match_indented(data, start) is not None
 

@@ -1,1 +1,1 @@
-"""Who people are to each other: names, pictures, follows and blocks, for every app."""
+"""Names, pictures, follows and blocks, for every app."""

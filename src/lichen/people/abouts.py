@@ -1,7 +1,7 @@
-"""The messages that say who somebody is and how one stands to them: about, contact.
+"""The content of ``about`` and ``contact`` messages.
 
-Reading is tolerant: a member of the wrong kind counts as absent. None means: this content is not of
-that type. A link is a reference, or an object whose ``link`` is one.
+Parsing is tolerant: a field of the wrong type counts as absent, and content of another type parses
+as None. A link is a reference, or an object whose ``link`` is one.
 """
 
 from collections.abc import Callable, Mapping
@@ -18,14 +18,14 @@ _IS_REF: dict[str, Callable[[object], bool]] = {"%": is_msg_id, "@": is_feed_id,
 
 
 class About(msgspec.Struct, frozen=True):
-    """What an author says about a subject, field by field; None takes an earlier value back."""
+    """The fields that an author sets for a subject; None retracts an earlier value."""
 
     subject: str
     fields: tuple[tuple[str, str | None], ...]
 
 
 def parse_about(content: JsonValue) -> About | None:
-    """Read an about message: the fields of ``ABOUT_FIELDS`` it sets or takes back."""
+    """Parse an about message: the ``ABOUT_FIELDS`` that it sets or retracts."""
     if not isinstance(content, dict) or content.get("type") != "about":
         return None
     subject = link_of(content.get("about"))
@@ -51,7 +51,7 @@ def encode_name(subject: str, name: str) -> dict[str, JsonValue]:
 
 
 def encode_profile(subject: str, fields: Mapping[str, JsonValue]) -> dict[str, JsonValue]:
-    """Return the content that sets fields of a subject; None takes one back."""
+    """Return the content that sets fields of a subject; None retracts one."""
     return {
         "type": "about",
         "about": subject,
@@ -65,7 +65,7 @@ def encode_follow(target: FeedId) -> dict[str, JsonValue]:
 
 
 def encode_unfollow(target: FeedId) -> dict[str, JsonValue]:
-    """Return the content that neither follows nor blocks a feed any longer."""
+    """Return the content that unfollows and unblocks a feed."""
     return {"type": "contact", "contact": target, "following": False, "blocking": False}
 
 
@@ -75,12 +75,12 @@ def encode_block(target: FeedId) -> dict[str, JsonValue]:
 
 
 def link_of(value: JsonValue) -> str | None:
-    """Return the reference of a link, be it written as a text or as an object."""
+    """Return the reference of a link, written as a string or as an object."""
     text = value.get("link") if isinstance(value, dict) else value
     return text if isinstance(text, str) and is_link(text) else None
 
 
 def is_link(text: str) -> bool:
-    """Tell whether a text is the id of a feed, message or blob."""
+    """Return whether a text is the id of a feed, message or blob."""
     is_ref = _IS_REF.get(text[:1])
     return is_ref is not None and is_ref(text)

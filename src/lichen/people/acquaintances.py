@@ -1,9 +1,9 @@
-"""Who is meant by a name that the viewer writes: people whom the viewer knows, and how.
+"""Finding the people whom the viewer may mean by a name.
 
-Known are those whom the viewer follows or has named, whom the viewer is talking with, and whom
-somebody follows whom the viewer follows. The viewer and whom the viewer blocks are not asked
-for. A name counts as pages show it, and one that the viewer gave wins over all others. Names are
-found by their index: how many people have other names does not matter.
+Candidates are people whom the viewer follows or has named, writers in the conversation, and follows
+of follows; never the viewer or blocked people. Names count as pages show them, and one that the
+viewer gave wins over all others. The lookup uses an index, so its cost does not depend on the
+number of other names.
 """
 
 from collections.abc import Collection, Mapping
@@ -20,17 +20,17 @@ from lichen.people.suggesting import introducers_of
 from lichen.store.records import Records
 
 NAMESAKES_MAX = 2_000
-"""People whose names are alike that are looked at for one text."""
+"""People with similar names who are considered for one text."""
 INTRODUCERS_MAX = 3
-"""People who are named as those who follow somebody."""
+"""Followers who are listed for a candidate."""
 
 NAMED, FOLLOWED, IN_THREAD, NEARBY = "named", "followed", "thread", "nearby"
-"""How somebody is known, the nearest first."""
+"""How the viewer knows somebody, closest first."""
 _WAYS = (NAMED, FOLLOWED, IN_THREAD, NEARBY)
 
 
 class Acquaintance(msgspec.Struct, frozen=True):
-    """Somebody the viewer knows, and how; ``by``: some who follow them, where they are ``nearby``.
+    """Somebody the viewer knows. For ``nearby`` people, ``by`` lists some followers.
 
     ``way`` is one of ``named``, ``followed``, ``thread`` and ``nearby``.
     """
@@ -42,16 +42,16 @@ class Acquaintance(msgspec.Struct, frozen=True):
 
     @property
     def feeds(self) -> tuple[FeedId, ...]:
-        """Return everybody who is shown where this person is."""
+        """This person and the listed followers."""
         return (self.feed, *self.by)
 
 
 def acquaintances(
     store: Records, viewer: FeedId, names: Collection[str], writers: Collection[FeedId] = ()
 ) -> dict[str, tuple[Acquaintance, ...]]:
-    """Return whom the viewer may mean by each name, the nearest first; capitals do not count.
+    """Return whom the viewer may mean by each name, closest first, ignoring case.
 
-    A name that nobody has is left out. ``writers``: who is in the thread or conversation.
+    Names without a match are omitted. ``writers`` are the people in the thread or conversation.
     """
     circle = circle_of(store, viewer)
     skeletons = {name: name_skeleton(name) for name in names}
@@ -77,7 +77,7 @@ def acquaintances(
 
 
 def _meant(typed: str, names: Mapping[FeedId, list[Name]], viewer: FeedId) -> list[FeedId]:
-    """Return those whom the viewer calls so, if there are any, else all who are called so."""
+    """Return those whom the viewer gave this name or, failing that, all who have it."""
     fitting = {feed: name for feed, its in names.items() if (name := answers_to(its, typed))}
     return [feed for feed, name in fitting.items() if viewer in name.by] or list(fitting)
 
@@ -102,7 +102,7 @@ def _acquaintance(
 def _known(
     store: Records, circle: Circle, skeletons: Collection[str], writers: Collection[FeedId]
 ) -> list[FeedId]:
-    """Return known people of whom anybody says a name that looks like one of these."""
+    """Return known people whom anybody gave a name with one of these skeletons."""
     if not skeletons:
         return []
     private = private_names(store, circle.viewer)

@@ -12,9 +12,9 @@ from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 KNOWN_MAX = 5_000
-"""People whose names are looked through."""
+"""People whose names are searched."""
 OFFERED_MAX = 30
-"""People who are offered at once; a name finds the others."""
+"""People who are offered at once; typing a name finds the others."""
 
 
 def people_called(
@@ -25,17 +25,17 @@ def people_called(
     first: Sequence[FeedId] = (),
     besides: Collection[FeedId] = (),
 ) -> list[FeedId]:
-    """Return whom a text means, then the known in whose name a word begins like it.
+    """Return exact matches of an id, address or name, then known people by word prefix.
 
-    Known are ``first`` and whom the viewer follows, by name; without a text it is all of them.
-    ``besides``, whom the viewer blocks, and the viewer are left out.
+    Known people are ``first`` and the viewer's follows, sorted by name; an empty text matches them
+    all. The viewer, blocked people and ``besides`` are omitted.
     """
     circle = circle_of(store, viewer)
     known = list(dict.fromkeys([*first, *sorted(circle.follows)]))[:KNOWN_MAX]
     names = {feed: name.casefold() for feed, name in names_of(store, viewer, known).items()}
     ranks = {feed: rank for rank, feed in enumerate(first)}
     wanted = clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@").casefold()
-    # A space stands before every word of a name, the first one too.
+    # The leading space makes the first word match like the others.
     found = [feed for feed in known if f" {wanted}" in f" {names.get(feed, '')}"]
     found.sort(
         key=lambda feed: (ranks.get(feed, len(ranks)), feed not in names, names.get(feed, ""))

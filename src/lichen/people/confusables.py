@@ -1,6 +1,6 @@
-"""Which names can be mistaken for each other, by the confusables of Unicode (UTS #39).
+"""Detection of look-alike names, by Unicode's confusables (UTS #39).
 
-The table is that of the package confusable-homoglyphs. It is read when the first name needs it.
+The table comes from the package confusable-homoglyphs, and is loaded on first use.
 """
 
 import unicodedata
@@ -12,9 +12,9 @@ from lichen.people.rules import NAME_CHARACTERS_MAX, name_skeleton
 from lichen.text.lines import clean_line
 
 NAMES_KEPT_MAX = 1_024
-"""Names whose shapes are remembered: those of a few pages."""
+"""Names whose shapes are cached: enough for a few pages."""
 _BLANKS = "\u115f\u1160\u2800\u3164\uffa0"
-"""Letters and symbols that are drawn as nothing."""
+"""Letters and symbols that are invisible."""
 _LEFT_TO_RIGHT = "\u200e"
 """The table has this mark around right-to-left letters."""
 
@@ -24,11 +24,11 @@ class _Twin(msgspec.Struct, gc=False):
 
 
 def name_shape(name: str) -> str:
-    """Return the skeleton of a name in which each sign stands for the one that it resembles."""
+    """Return the skeleton of a name after replacing each character with its prototype."""
     line = clean_line(name, NAME_CHARACTERS_MAX)
     parts = unicodedata.normalize("NFD", line)
     if not all(sign.isascii() or unicodedata.combining(sign) for sign in parts):
-        # Before capitals are dropped: a Greek capital nu resembles N, and a small one v.
+        # Before case folding: a Greek capital nu resembles N, and a small one v.
         line = unicodedata.normalize("NFKD", parts.translate(_prototypes()))
         line = line.translate(_prototypes())
     return name_skeleton(line)
@@ -36,13 +36,13 @@ def name_shape(name: str) -> str:
 
 @lru_cache(NAMES_KEPT_MAX)
 def shapes_of(name: str | None) -> frozenset[str]:
-    """Return by what a name is compared: two look alike if they have one of these in common."""
+    """Return the comparison keys of a name; two names look alike if they share one."""
     return frozenset({name_skeleton(name), name_shape(name)} - {""} if name else ())
 
 
 @cache
 def _prototypes() -> dict[int, str]:
-    """Return each sign beyond ASCII with the text that stands for all that resemble it."""
+    """Map each non-ASCII character to the prototype of those that resemble it."""
     from importlib.resources import files  # noqa: PLC0415 (no start needs it)
 
     data = files("confusable_homoglyphs").joinpath("confusables.json").read_bytes()

@@ -1,8 +1,8 @@
-"""What stands beside everything somebody wrote: a name, a picture, and whose words the name is.
+"""The name and picture shown for a person, and where the name comes from.
 
-The name is chosen by ``rank_names``. The picture is the one that the viewer gave, else the
-subject's, else the one that most people gave. A whole page takes a few questions. No name can break
-out of its line or turn the writing around.
+``rank_names`` chooses the name. The picture is the one that the viewer gave, else the person's own,
+else the most common one. A whole page takes a few queries. Names cannot break the line or change
+the text direction.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -26,18 +26,21 @@ from lichen.people.rules import (
 from lichen.store.records import Records
 
 NAMERS_MAX = 3
-"""Feeds that a face names as those who call somebody so."""
+"""Feeds that a face lists as having given its name."""
 LOOKALIKES_MAX = 10
-"""Feeds with a confusable name that are looked at."""
+"""Feeds with a confusable name that are considered."""
 
 
 class Face(msgspec.Struct, frozen=True):
-    """Who is meant. ``name`` is None where nobody says any; then the id stands for it.
+    """The name and picture that the viewer sees for a person.
 
-    ``is_own_name``: it is what they call themselves. ``is_petname``: it is the viewer's word.
-    Otherwise ``namers`` say so, nearest first, ``namer_count`` of them in all. ``own_name`` is what
-    they call themselves in any case. ``name`` may be private: what others get to read takes
-    ``public_name``. ``looks_like``: somebody the viewer knows for whom they can be mistaken.
+    ``name`` is None if nobody gave one; show the id instead. It may be a private name, so use
+    ``public_name`` in anything that others read. ``image`` is the picture's blob.
+
+    ``is_own_name`` means that the person chose the name, ``is_petname`` that the viewer did.
+    Otherwise ``namers`` lists the closest of the ``namer_count`` people who use it. ``source`` is
+    the rule that selected it, and ``own_name`` is the person's own choice in any case.
+    ``looks_like`` is somebody the viewer knows who has a confusable name.
     """
 
     name: str | None
@@ -70,7 +73,7 @@ def faces(
     circle: Circle | None = None,
     is_public: bool = False,
 ) -> dict[FeedId, Face]:
-    """Return the face of each feed. ``is_public``: for others to see, so without private names."""
+    """Return the face of each feed. ``is_public`` omits private names, for others to see."""
     circle = circle or circle_of(store, viewer)
     names = ranked_names(store, circle, feeds, is_public=is_public)
     images = _images(store, viewer, feeds)
@@ -79,7 +82,7 @@ def faces(
 
 
 def _images(store: Records, viewer: FeedId, feeds: Collection[FeedId]) -> dict[str, list[Claim]]:
-    """Return who gave each feed which picture; others count only if it and the viewer gave none."""
+    """Return the picture claims for each feed; others' only if it and the viewer have none."""
     told = introduced(store, "image")
     said: dict[str, dict[object, object]] = {feed: {feed: told.get(feed)} for feed in feeds}
     for subject, author, value in store.views.read(
@@ -141,7 +144,7 @@ def _known_twins(
 ) -> dict[str, FeedId]:
     """Return who can be mistaken for the viewer, or for somebody the viewer follows or has named.
 
-    Whom the viewer has named is told apart already. Followed people may simply share a name.
+    People whom the viewer has named are already distinct. Followed people may share a name.
     """
     viewer = circle.viewer
     shown = {
@@ -197,8 +200,8 @@ def lookalikes(
 ) -> list[Lookalike]:
     """Return other known feeds whose name, as the viewer sees it, can be mistaken for this one's.
 
-    Capitals, accents and confusable signs do not count. Were there very many, those are looked at
-    who call themselves so, or whom the viewer does.
+    Case, accents and confusable characters are ignored. If there are many, names given by their
+    owner or the viewer are considered first.
     """
     circle = circle or circle_of(store, viewer)
     own = ranked_names(store, circle, [feed])

@@ -1,8 +1,8 @@
-"""Names in a text that is about to be said, and who is meant by them.
+"""Resolution of ``@Name`` mentions in a draft.
 
-Where one person fits, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. Where
-several do, nothing is guessed: the writer chooses. A name that nobody has stays as it is. A private
-name never stays in such a link: the public one takes its place.
+If one person matches, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. If
+several match, the writer must choose. A name without a match is left as it is. A private name in
+such a link is always replaced with the public one.
 """
 
 import re
@@ -22,24 +22,23 @@ from lichen.text.names import Place, link_names, places_in, unlink_names
 from lichen.text.reading import links_in
 
 CANDIDATES_MAX = 20
-"""People who are listed for one name, the nearest."""
+"""Candidates listed for one name, the closest first."""
 
 ID_CHARACTERS = 7
-"""Characters of a key that stand in a mention of somebody without a public name."""
+"""Characters of the key that label a mention of somebody without a public name."""
 
 _LINK_TO_FEED = re.compile(r"\]\((@[A-Za-z0-9+/]{43}=\.ed25519)\)")
 _MARKUP = re.compile(r"[\[\]\\`<>|]")
-"""Signs with which a name could end its link."""
+"""Characters with which a name could break out of its link."""
 
 Choices = Mapping[str, FeedId | None]
-"""A written name to who is meant by it; None for nobody."""
+"""Maps a written name to the chosen person; None for nobody."""
 
 
 class Named(msgspec.Struct, frozen=True):
-    """A name in a text. ``feed`` is who is meant: None for nobody, or while it is ``is_open``.
+    """A name in a text, and the ``feed`` that it means; None for nobody or while ``is_open``.
 
-    ``fits`` are those who are known by it, the nearest first. The writer has to choose among them
-    as long as it is open.
+    ``fits`` are the candidates, closest first. While it is open, the writer must choose one.
     """
 
     name: str
@@ -53,7 +52,7 @@ class Named(msgspec.Struct, frozen=True):
         return len(self.fits) > 1
 
     def to_json(self) -> dict[str, JsonValue]:
-        """Return what programs get to know."""
+        """Return the JSON form."""
         return {
             "name": self.name,
             "id": self.feed,
@@ -72,7 +71,7 @@ class Named(msgspec.Struct, frozen=True):
 
 
 class Resolved(msgspec.Struct, frozen=True):
-    """A text as it is to be said, the names found in it, and those that nobody has."""
+    """A text ready to publish, the names found in it, and those without a match."""
 
     text: str
     named: tuple[Named, ...] = ()
@@ -91,9 +90,9 @@ def resolve(
     choices: Choices | None = None,
     writers: Collection[FeedId] = (),
 ) -> Resolved:
-    """Return a text with links to the people whom it names, as far as it is clear who is meant.
+    """Link the unambiguous names in a text to the people they mean.
 
-    ``choices`` go before what the viewer knows. ``writers``: who is in the thread or conversation.
+    ``choices`` override the lookup. ``writers`` are the people in the thread or conversation.
     """
     places = places_in(text)
     if not places:
@@ -122,12 +121,12 @@ def resolve(
 
 
 def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
-    """Return a text in which no mention calls somebody by the viewer's private name for them."""
+    """Replace the viewer's private names in the mentions of a text with public ones."""
     private = private_names(store, viewer) if "](@" in text else {}
     pieces, done = [], 0
     for link in _LINK_TO_FEED.finditer(text):
         feed, end = link[1], link.start()
-        # A name may hold brackets, and each of its signs may be escaped.
+        # A name may contain brackets, and each of its characters may be escaped.
         near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
         for start in (at + 2 for at in near if text.startswith("[@", at)):
             if _bare(text[start:end]) == _bare(private[feed]):
@@ -139,7 +138,7 @@ def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
 
 
 def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
-    """Tell whether a typed text became this one, with its links, public names and emoji."""
+    """Return whether ``typed`` became ``sent`` through links, public names and emoji."""
     private = private_names(store, viewer)
     meant = {private[feed]: feed for feed in _LINK_TO_FEED.findall(sent) if feed in private}
     texts = {typed, resolve(store, viewer, typed, meant).text} if meant else {typed}
@@ -147,14 +146,14 @@ def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
 
 
 def _bare(name: str) -> str:
-    """Return a name as it is compared when it is looked up, and without Markdown's escapes."""
+    """Normalize a name as for lookup, without Markdown escapes."""
     return plain_name(clean_line(name.replace("\\", ""), NAME_CHARACTERS_MAX))
 
 
 def linked_in(text: str) -> list[JsonValue]:
-    """Return what the ``mentions`` of a message say of the people, messages and channels it links.
+    """Return the ``mentions`` for the people, messages and channels that a text links to.
 
-    Each stands there once. Files are another matter: more is known of them.
+    Each appears once. Files are omitted, because their mentions carry more fields.
     """
     found: dict[str, JsonValue] = {}
     for link in links_in(text):
@@ -169,7 +168,7 @@ def linked_in(text: str) -> list[JsonValue]:
 def _name_at(
     text: str, place: Place, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
 ) -> tuple[int, Named] | None:
-    """Return where the longest name ends that somebody has, and who is meant."""
+    """Return the end of the longest name that has a match, and who is meant."""
     for end in place.ends:
         name = text[place.start + 1 : end]
         fits = known.get(name, ())
@@ -183,5 +182,5 @@ def _name_at(
 
 
 def name_key(name: str) -> str:
-    """Return by what a written name is compared: without the ``@``, capitals and wide spaces."""
+    """Normalize a written name: no ``@``, no case, single spaces."""
     return " ".join(name.removeprefix("@").split()).casefold()

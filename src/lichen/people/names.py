@@ -1,7 +1,7 @@
-"""Which name counts for a person, message or blob, for one viewer, and who is called so.
+"""The names that a viewer sees for people, messages and blobs, and lookup by name.
 
-Private names are among them if the store is a peer that may read them. Whatever leaves this
-machine is made with ``is_public``.
+Private names are included if the store is a peer that can read them. Use ``is_public`` for anything
+that leaves this machine.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -25,22 +25,22 @@ from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 NAMESAKES_MAX = 1_000
-"""Feeds of one name that are given at once."""
+"""Feeds with one name that are returned at once."""
 SUBJECTS_AT_ONCE = 50
-"""Subjects whose names are read in one go while a name is looked up."""
+"""Subjects whose names are read in one query during a lookup."""
 CLAIMS_MAX = 20_000
 """Claims of strangers read for one page: a hundred feeds, each named by two hundred."""
 
 
 class Acquainted(Protocol):
-    """A store that knows names which are in no public view: a peer."""
+    """A store that knows names outside the public views: a running peer."""
 
     def private_names(self) -> Mapping[str, str]:
         """Return the names that the owner gave in private, by subject."""
         ...
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
-        """Return the ``name`` and ``image`` that connected strangers have told."""
+        """Return the ``name`` and ``image`` that connected strangers have sent."""
         ...
 
 
@@ -55,13 +55,13 @@ def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
 
 
 def introduced(store: Records, field: str) -> dict[str, str]:
-    """Return what strangers have told of a field of theirs."""
+    """Return the values that connected strangers have sent for one field."""
     known = store.introductions() if _is_acquainted(store) else {}
     return {feed: said[field] for feed, said in known.items() if said.get(field)}
 
 
 def claim_of(author: object, value: object, *, is_line: bool) -> Claim:
-    """Return a claim as read from the view, a name made fit for a line."""
+    """Build a claim from a row of the view; ``is_line`` cleans it for use as a name."""
     text = None if value is None else str(value)
     if text is not None and is_line:
         text = clean_line(text, NAME_CHARACTERS_MAX) or None
@@ -76,9 +76,9 @@ def ranked_names(
     is_public: bool = False,
     is_complete: bool = False,
 ) -> dict[str, list[Name]]:
-    """Return the names of each subject, first the one that counts.
+    """Return the names of each subject, the displayed one first.
 
-    Names of the source ``others`` are given only where no other public name counts, or with
+    Names with the source ``others`` are included only if there is no other public name, or with
     ``is_complete``.
     """
     if not subjects:
@@ -130,18 +130,19 @@ def ranked_names(
 def names_of(
     store: Records, viewer: FeedId, subjects: Sequence[str], *, is_public: bool = False
 ) -> dict[str, str]:
-    """Return the names that count for the viewer, of those subjects that have one.
+    """Return the names that the viewer sees for these feeds, messages or blobs, by id.
 
-    As on pages they are fit for a line, and what has no sign that can be seen is no name.
+    Subjects without a name are omitted. Each name is a single printable line. It may be the
+    viewer's private name, so pass ``is_public=True`` for anything that others will read.
     """
     found = ranked_names(store, circle_of(store, viewer), subjects, is_public=is_public)
     return {subject: names[0].text for subject, names in found.items() if names}
 
 
 def answers_to(names: Sequence[Name], typed: str) -> Name | None:
-    """Return which of a subject's names was typed, if that one means the subject.
+    """Return the name of a subject that matches ``typed``, if it identifies the subject.
 
-    These do: the private name, the public one that counts, and the owner's if it was outvoted.
+    The private name does, as do the displayed public one and the owner's if it was outvoted.
     """
     wanted = plain_name(clean_line(typed, NAME_CHARACTERS_MAX))
     public = next((name for name in names if name.source != "private"), None)
@@ -156,17 +157,20 @@ def answers_to(names: Sequence[Name], typed: str) -> Name | None:
 def feeds_named(
     store: Records, viewer: FeedId, name: str, *, after: str = "", limit: int = NAMESAKES_MAX
 ) -> dict[FeedId, str]:
-    """Return the feeds that the viewer knows by this name: the one so named by the viewer, if any.
+    """Return the feeds that have this name for the viewer; names the viewer gave win.
 
-    Capitals do not count. What only others call somebody does not, where another name counts. They
-    come in the order of their ids, ``limit`` of them after the id ``after``.
+    Case is ignored. So are names that only others use, if the feed has a better one. Returns up to
+    ``limit`` feeds in the order of their ids, after the id ``after``.
     """
     found = _called(store, circle_of(store, viewer), name, "@", after)
     return {FeedId(feed): text for feed, text in islice(found, limit)}
 
 
 def things_named(store: Records, viewer: FeedId, name: str) -> dict[str, str]:
-    """Return the messages and blobs that the viewer knows by this name, in the same way."""
+    """Return the messages and blobs that have this name for the viewer, by id.
+
+    Case is ignored. If the viewer gave the name to any, only those are returned.
+    """
     return dict(islice(_called(store, circle_of(store, viewer), name, "%&", ""), NAMESAKES_MAX))
 
 
@@ -193,7 +197,7 @@ def _called(
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:
-    """Yield the subjects to which this author, or any, gave such a name, in the order of ids."""
+    """Yield, by id, the subjects that this author, or any, gave a name with this skeleton."""
     while rows := store.views.read(
         "SELECT DISTINCT subject FROM abouts INDEXED BY abouts_by_skeleton"
         " WHERE field = 'name' AND skeleton = ?1 AND subject > ?2 AND (?3 IS NULL OR author = ?3)"
@@ -205,12 +209,12 @@ def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str
 
 
 def own_name_for(store: Records, viewer: FeedId, subject: str) -> str | None:
-    """Return what the viewer calls a subject; None for nothing."""
+    """Return the public name that the viewer gave a subject, or None."""
     return own_fields_for(store, viewer, subject).get("name")
 
 
 def own_fields_for(store: Records, viewer: FeedId, subject: str) -> dict[str, str | None]:
-    """Return what the viewer says of a subject, field by field; None where it was taken back."""
+    """Return the fields that the viewer set for a subject; None where retracted."""
     return {
         str(field): None if value is None else str(value)
         for field, value in store.views.read(
@@ -222,7 +226,7 @@ def own_fields_for(store: Records, viewer: FeedId, subject: str) -> dict[str, st
 
 
 def _owner(store: Records, subject: str) -> FeedId | None:
-    """Return who speaks for a subject: a feed for itself, an author for a message."""
+    """Return the owner of a subject: a feed itself, or the author of a message."""
     if is_feed_id(subject):
         return subject
     stored = store.log.get(MsgId(subject)) if is_msg_id(subject) else None

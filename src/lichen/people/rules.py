@@ -1,4 +1,4 @@
-"""Which name counts, which names look alike, which time is believed: pure functions."""
+"""Pure rules for choosing and comparing names, pictures and displayed times."""
 
 import unicodedata
 from collections import Counter
@@ -13,13 +13,13 @@ from lichen.words import SSB_BEGAN_S
 NAME_CHARACTERS_MAX = 120
 """Characters of a name: the longest real ones are full names with a title."""
 AGREEING_MIN = 2
-"""Followed people who must use a name for it to come before the one that its owner chose."""
+"""Followed people who must agree on a name for it to outrank its owner's choice."""
 
 Source = Literal["private", "mine", "circle", "owner", "others"]
-"""Whose word a name is, in the order in which they count."""
+"""Where a name comes from, in order of precedence."""
 _PUBLIC: tuple[Source, ...] = ("mine", "circle", "owner", "others")
 
-# Letters and digits that most typefaces draw nearly alike, each as the one it is compared by.
+# Characters that most typefaces draw nearly alike, mapped to one representative.
 _LOOKS_LIKE = str.maketrans(
     {
         "0": "o", "1": "l", "i": "l", "|": "l", "5": "s", "\u0131": "l",
@@ -31,14 +31,14 @@ _LOOKS_LIKE = str.maketrans(
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """The latest value one author gave a field of a subject; None: taken back."""
+    """The latest value that one author gave a field of a subject; None if retracted."""
 
     author: FeedId
     value: str | None
 
 
 class Name(msgspec.Struct, frozen=True):
-    """A name, why it counts, and who uses it."""
+    """A name, its source, and who uses it."""
 
     text: str
     source: Source
@@ -72,7 +72,7 @@ def rank_users(
     owner: FeedId | None,
     private: str | None = None,
 ) -> list[Name]:
-    """Do what ``rank_names`` does, from the users of each name."""
+    """Rank like ``rank_names``, given the users of each name."""
     ranked = []
     for text, by in users.items():
         votes = len([each for each in by if each in follows and each != owner])
@@ -87,14 +87,14 @@ def rank_users(
 
 
 def plain_name(name: str) -> str:
-    """Return a name as it is compared with what somebody typed: without capitals."""
+    """Normalize a name for comparison with typed text, ignoring case."""
     return unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
 
 
 def choose_value(claims: Sequence[Claim], viewer: FeedId, owner: FeedId | None) -> str | None:
-    """Return the picture or description that counts: the viewer's, the owner's, the most frequent.
+    """Choose a picture or description: the viewer's, the owner's, else the most frequent.
 
-    Equally frequent values: the one first in code point order, so that the choice is stable.
+    Ties are broken by code point order, so that the choice is stable.
     """
     by_author = {claim.author: claim.value for claim in claims if claim.value}
     for author in (viewer, owner):
@@ -105,10 +105,10 @@ def choose_value(claims: Sequence[Claim], viewer: FeedId, owner: FeedId | None) 
 
 
 def name_skeleton(name: str) -> str:
-    """Return what names that look alike have in common; empty where nothing is left to compare.
+    """Return a key that look-alike names share; empty if nothing is left to compare.
 
-    Compatibility forms, capitals, accents, spaces and the commonest twins of Latin letters do not
-    count. Names are looked up by it; ``confusables`` knows all other twins.
+    It ignores compatibility forms, case, accents, spaces and the commonest homoglyphs of Latin
+    letters. Names are looked up by it; ``confusables`` covers all other homoglyphs.
     """
     folded = unicodedata.normalize("NFKC", name[: 8 * NAME_CHARACTERS_MAX]).casefold()
     bare = unicodedata.normalize("NFKD", folded).translate(_LOOKS_LIKE)
@@ -120,7 +120,7 @@ def name_skeleton(name: str) -> str:
 def believable_ms(claimed_ms: float, received_ms: float) -> float:
     """Return the time to show for a message: the claimed one, but never later than its receipt.
 
-    A claim from before the network began is none, and the time of receipt stands in for it.
+    A claim from before SSB existed is replaced with the time of receipt.
     """
     if 1000 * SSB_BEGAN_S <= claimed_ms < received_ms:
         return claimed_ms

@@ -1,6 +1,7 @@
-"""Whom to follow: people whom the followed follow, first those whom most of them follow.
+"""Suggestions of people: whom to follow, and whom a typed text may mean.
 
-Only the latest follows of the latest followed are counted, so the work does not grow with the log.
+Follow suggestions are follows of follows, the most followed first. Only the latest follows of the
+most recently followed people are counted, so the work does not grow with the log.
 """
 
 from collections.abc import Collection
@@ -15,7 +16,7 @@ from lichen.store.records import Records
 INTRODUCERS_MAX = 50
 """Followed people whose follows are counted."""
 FOLLOWS_MAX = 1_500
-"""Follows that are counted, in equal shares of these people: a millisecond or two."""
+"""Follows that are counted, split evenly among these people: a millisecond or two."""
 
 
 class Suggestion(msgspec.Struct, frozen=True):
@@ -63,7 +64,7 @@ def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestio
 def introducers_of(
     store: Records, circle: Circle, feeds: Collection[FeedId]
 ) -> dict[FeedId, tuple[FeedId, ...]]:
-    """Return who follows each of these among those whom the viewer follows, latest first."""
+    """Return which of the viewer's follows follow each of these feeds, latest first."""
     found: dict[FeedId, list[FeedId]] = {}
     for target, source in store.views.read(
         "SELECT target, source FROM json_each(?) t"

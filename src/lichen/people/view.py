@@ -1,4 +1,4 @@
-"""What people, and other things, are called: the latest value that each author gave each field."""
+"""The views of names and profiles: the latest value that each author gave each field."""
 
 from collections.abc import Sequence
 
@@ -31,7 +31,7 @@ WHERE excluded.sequence > sequence
 
 
 class NamesView:
-    """Subject, field and author to the latest value; NULL where it was taken back."""
+    """The latest value for each subject, field and author; NULL if retracted."""
 
     name = "abouts"
     title = N_("Names and pictures of people")
@@ -49,7 +49,7 @@ class NamesView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take over what authors say later than what is there."""
+        """Store the values that are newer than the stored ones."""
         fields = []
         for row in rows:
             about = parse_about(row.content)
@@ -63,9 +63,9 @@ class NamesView:
 
 
 class PrivateNamesView:
-    """The latest name that an author gave each subject in a message to themselves alone.
+    """The latest name that an author gave each subject in a message to themselves.
 
-    Others can make such messages readable here, too; only the owner's are asked for.
+    Others can make such messages readable here too, but only the owner's are queried.
     """
 
     name = "private_names"
@@ -79,7 +79,7 @@ class PrivateNamesView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take over what authors say later than what is there."""
+        """Store the names that are newer than the stored ones."""
         names = [
             (feed_mark(row.feed), subject, row.sequence, name)
             for row in rows
@@ -89,9 +89,9 @@ class PrivateNamesView:
 
 
 def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:
-    """Return the subject and name of an opened content, if it has them; an empty name takes back.
+    """Return the subject and name in a decrypted content, if any; an empty name retracts.
 
-    Nobody has a private name for themselves: one's own name goes into invites and exports.
+    One cannot give oneself a private name, because one's own name goes into invites and exports.
     """
     about = parse_about(content)
     recps = read_recps(content.get("recps")) if isinstance(content, dict) else ()
@@ -103,7 +103,7 @@ def private_name_in(author: FeedId, content: JsonValue) -> dict[str, str]:
 
 
 def _shapes(field: str, value: str | None) -> tuple[str | None, str | None]:
-    """Return the skeleton of a name, and its shape if that is another."""
+    """Return the skeleton of a name, and its shape if that differs."""
     if field != "name" or value is None:
         return None, None
     skeleton = name_skeleton(value)

@@ -1,1 +1,1 @@
-"""The store: what is kept on disk, in SQLite, by one writer thread. See README.md."""
+"""The store: SQLite databases and blobs on disk, with one writer thread. See README.md."""

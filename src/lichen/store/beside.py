@@ -1,8 +1,8 @@
-"""A data directory for questions alone, beside whoever holds it, or where nothing can be written.
+"""A read-only store, for a directory that another process holds or that cannot be written.
 
-The log is read where it lies. Of what else a store brings up to date there are copies in a folder
-of their own, gone at the end: facts of this machine, and the views, into which is folded what they
-do not show yet. So the answers are whole, and nothing of the directory is made, migrated or healed.
+The log is read in place. local.db and the views are copied to a temporary folder, and the copied
+views are brought up to date. So answers are complete, and nothing in the directory is created,
+migrated or repaired.
 """
 
 import tempfile
@@ -47,7 +47,7 @@ from lichen.words import N_
 
 
 class StoreBeside(Store):
-    """A store that answers and takes nothing."""
+    """A store that answers queries and refuses writes."""
 
     @classmethod
     def look(
@@ -58,9 +58,9 @@ class StoreBeside(Store):
         *,
         is_writable: bool,
     ) -> Self:
-        """Open a directory that has a log. Raises ``StoreError`` in words.
+        """Open a directory that has a log. Raises ``StoreError``.
 
-        Not ``is_writable``: nobody can write there, and whoever asks for trouble is told so.
+        Unless ``is_writable``, ``trouble`` reports that the directory is read-only.
         """
         store = cls(directory, formats)
         store.faults = TroubleWatch(store._clock_ms, None)
@@ -90,13 +90,13 @@ class StoreBeside(Store):
     def publish(
         self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
     ) -> Future[list[Message]]:
-        """Refuse to publish: only who holds the directory knows where the own feed stands."""
+        """Refuse to publish: only the directory's holder knows the end of the own feed."""
         refused: Future[list[Message]] = Future()
         refused.set_exception(StoreWriteFailed(READ_ONLY))
         return refused
 
     def follow_clock(self) -> None:
-        """Do nothing: the times were looked at when the log was opened."""
+        """Do nothing: receive times were corrected when the log was opened."""
 
     def _look(self, scratch: Path, views: Sequence[View], opened: ExitStack) -> None:
         directory = self.directory
@@ -115,7 +115,7 @@ class StoreBeside(Store):
             self.local = Local(db, local_readers, self._submit, lambda: LogEnd(0, ""))
         self._is_copy = origin.is_copy(directory, self.local, adopts=False)
         self.blobs = _BlobsBeside(directory / BLOBS_FOLDER)
-        with suppress(apsw.Error, StoreError):  # what cannot be copied is folded anew
+        with suppress(apsw.Error, StoreError):  # views that cannot be copied are rebuilt
             if not is_absent(directory / VIEWS_FILE):
                 copy_database(directory / VIEWS_FILE, scratch / VIEWS_FILE)
         with opening(scratch):
@@ -135,7 +135,7 @@ class StoreBeside(Store):
         self.views = Views(self.log, self._engine, self._folding.fold_soon)
 
     def _read_own(self) -> FeedId | None:
-        """Return whose log it is; refuse an older one, which only its holder brings forward.
+        """Return the log's owner. Refuse older formats, which only the holder migrates.
 
         Raises ``NewerFormat`` or ``NotWritable``.
         """
@@ -154,7 +154,7 @@ class StoreBeside(Store):
 
 
 class _LogBeside(Log):
-    """A log as it was when it was opened: of what its holder adds since nothing else is known."""
+    """A snapshot of the log that ignores messages appended after it was opened."""
 
     __slots__ = ()
 
@@ -167,7 +167,7 @@ class _LogBeside(Log):
 
 
 class _BlobsBeside(Blobs):
-    """The blobs of a directory as they are; a file that does not hold is left to its owner."""
+    """The blobs of a directory, unchanged; corrupt files are left to its holder."""
 
     __slots__ = ()
 
@@ -184,4 +184,4 @@ class _BlobsBeside(Blobs):
 
 
 def _say_nothing(_words: str) -> None:
-    """Whoever holds the directory is told what is done there; this is done to copies."""
+    """Drop notices, since they concern only the temporary copies."""

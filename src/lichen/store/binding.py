@@ -1,7 +1,7 @@
-"""What a data directory is bound to: one network, one HMAC key, one own feed.
+"""The binding of a data directory to one network, one HMAC key and one own feed.
 
-The binding lies in the log itself. Messages of two networks in one log would look like bad ones to
-every peer of either, and two identities writing to one log would each fork the other's feed.
+It is stored in the log. Messages of two networks in one log would look invalid to the peers of
+either, and two identities that write to one log would fork each other's feeds.
 """
 
 from pathlib import Path
@@ -29,7 +29,7 @@ class Binding(msgspec.Struct, frozen=True):
 
 
 def read_binding(directory: Path) -> Binding | None:
-    """Return what a data directory is bound to, None if nothing is there yet. Takes no lock."""
+    """Return the binding of a data directory, None if it has none yet. Takes no lock."""
     path = directory / LOG_FILE
     if is_absent(path):
         return None
@@ -47,7 +47,7 @@ def read_binding(directory: Path) -> Binding | None:
 
 
 def is_binding(network_key: object, hmac_key: object) -> bool:
-    """Tell whether what a log says of its network makes sense."""
+    """Return whether the network keys stored in a log are well-formed."""
     if not isinstance(network_key, bytes) or not isinstance(hmac_key, bytes):
         return False
     return len(network_key) == KEY_BYTES and len(hmac_key) in {0, KEY_BYTES}
@@ -71,9 +71,9 @@ def refuse_other(directory: Path, bound: Binding, binding: Binding) -> None:
 
 
 def is_other_log(log: Log, end: LogEnd | None, *, is_local_new: bool) -> bool:
-    """Tell whether a log was put here without this machine's memory of it, or shortened.
+    """Return whether the log was replaced or shortened since local.db last saw it.
 
-    ``end`` is the last message of it that the machine remembers.
+    ``end`` is the last message that local.db recorded.
     """
     if is_local_new:
         return log.last_no > 0
@@ -90,5 +90,5 @@ def bound_feed(log: LogWriter) -> FeedId | None:
 
 
 def bind_feed(log: LogWriter, own: FeedId) -> None:
-    """Bind a log to the own feed, for good."""
+    """Bind a log to the own feed permanently."""
     log.set_meta(own=own.encode())

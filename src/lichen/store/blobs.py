@@ -1,17 +1,15 @@
 """Blobs as files: pictures and other attachments, named by the hash of their bytes.
 
-The place of each file is that of multiblob (npm), which the JavaScript peers use:
-``sha256/<first two hex digits>/<the others>``. A blob is written under ``tmp``, hashed on the way,
-flushed, and only then gets its name; what a crash leaves under ``tmp`` is removed at the next
-opening.
+The layout is that of multiblob (npm), which JavaScript peers use: ``sha256/<first two hex
+digits>/<the others>``. A blob is written under ``tmp``, hashed on the way, flushed and then
+renamed. Whatever a crash leaves under ``tmp`` is removed at the next start.
 
-A file is not believed because of its name: the first time in a run that it is read, and again when
-its size or its time has changed, all of it is hashed. One that does not hold is thrown away and
-counts as missing, so that it can be fetched again. Refused: bytes above the caller's limit, and
-bytes with another hash than the one they were announced by.
+File names are not trusted. A file is hashed when it is first read in a run, and again when its size
+or time has changed. A corrupt file is deleted and counts as missing, so that it can be fetched
+again. Data above the caller's limit, or with another hash than announced, is refused.
 
-Beside the log of a JavaScript peer, ``blobs`` is that peer's and is only read. Lichen then writes
-to ``lichen-blobs``, where an empty file says that the other folder's blob counts as removed.
+In the folder of a JavaScript peer, ``blobs`` is only read. Lichen then writes to ``lichen-blobs``,
+where an empty file marks a blob of the other folder as removed.
 """
 
 import hashlib
@@ -33,14 +31,14 @@ from lichen.words import N_
 BLOBS_FOLDER = "blobs"
 BESIDE_FOLDER = "lichen-blobs"
 EMPTY_BLOB = blob_id_from_bytes(hashlib.sha256(b"").digest())
-"""The blob of no bytes is always here, without a file."""
+"""The empty blob is always present, without a file."""
 
 _ALGORITHM = "sha256"
 _TEMPORARY = "tmp"
 
 
 class Blobs:
-    """The blobs of one data directory; for any thread. What touches files may take its time."""
+    """The blobs of one data directory. Thread-safe; methods that touch files may block."""
 
     __slots__ = (
         "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_naming",
@@ -48,31 +46,31 @@ class Blobs:
     )  # fmt: skip
 
     def __init__(self, directory: Path) -> None:
-        """Made by ``open``."""
+        """Use ``open`` instead."""
         self._given = directory
         self._directory = written_folder(directory)
         self._lock = threading.Lock()
         self._naming = threading.RLock()
-        """Held while a file gets or loses a blob's name; unlike ``_lock``, over disk waits."""
+        """Held while a blob's file is renamed or removed; unlike ``_lock``, during disk I/O."""
         self._sizes: dict[BlobId, int] = {}
         self._checked: dict[BlobId, tuple[int, int]] = {}
         """Size and time of files that were hashed in this run."""
         self._total_bytes = 0
         self._draft_last = 0
         self._flushed: set[str] = set()
-        """Folders of blobs whose own names have reached the disk."""
+        """Blob folders whose own directory entries are flushed."""
 
     @classmethod
     def open(cls, directory: Path) -> "Blobs":
-        """Open or make the folder, remove what a crash left, and see what is there."""
+        """Open or create the folder, remove leftovers of a crash, and list the blobs."""
         blobs = cls(directory)
         directory = blobs._directory
         shutil.rmtree(directory / _TEMPORARY, ignore_errors=True)
         for folder in (directory, directory / _TEMPORARY, directory / _ALGORITHM):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with suppress(OSError):  # not every disk knows permissions
+            with suppress(OSError):  # some file systems have no permissions
                 folder.chmod(0o700)
-        # A blob outlives a power cut only if the names of all folders above it do.
+        # A blob survives a power cut only if the entries of all its parent folders do.
         for folder in (directory.parent, directory, directory / _ALGORITHM):
             flush_folder(folder)
         blobs._flushed.update(entry.name for entry in os.scandir(directory / _ALGORITHM))
@@ -101,21 +99,21 @@ class Blobs:
             return dict(self._sizes)
 
     def arrivals(self) -> dict[BlobId, tuple[int, float]]:
-        """Return size and time of arrival, in seconds, of every blob; looks at all files."""
+        """Return the size and arrival time, in seconds, of every blob. Scans all files."""
         found = {}
         for blob, path, size in find_blobs(self._given):
-            with suppress(FileNotFoundError):  # thrown away meanwhile
+            with suppress(FileNotFoundError):  # deleted meanwhile
                 found[blob] = (size, path.stat().st_mtime)
         return found
 
     def add(self, data: bytes, bytes_max: int) -> BlobId:
-        """Keep bytes durably; return their id. Raises ``BlobRefused`` or ``StoreWriteFailed``."""
+        """Store bytes durably; return their id. Raises ``BlobRefused``, ``StoreWriteFailed``."""
         with self.begin(bytes_max) as draft:
             draft.write(data)
             return draft.finish()
 
     def begin(self, bytes_max: int) -> "Draft":
-        """Begin a blob that comes piece by piece, of ``bytes_max`` bytes at most."""
+        """Start writing a blob of at most ``bytes_max`` bytes in pieces."""
         return Draft(self, self._scratch(), bytes_max)
 
     def _scratch(self) -> Path:
@@ -143,15 +141,15 @@ class Blobs:
         return True
 
     def flush_names(self) -> None:
-        """Return once the names of all blobs are on the disk. Raises ``StoreWriteFailed``."""
+        """Flush the directory entries of all blobs. Raises ``StoreWriteFailed``."""
         with writing():
             flush_folders(self._directory)
 
     def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes:
-        """Return the bytes from ``start`` up to ``end``, without it to the last.
+        """Return the bytes from ``start`` up to ``end``, by default to the end of the blob.
 
-        Raises ``BlobMissing``, also when the file no longer holds the blob's bytes; it is thrown
-        away then. Raises ``StoreReadFailed`` when the disk does.
+        Raises ``BlobMissing``, also for a corrupt file, which is then deleted. Raises
+        ``StoreReadFailed`` on disk errors.
         """
         if blob == EMPTY_BLOB:
             return b""
@@ -185,7 +183,7 @@ class Blobs:
             return None
 
     def remove(self, blob: BlobId) -> bool:
-        """Throw a blob away; tell whether it was here. Raises ``StoreWriteFailed``."""
+        """Delete a blob; return whether it was present. Raises ``StoreWriteFailed``."""
         with self._naming, writing():
             with self._lock:
                 size = self._sizes.pop(blob, None)
@@ -195,7 +193,7 @@ class Blobs:
         return size is not None
 
     def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
-        """Throw away a blob whose file was bad or missing, unless another file has come since."""
+        """Remove a blob whose file was corrupt or missing, unless it was replaced since."""
         with self._naming, writing():
             with suppress(FileNotFoundError):
                 now = self._path(blob).stat()
@@ -209,11 +207,11 @@ class Blobs:
         return path if is_own else _file_in(self._given, blob)
 
     def _place(self, draft: Path, blob: BlobId) -> None:
-        """Give a flushed file its name, durably."""
+        """Rename a flushed file into place, durably."""
         path = _file_in(self._directory, blob)
         folder = path.parent
         if folder.name not in self._flushed or not folder.exists():
-            # It may be there, made by another thread that has not flushed its name yet.
+            # Another thread may have created it without flushing its entry yet.
             folder.mkdir(mode=0o700, exist_ok=True)
             flush_folder(folder.parent)
             self._flushed.add(folder.name)
@@ -232,7 +230,7 @@ class Blobs:
 
 
 class Draft:
-    """A blob on its way to the disk; as a context it leaves nothing behind unless it finished."""
+    """A blob being written. As a context manager it is discarded unless finished."""
 
     __slots__ = ("_blobs", "_bytes_max", "_file", "_hash", "_path", "size")
 
@@ -267,7 +265,7 @@ class Draft:
             rest = rest[self._file.write(rest) :]
 
     def finish(self, expected: BlobId | None = None) -> BlobId:
-        """Keep what was written, durably; return its id.
+        """Store the written bytes durably, and return their id.
 
         Raises ``BlobRefused`` if that is not the expected one, or ``StoreWriteFailed``.
         """
@@ -284,25 +282,25 @@ class Draft:
         return blob
 
     def discard(self) -> None:
-        """Leave nothing of it under ``tmp``; harmless after ``finish``."""
-        with suppress(OSError):  # what stays is removed at the next opening
+        """Remove the temporary file; harmless after ``finish``."""
+        with suppress(OSError):  # leftovers are removed at the next start
             self._file.close()
             self._path.unlink(missing_ok=True)
 
 
 def has_javascript_log(folder: Path) -> bool:
-    """Tell whether ssb-db or ssb-db2 keeps its data in a folder."""
+    """Return whether ssb-db or ssb-db2 keeps its data in a folder."""
     return any(map(os.path.isdir, (folder / "flume", folder / "db2")))
 
 
 def written_folder(directory: Path) -> Path:
-    """Return where the new blobs of a blobs folder go: there, unless it is another program's."""
+    """Return the folder for new blobs: ``directory``, unless it is another program's."""
     beside = directory.parent / BESIDE_FOLDER
     return beside if has_javascript_log(directory.parent) or beside.is_dir() else directory
 
 
 def remove_file(directory: Path, blob: BlobId, written: Path | None = None) -> None:
-    """Take a blob out of a blobs folder, whose ``written_folder`` may be known."""
+    """Remove a blob from a blobs folder; ``written`` is its ``written_folder``, if known."""
     path = _file_in(written or written_folder(directory), blob)
     path.unlink(missing_ok=True)
     if _file_in(directory, blob).exists():
@@ -316,7 +314,7 @@ def _file_in(directory: Path, blob: BlobId) -> Path:
 
 
 def find_blobs(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:
-    """Yield every blob of a blobs folder by its name alone: id, file, size."""
+    """Yield the id, path and size of every blob in a folder, without hashing."""
     written = written_folder(directory)
     own = {} if written is directory else {each[0]: each for each in _files(written)}
     yield from (each for each in own.values() if each[2])
@@ -335,7 +333,7 @@ def _files(directory: Path) -> Iterable[tuple[BlobId, Path, int]]:
 
 
 def _blob_at(digits: str) -> BlobId | None:
-    """Return whose file has such a name, None if no blob's."""
+    """Return the blob id for a file name; None if it is not a hash."""
     if len(digits) != 64 or digits != digits.lower():
         return None
     try:

@@ -1,8 +1,8 @@
-"""Giving the free pages of the databases back to the disk.
+"""Compaction: returning the free pages of the databases to the file system.
 
 SQLite's VACUUM rewrites a file in one transaction, through its write-ahead log. A kill or a full
-disk therefore leaves the old file or the new one, and readers go on meanwhile. Rows keep their
-``INTEGER PRIMARY KEY``, so ``received_no`` stays what views, read marks and programs know.
+disk therefore leaves the old file or the new one, and readers continue meanwhile. Rows keep their
+``INTEGER PRIMARY KEY``, so the ``received_no`` known to views, read marks and programs stay valid.
 """
 
 import shutil
@@ -25,7 +25,7 @@ SPARE_BYTES = 1 << 20
 
 
 def disk_bytes(directory: Path) -> int:
-    """Return what log and views take, with their write-ahead logs."""
+    """Return the size of log and views, with their write-ahead logs."""
     total = 0
     for name in FILES:
         for suffix in ("", "-wal"):
@@ -39,10 +39,10 @@ def compact(directory: Path) -> None:
     needed: dict[Path, int] = {}
     for path in filter(Path.exists, (directory / name for name in FILES)):
         with closing(_connect(path)) as db:
-            _empty_write_ahead_log(db)  # this takes next to no room, and can free much
+            _empty_write_ahead_log(db)  # needs almost no space, and can free much
             used = (db.pragma("page_count") - db.pragma("freelist_count")) * db.pragma("page_size")
         needed[path] = 2 * used + SPARE_BYTES  # a temporary copy, and the write-ahead log
-    for path in sorted(needed, key=needed.__getitem__):  # one may make room for the next
+    for path in sorted(needed, key=needed.__getitem__):  # each may free space for the next
         if shutil.disk_usage(directory).free < needed[path] or not _vacuum(path):
             hint = N_(
                 "Compacting needs {size} MiB of free space, half of it in the folder for temporary "
@@ -54,7 +54,7 @@ def compact(directory: Path) -> None:
 
 def _connect(path: Path) -> apsw.Connection:
     db = connect(path, apsw.SQLITE_OPEN_READWRITE)
-    db.pragma("page_count")  # a connection knows of the write-ahead log once it has read
+    db.pragma("page_count")  # a connection sees the write-ahead log after a first read
     flush_wholly(db)
     if path.name == PRIVATE_FILE:
         db.pragma("temp_store", "memory")  # decrypted text goes to no temporary file
@@ -62,7 +62,7 @@ def _connect(path: Path) -> apsw.Connection:
 
 
 def _vacuum(path: Path) -> bool:
-    """Rewrite a file; tell whether there was room."""
+    """Rewrite a file; return whether there was enough disk space."""
     with closing(_connect(path)) as db:
         try:
             db.execute("VACUUM")
@@ -74,6 +74,6 @@ def _vacuum(path: Path) -> bool:
 
 
 def _empty_write_ahead_log(db: apsw.Connection) -> None:
-    """Move it into the file. A long read, such as a backup, or a full disk puts that off."""
+    """Checkpoint and truncate, unless a long read (a backup) or a full disk prevents it."""
     with suppress(apsw.BusyError, apsw.FullError):
         db.wal_checkpoint(mode=apsw.SQLITE_CHECKPOINT_TRUNCATE)

@@ -1,8 +1,8 @@
-"""Files and names that outlive a power cut, and what to do on disks that lack something.
+"""Durable file operations, with fallbacks for limited file systems.
 
-A file's bytes and its name reach the disk apart from each other: a name lasts once its folder was
-flushed, and the folder's own name once the one above was. macOS answers ``fsync`` as soon as the
-drive has the bytes in its cache; only ``F_FULLFSYNC`` waits until they are on the disk itself.
+A file's data and its name reach the disk separately: a name is durable once its folder is flushed,
+and the folder's name once its parent is. On macOS ``fsync`` returns when the data is in the drive's
+cache; only ``F_FULLFSYNC`` waits for the disk itself.
 
 FAT, exFAT and some network file systems have no hard links, and some cannot flush a folder.
 """
@@ -21,11 +21,11 @@ if TYPE_CHECKING:
 
 COPY_BYTES = 1 << 20
 _UNSUPPORTED = frozenset({errno.EINVAL, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY})
-"""What a file system answers that does not know a way of flushing."""
+"""The errors of a file system that does not support a kind of flush."""
 
 
 def flush(descriptor: int) -> None:
-    """Return once an open file's bytes, or an open folder's names, are on the disk itself."""
+    """Flush an open file's data, or an open folder's entries, to the disk."""
     wholly = getattr(fcntl, "F_FULLFSYNC", None)
     if wholly is not None:
         try:
@@ -39,7 +39,7 @@ def flush(descriptor: int) -> None:
 
 
 def flush_file(path: Path) -> None:
-    """Return once a file's bytes are on the disk itself."""
+    """Flush a file's data to the disk."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
         flush(descriptor)
@@ -48,30 +48,30 @@ def flush_file(path: Path) -> None:
 
 
 def flush_folder(path: Path) -> None:
-    """Return once the names in a folder are on the disk itself, where it can be told to do so."""
+    """Flush a folder's entries to the disk, where that is supported."""
     try:
         flush_file(path)
     except PermissionError:
-        pass  # names can be made in a folder that may not be read
+        pass  # a folder can be writable but not readable
     except OSError as error:
         if error.errno not in _UNSUPPORTED:
             raise
 
 
 def flush_folders(path: Path) -> None:
-    """Return once all names in a folder, and in those below it, are on the disk itself."""
+    """Flush the entries of a folder and all its subfolders."""
     for folder, _, _ in os.walk(path):
         flush_folder(Path(folder))
 
 
 def flush_wholly(db: "apsw.Connection") -> None:
-    """Have SQLite flush a database as ``flush`` does; it makes no difference but on macOS."""
+    """Make SQLite flush a database as ``flush`` does. This matters only on macOS."""
     db.pragma("fullfsync", 1)
     db.pragma("checkpoint_fullfsync", 1)
 
 
 def make_folder(path: Path) -> None:
-    """Make a folder for its owner alone, and those above it, unless they are there; they last."""
+    """Create a private folder and its missing parents, durably."""
     path = path.absolute()
     missing = [folder for folder in (path, *path.parents) if not folder.exists()]
     path.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -81,9 +81,9 @@ def make_folder(path: Path) -> None:
 
 @contextmanager
 def new_file(path: Path, mode: int = 0o600) -> Iterator[BinaryIO]:
-    """Open a file that is not there yet; when the block ends, its bytes are on the disk itself.
+    """Create a file, and flush its data when the block ends.
 
-    Its name is not: that is for ``flush_folder``.
+    Use ``flush_folder`` to make its name durable.
     """
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
     with os.fdopen(descriptor, "wb") as file:
@@ -99,7 +99,7 @@ def copy_file(path: Path, to: Path, mode: int = 0o600) -> None:
 
 
 def link_or_copy(path: Path, to: Path) -> None:
-    """Give a file a second name; where a disk has no hard links, or it is another one, a copy."""
+    """Hard-link a file, or copy it where that is impossible."""
     try:
         os.link(path, to)
     except (FileNotFoundError, FileExistsError):

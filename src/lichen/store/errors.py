@@ -1,8 +1,7 @@
-"""What can go wrong with the data on disk.
+"""The errors of the store.
 
-``message`` is one sentence for a person, ``hint`` the next step, empty where there is none. Both
-are phrases: English, and to be told in another language.
-Messages that are refused are not errors but values (``lichen.feed.message.Rejected``).
+``message`` is one sentence for a person, and ``hint`` the next step, if any. Both are translatable
+phrases. Rejected messages are not errors but values (``lichen.feed.message.Rejected``).
 """
 
 # ruff: noqa: N818 (each name says what is the case)
@@ -25,7 +24,7 @@ THIS_BRANCH = N_("continue this branch")
 
 
 class StoreError(Exception):
-    """Something the store cannot do, in words, with the next step in ``hint``."""
+    """A failure of the store, with a ``message`` and the next step in ``hint``."""
 
     def __init__(self, message: str, hint: str = "") -> None:
         super().__init__(message)
@@ -76,7 +75,7 @@ class WrongNetwork(StoreError):
 
 
 class WrongIdentity(StoreError):
-    """The log was written by another identity than the secret file's."""
+    """The log belongs to another identity than the secret file."""
 
     def __init__(self, bound: FeedId, given: FeedId) -> None:
         super().__init__(
@@ -91,7 +90,7 @@ class WrongIdentity(StoreError):
 
 
 class Unreadable(StoreError):
-    """A file that cannot be derived from others is damaged, or is no database of ours."""
+    """A file that cannot be rebuilt is damaged, or is not one of our databases."""
 
     def __init__(self, path: Path, reason: str) -> None:
         super().__init__(
@@ -117,20 +116,20 @@ class NotWritable(StoreError):
 
 
 class StoreWriteFailed(StoreError):
-    """Nothing of a write is on disk; ``reason`` says why in a few words, e.g. ``disk full``."""
+    """A write failed completely; ``reason`` says why in a few words, e.g. ``disk full``."""
 
     def __init__(self, reason: str, hint: str = "") -> None:
         super().__init__(N_("Nothing was written: {reason}.", reason=reason), hint)
         self.reason = reason
 
     def given_up(self) -> "StoreWriteFailed":
-        """Return the fault for a write that does not wait for room."""
+        """Return this error with the hint for a write that will not be retried."""
         again = N_("Free up disk space, then try again.")
         return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
 
 
 class NotSaved(StoreWriteFailed):
-    """A local fact counts, but is in memory alone until the disk takes it."""
+    """A local change is in effect, but only in memory until it can be written."""
 
     def __init__(self, cause: StoreWriteFailed) -> None:
         words = N_(
@@ -173,7 +172,7 @@ class PublishGuarded(StoreError):
 
 
 class OwnFeedUnaudited(StoreError):
-    """The signatures of own messages in the log are not all checked: nothing is built on them."""
+    """Own messages in the log are still unaudited, so none can be published after them."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -234,7 +233,7 @@ def _allowing(sentence: str, directory: Path) -> str:
 
 
 class RestoreUnfinished(StoreError):
-    """A backup is being restored into the data directory, or that was interrupted."""
+    """A restore into the data directory is running, or was interrupted."""
 
     def __init__(self, directory: Path) -> None:
         super().__init__(
@@ -266,7 +265,7 @@ class ForeignTable(StoreError):
 
 
 class DraftRefused(StoreError):
-    """A draft is too long to be kept on this machine."""
+    """A draft is too long to be stored."""
 
     def __init__(self, bytes_max: int) -> None:
         super().__init__(
@@ -279,22 +278,22 @@ class DraftRefused(StoreError):
 
 
 class BlobMissing(StoreError):
-    """A blob is not here, or no longer: a file whose bytes were not the blob's is thrown away."""
+    """A blob is not stored, or its file was corrupt and has been deleted."""
 
     def __init__(self, blob: BlobId) -> None:
         super().__init__(N_("The blob {id} is not available here.", id=blob))
 
 
 class BlobRefused(StoreError):
-    """Bytes that cannot be kept as the blob they are meant to be."""
+    """Data is too large, or does not match the expected blob id."""
 
 
 class BackupRefused(StoreError):
-    """No backup can be made there, or put back from there."""
+    """A backup cannot be made in, or restored from, this place."""
 
 
 class BackupDamaged(BackupRefused):
-    """A backup is not what was written."""
+    """A backup has changed since it was written."""
 
     def __init__(self, path: Path) -> None:
         super().__init__(
@@ -308,14 +307,14 @@ DAMAGED = N_("the database is damaged")
 NO_DATABASE = N_("it is not a database")
 DISK_FAULT = N_("the disk reports an input or output error")
 DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_FAULT})
-"""Reasons that do not pass by themselves."""
+"""Reasons that persist until a repair."""
 HEAL = N_(
     "Repair it with: lichen fsck --heal. This keeps all valid data; a running peer pauses "
     "meanwhile, and resumes afterwards."
 )
 READ_ONLY = N_("the disk or the file is read-only")
 NO_LOCKS = N_("this disk has no file locks or no shared memory, and a database needs both")
-"""Some network file systems are so."""
+"""This applies to some network file systems."""
 _LOCK_FAULTS = frozenset({
     apsw.SQLITE_IOERR_LOCK, apsw.SQLITE_IOERR_SHMLOCK, apsw.SQLITE_IOERR_SHMMAP,
     apsw.SQLITE_IOERR_SHMOPEN,
@@ -339,12 +338,12 @@ _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
 
 
 def reason_of(error: Exception) -> str:
-    """Say in a few words what a database or system error means."""
+    """Return a short description of a database or system error."""
     if isinstance(error, UnicodeDecodeError | msgspec.MsgspecError):
-        return DAMAGED  # a text in the database is none any more
+        return DAMAGED  # a stored text is corrupt
     extended = getattr(error, "extendedresult", 0)
     if extended == apsw.SQLITE_IOERR_SHMSIZE:
-        return DISK_FULL  # there was no room for the index of a write-ahead log
+        return DISK_FULL  # no space for the index of a write-ahead log
     if extended in _LOCK_FAULTS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
         return NO_LOCKS
     for kind, words in _REASONS:
@@ -371,7 +370,7 @@ def reading() -> Iterator[None]:
 
 
 def opening_fault(path: Path, error: Exception) -> StoreError:
-    """Return what an error means that came while a file was being opened."""
+    """Convert an error from opening a file to a ``StoreError``."""
     reason = reason_of(error)
     if reason == DISK_FULL:
         hint = N_("Free up space on the disk of {path}, and start again.", path=path)
@@ -384,7 +383,7 @@ def opening_fault(path: Path, error: Exception) -> StoreError:
 
 @contextmanager
 def opening(path: Path) -> Iterator[None]:
-    """Turn database and system errors into ``Unreadable``, or say why nothing can be written."""
+    """Turn errors from opening into ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``."""
     try:
         yield
     except (apsw.Error, OSError, UnicodeDecodeError, msgspec.MsgspecError) as error:

@@ -1,8 +1,8 @@
-"""Facts about this machine and this run: settings, peers, the publish guard, what is on the desk.
+"""Local state: settings, addresses, peer clocks, the publish guard, drafts and read marks.
 
-None of it can be derived from messages. Small facts are mirrored in memory, so that reading never
-waits; writing goes through the writer thread. A peer's clock may be used only if nothing was lost
-since it was saved, so clocks carry a generation: an unclean end of a run begins a new one.
+None of it can be derived from messages. Small items are mirrored in memory, so reading never
+blocks; writing goes through the writer thread. A peer's saved clock is usable only if nothing was
+lost since, so clocks carry a generation, and an unclean shutdown starts a new one.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -60,9 +60,9 @@ LOCAL_SCHEMA = Schema(
 
 
 UNSAVED_MAX = 1_000
-"""Facts that wait in memory for room on the disk; beyond, the oldest are forgotten at the end."""
+"""Changes held in memory while the disk is full; beyond that, the oldest are never saved."""
 _LASTING = (apsw.FullError, apsw.IOError, apsw.ReadOnlyError, apsw.CantOpenError, apsw.BusyError)
-"""Faults of the disk that pass: what met them is tried again."""
+"""Temporary disk errors, after which a write is retried."""
 
 
 class SavedAddress(msgspec.Struct, frozen=True):
@@ -86,7 +86,7 @@ class Guard(msgspec.Struct, frozen=True):
 
 
 class LogEnd(msgspec.Struct, frozen=True):
-    """The newest message of the log when a run ended well; number 0 for an empty log."""
+    """The newest message of the log at a clean shutdown; number 0 for an empty log."""
 
     received_no: int
     key: str
@@ -102,7 +102,7 @@ def _guard_row(guard: Guard) -> tuple[int, str]:
 
 
 class Local:
-    """local.db. Reading is for any thread and never waits; saving returns a future to wait for."""
+    """local.db. Reads are thread-safe and never block; writes return a future."""
 
     def __init__(
         self,
@@ -134,10 +134,10 @@ class Local:
         self._is_clean = not is_dirty
         row = db.execute("SELECT received_no, key FROM log_seen").get
         self.log_end = None if row is None else LogEnd(*row)
-        """A message that the log had for good: the newest own one, or the last of a run."""
+        """A message known to be durable in the log: the newest own one, or a run's last."""
         self._clocks: dict[FeedId, Mapping[FeedId, int]] = {}
         self._unsaved: dict[tuple[str, str | float], tuple[str | float, ...]] = {}
-        """Statements that the disk had no room for, in order, by what they are about."""
+        """Statements that could not be written yet, in order, keyed by their subject."""
         self.desk = Desk(db, partial(self._write, is_fact=False), submit)
         self.on_setting: Callable[[str, JsonValue], None] = lambda _name, _value: None
         """Called when a setting gets another value."""
@@ -153,7 +153,7 @@ class Local:
         return dict(self._settings)
 
     def set_setting(self, name: str, value: JsonValue, *, is_durable: bool = False) -> Future[None]:
-        """Keep a setting; None forgets it. ``is_durable``: it is on the disk itself in the end."""
+        """Save a setting; None deletes it. ``is_durable`` also flushes it to the disk."""
         text = msgspec.json.encode(value).decode()
         if value is None:
             self._settings.pop(name, None)
@@ -163,7 +163,7 @@ class Local:
         self._settings[name] = value
         return self._write("REPLACE INTO settings VALUES(?,?)", name, text, is_durable=is_durable)
 
-    # What was read and begun
+    # Read marks and drafts
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""
@@ -174,7 +174,7 @@ class Local:
         return self.desk.mark_read(thread, received_no)
 
     def draft(self, place: str) -> Draft | None:
-        """Return what was begun at a place, e.g. in a thread; None for nothing."""
+        """Return the draft for a place, such as a thread, or None."""
         return self.desk.draft(place)
 
     def drafts(self) -> dict[str, Draft]:
@@ -182,11 +182,11 @@ class Local:
         return self.desk.drafts()
 
     def save_draft(self, place: str, text: str, now_ms: float) -> Future[None]:
-        """Keep what was begun at a place; an empty text drops it. Raises ``DraftRefused``."""
+        """Save the draft for a place; an empty text drops it. Raises ``DraftRefused``."""
         return self.desk.save_draft(place, text, now_ms)
 
     def drop_draft(self, place: str) -> Future[None]:
-        """Forget what was begun at a place: it was published, or given up."""
+        """Delete the draft for a place."""
         return self.desk.drop_draft(place)
 
     # Peers
@@ -196,7 +196,7 @@ class Local:
         return list(self._addresses.values())
 
     def save_address(self, saved: SavedAddress) -> Future[None]:
-        """Keep how a peer was met and reached, or how often it was not."""
+        """Save an entry of the address book."""
         self._addresses[saved.address] = saved
         return self._write(
             "REPLACE INTO addresses(address, peer, autoconnect, failures, source)"
@@ -214,7 +214,7 @@ class Local:
         return self._write("DELETE FROM addresses WHERE address = ?", address)
 
     def load_clock(self, peer: FeedId) -> dict[FeedId, int]:
-        """Return what a peer had when last seen, empty if that cannot be trusted any more."""
+        """Return a peer's saved clock; empty if there is none or it was invalidated."""
         waiting = self._clocks.get(peer)
         if waiting is not None:
             return dict(waiting)
@@ -223,23 +223,23 @@ class Local:
                 "SELECT clock FROM peer_clocks WHERE peer = ? AND generation = ?",
                 (peer, self._generation),
             ).get
-        with suppress(msgspec.MsgspecError):  # a damaged one is as good as none
+        with suppress(msgspec.MsgspecError):  # treat a damaged one as missing
             return {} if clock is None else _decode_clock(clock)
         return {}
 
     def clock_before(self, row: int) -> tuple[int, FeedId, str] | None:
-        """Return row, peer and JSON of the clock saved last before a row, even if it is void."""
+        """Return rowid, peer and JSON of the clock saved last before ``row``, valid or not."""
         sql = "SELECT rowid, peer, clock FROM peer_clocks WHERE rowid<? ORDER BY rowid DESC LIMIT 1"
         with self._readers.lend() as db:
             return db.execute(sql, (row,)).get  # type: ignore[no-any-return]
 
     def has_clocks(self) -> bool:
-        """Tell whether the clock of any peer was ever saved."""
+        """Return whether the clock of any peer was ever saved."""
         with self._readers.lend() as db:
             return bool(self._clocks or db.execute("SELECT max(rowid) FROM peer_clocks").get)
 
     def save_clock(self, peer: FeedId, clock: Mapping[FeedId, int]) -> Future[None]:
-        """Keep what a peer has."""
+        """Save a peer's clock."""
         self._clocks[peer] = clock
 
         def save() -> None:
@@ -254,28 +254,28 @@ class Local:
         return self._submit(save)
 
     def distrusted(self) -> tuple[FeedId, ...]:
-        """Return the peers that once sent what its author had not signed."""
+        """Return the peers that have sent a forged message."""
         return tuple(self._distrusted)
 
     def trust(self, peer: FeedId) -> Future[None]:
-        """Forget that a peer sent what its author had not signed."""
+        """Forget that a peer sent a forged message."""
         self._distrusted.pop(peer, None)
         return self._write("DELETE FROM distrusted WHERE peer = ?", peer)
 
     # Blobs
 
     def pushes(self) -> dict[BlobId, tuple[FeedId, ...]]:
-        """Return the blobs that others are to have, and which peers have them by now."""
+        """Return the blobs being pushed, each with the peers that already have it."""
         return dict(self._pushes)
 
     def save_push(self, blob: BlobId, peers: Sequence[FeedId]) -> Future[None]:
-        """Keep which peers have a blob that others are to have."""
+        """Save which peers have a blob that is being pushed."""
         self._pushes[blob] = tuple(peers)
         text = msgspec.json.encode(self._pushes[blob]).decode()
         return self._write("REPLACE INTO pushes VALUES(?,?)", blob, text)
 
     def forget_push(self, blob: BlobId) -> Future[None]:
-        """Enough peers have a blob, or nobody is to have it any more."""
+        """Stop tracking a pushed blob."""
         self._pushes.pop(blob, None)
         return self._write("DELETE FROM pushes WHERE blob = ?", blob)
 
@@ -286,17 +286,17 @@ class Local:
         return self._guard
 
     def save_guard(self, is_guarded: bool, asked_peers: Sequence[FeedId] = ()) -> Future[None]:
-        """Close or open publishing. It counts at once, and is durable when the future resolves."""
+        """Set the publish guard. It applies at once, and is durable when the future resolves."""
         self._guard = Guard(is_guarded, tuple(asked_peers))
         return self._write(_SET_GUARD, *_guard_row(self._guard), is_durable=True)
 
     # Runs
 
     def begin_run(self) -> bool:
-        """Mark the run as open, durably; return whether the last one ended well.
+        """Mark the run as open, durably; return whether the last one ended cleanly.
 
-        If it did not, all saved clocks are void: the log may have lost what a peer believes we
-        have. Waits for the disk.
+        If not, all saved clocks are invalidated: the log may have lost what a peer believes we
+        have. Blocks until written.
         """
         is_clean = self._is_clean
         self._is_clean = False
@@ -306,7 +306,7 @@ class Local:
         return is_clean
 
     def end_run(self) -> Future[None]:
-        """Mark the run as ended well, once everything in the log has reached the disk."""
+        """Mark the run as ended cleanly, once the log is flushed."""
 
         def end() -> None:
             self._write_all()
@@ -317,18 +317,21 @@ class Local:
         return self._submit(end)
 
     def distrust_clocks(self) -> Future[None]:
-        """Make all saved clocks void, durably: the log was restored or healed."""
+        """Invalidate all saved clocks, durably, after a restore or repair."""
         self._generation += 1
         self._clocks.clear()
         return self._submit(lambda: self._write_run(is_dirty=True))
 
     def note_published(self, end: LogEnd) -> None:
-        """Note, unflushed, that the log ends with an own message. For the writer thread."""
+        """Record, without a flush, that the log ends with an own message. Writer thread only."""
         with suppress(*_LASTING):
             self._write_log_end(end, is_durable=False)
 
     def note_cut(self, end: LogEnd, sources: Iterable[FeedId]) -> None:
-        """Before a cut, in the writer thread: trust no clock nor ``sources``; ``end`` is left."""
+        """Before a truncation: invalidate clocks, distrust ``sources``, record the new ``end``.
+
+        Writer thread only.
+        """
         for source in sources:
             self._distrusted[source] = None
             self._put("INSERT OR IGNORE INTO distrusted VALUES(?)", source, is_durable=True)
@@ -339,14 +342,14 @@ class Local:
             self._write_log_end(end)
 
     def note_replaced_log(self) -> None:
-        """Trust no clock and guard publishing: the log is not the one this machine wrote last.
+        """Invalidate all clocks and guard publishing, because the log was replaced.
 
         Called while the store opens, before the writer thread starts.
         """
         self._generation += 1
         self._write_run(is_dirty=not self._is_clean)
         self._write_log_end(None)
-        # Numbers of receipt mean nothing in another log.
+        # Read marks refer to ``received_no`` of the old log.
         self.desk.forget_all_marks()
         self._guard = Guard(is_guarded=True)
         self._write_guard(self._guard)
@@ -370,15 +373,15 @@ class Local:
 
     @property
     def has_unsaved(self) -> bool:
-        """Tell whether something is kept in memory alone because the disk refused it."""
+        """Whether some change exists only in memory because its write failed."""
         return bool(self._unsaved)
 
     def save_again(self) -> Future[None]:
-        """Try once more to write what the disk refused."""
+        """Retry the failed writes."""
         return self._submit(self._write_all)
 
     def give_up(self) -> Future[None]:
-        """Never write what the disk refused: the caller is told that nothing was written."""
+        """Drop the failed writes, because the caller reports that nothing was written."""
         return self._submit(self._unsaved.clear)
 
     def _write(
@@ -398,7 +401,7 @@ class Local:
         return written
 
     def _put(self, sql: str, *bindings: str | float, is_durable: bool) -> None:
-        # What is in memory already is no less true because it could not be written.
+        # The change is already in effect in memory, so queue it in case the write fails.
         key = (sql, bindings[0])
         self._unsaved.pop(key, None)
         self._unsaved[key] = bindings
@@ -407,7 +410,7 @@ class Local:
         self._write_all(is_durable=is_durable)
 
     def _write_all(self, *, is_durable: bool = False) -> None:
-        """Write what waits, in order, or nothing of it; it waits on then."""
+        """Write all queued statements in one transaction; on disk errors they stay queued."""
         if not self._unsaved:
             return
         try:
@@ -417,6 +420,6 @@ class Local:
         except _LASTING:
             raise
         except apsw.Error:
-            self._unsaved.popitem()  # not the disk's fault: it would stop all others for good
+            self._unsaved.popitem()  # not a disk error: it would block all others forever
             raise
         self._unsaved.clear()

@@ -13,7 +13,7 @@ from lichen.store.errors import NO_LOCKS, DataDirLocked, NotWritable, opening
 
 LOCK_FILE = "lock"
 HEALER_FILE = "lock.healer"
-"""Held by a program for which a running peer steps aside: until it is free, the peer stays away."""
+"""Held by a repair for which a running peer pauses; the peer resumes once it is released."""
 
 
 class DirectoryLock:
@@ -40,7 +40,7 @@ class DirectoryLock:
         except BaseException:
             os.close(descriptor)
             raise
-        with suppress(OSError):  # on a full disk it is held all the same, only by nobody's name
+        with suppress(OSError):  # on a full disk the lock still holds, without the pid
             os.ftruncate(descriptor, 0)
             os.pwrite(descriptor, f"{os.getpid()}\n".encode(), 0)
         self._descriptor = descriptor
@@ -59,7 +59,7 @@ class DirectoryLock:
 
 
 def is_locked(directory: Path, file: str = LOCK_FILE) -> bool:
-    """Tell whether a process holds a lock."""
+    """Return whether a process holds a lock."""
     try:
         descriptor = os.open(directory / file, os.O_RDWR | os.O_CLOEXEC)
     except OSError:

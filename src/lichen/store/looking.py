@@ -1,9 +1,3 @@
-"""Reading database files that may belong to somebody else, or that nobody can write.
-
-Whoever writes them is not disturbed, and nothing is left behind. Next to a file in write-ahead mode
-SQLite wants two others: where they are not, a connection that could write makes them, and the last
-one takes them away again; where they cannot be made, the file is read as it lies there.
-"""
 
 import os
 from contextlib import closing
@@ -22,7 +16,12 @@ _WAITING = N_(
 
 
 def open_to_read(path: Path) -> apsw.Connection:
-    """Open a database of which nothing can be changed. Raises ``NotWritable`` or an apsw error."""
+    """Open a database without changing anything. Raises ``NotWritable`` or an apsw error.
+
+    Its writer is not disturbed, and no file is left behind. A file in WAL mode needs two more
+    files. If they are missing, a writable connection creates them and the last one removes them; if
+    they cannot be created, the file is opened as immutable.
+    """
     is_tidy = not _is_waiting(path) and os.access(path.parent, os.W_OK)
     db = connect(path, apsw.SQLITE_OPEN_READWRITE if is_tidy else apsw.SQLITE_OPEN_READONLY)
     try:
@@ -38,7 +37,7 @@ def open_to_read(path: Path) -> apsw.Connection:
 
 
 def open_immutable(path: Path) -> apsw.Connection:
-    """Open a database beside which no file can be made. Raises ``NotWritable``."""
+    """Open a database in a folder that cannot be written. Raises ``NotWritable``."""
     if _is_waiting(path):
         raise NotWritable(path, _WAITING)
     name = f"file:{quote(str(path))}?immutable=1"
@@ -46,7 +45,7 @@ def open_immutable(path: Path) -> apsw.Connection:
 
 
 def _is_waiting(path: Path) -> bool:
-    """Tell whether a part of a database lies in its write-ahead log."""
+    """Return whether a database has a non-empty write-ahead log."""
     try:
         return Path(f"{path}-wal").stat().st_size > 0
     except FileNotFoundError:
@@ -54,7 +53,7 @@ def _is_waiting(path: Path) -> bool:
 
 
 def copy_database(path: Path, copy: Path) -> None:
-    """Copy a database as it is at this moment, whoever writes to it."""
+    """Copy a snapshot of a database, even while another process writes to it."""
     with (
         closing(open_to_read(path)) as source,
         closing(apsw.Connection(str(copy))) as target,
@@ -64,7 +63,7 @@ def copy_database(path: Path, copy: Path) -> None:
 
 
 class Lookers(Readers):
-    """Connections for questions to such a file."""
+    """A pool of ``open_to_read`` connections, for a file that another process may own."""
 
     __slots__ = ()
 

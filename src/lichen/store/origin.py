@@ -1,10 +1,10 @@
-"""Noticing that a data directory is a copy: publishing from two copies would fork the own feed.
+"""Detection of a copied data directory: publishing from two copies would fork the own feed.
 
-The directory holds an empty file that is never written, and ``local.db`` remembers how the file
-system identifies it. A copy of the file has another inode and another change time. Either alone
-proves nothing: ``chown`` sets the change time, and some file systems number inodes anew at each
-mount. Path, device number and host name are not used, since a rename, a reboot or a new container
-changes them. A disk image or a snapshot keeps the inode, and goes unnoticed.
+The directory holds an empty file that is never written, and ``local.db`` records how the file
+system identifies it. A copy has another inode and another change time. Either alone proves nothing:
+``chown`` sets the change time, and some file systems renumber inodes at each mount. Path, device
+number and host name are not used, since a rename, a reboot or a new container changes them. A disk
+image or a snapshot keeps the inode, and goes unnoticed.
 """
 
 import fcntl
@@ -26,9 +26,9 @@ _STABLE = frozenset(
     {"apfs", "bcachefs", "btrfs", "ext2", "ext3", "ext4", "f2fs", "hfs", "jfs", "ntfs3"}
     | {"overlay", "tmpfs", "ufs", "xfs", "zfs"}
 )
-"""File systems whose inodes last. On others, such as network shares, nothing is concluded."""
+"""File systems with stable inodes. On others, such as network shares, nothing is concluded."""
 _FAT = frozenset({"exfat", "msdos", "vfat"})
-"""Their inodes do not last, but a file on one of them is not on a file system of another kind."""
+"""These have no stable inodes, but a move to or from one of them is detectable."""
 _FS_IOC_GETVERSION = 0x8008_7601
 
 
@@ -37,24 +37,24 @@ class Origin(msgspec.Struct, frozen=True):
 
     inode: int
     generation: int
-    """Tells apart files that had the same inode one after the other; 0 if it is not known."""
+    """Distinguishes files that reused one inode; 0 if unknown."""
     changed_ns: int
     is_fat: bool = False
 
     def is_other_file(self, other: "Origin") -> bool:
-        """Tell whether inode and change time both differ."""
+        """Return whether inode and change time both differ."""
         generations = {self.generation, other.generation} - {0}
         is_other_inode = self.inode != other.inode or len(generations) > 1
         return is_other_inode and self.changed_ns != other.changed_ns
 
 
 def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
-    """Tell whether a directory is certainly a copy. ``adopts`` one that remembers no origin."""
+    """Return whether a directory is certainly a copy. ``adopts`` records a missing origin."""
     try:
         saved = msgspec.convert(local.setting(SETTING), Origin)
     except msgspec.ValidationError:
         if adopts:
-            with suppress(OSError, StoreError):  # on a full disk, the next start does it
+            with suppress(OSError, StoreError):  # on a full disk, the next start retries
                 adopt(directory, local)
         return False
     try:
@@ -70,7 +70,7 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
 
 
 def adopt(directory: Path, local: Local) -> None:
-    """Take a directory for the original from now on. Raises ``OSError`` or ``StoreError``."""
+    """Record a directory as the original. Raises ``OSError`` or ``StoreError``."""
     kind, record = _file_system(directory), None
     if kind in _STABLE | _FAT:
         os.close(os.open(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT, 0o600))
@@ -82,7 +82,7 @@ def adopt(directory: Path, local: Local) -> None:
 
 
 def forget_origin(path: Path) -> None:
-    """Have the directory of a ``local.db`` adopted when it is opened: it is being restored."""
+    """Clear the origin in a restored ``local.db``, so that the next start adopts its folder."""
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
         db.execute("DELETE FROM settings WHERE name = ?", (SETTING,))
 

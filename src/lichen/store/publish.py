@@ -1,11 +1,11 @@
-"""Making own messages: place and time from the log, signed, and read back before they count.
+"""Publishing: own messages are signed, verified from their bytes, and written durably.
 
-A message that a peer may have seen must never be lost, or the next one would fork the feed. So the
-batch is one durable transaction, and the bytes that were written are taken apart and verified like
-a stranger's before it is committed. A message claims the time of the clock, also when that went
-back; only messages of the same millisecond are told apart, as monotonic-timestamp (npm) does.
-A content with ``recps`` is sealed here: neither the log nor a peer ever has it in clear. For groups
-it could not be done earlier, as such a box holds for one place in a feed only.
+A message that a peer may have seen must never be lost, or the next one would fork the feed. So a
+batch is one durable transaction, and its bytes are parsed and verified like a stranger's before the
+commit. A message claims the clock's time, even if the clock went back; only messages of the same
+millisecond are spaced apart, as in monotonic-timestamp (npm). Content with ``recps`` is encrypted
+here, so neither the log nor a peer ever has it in clear. For groups this cannot happen earlier,
+because such a box is bound to its position in the feed.
 """
 
 import math
@@ -56,7 +56,7 @@ _UNVERIFIED = N_("a message that was just signed does not verify")
 
 
 class Publication(msgspec.Struct, frozen=True):
-    """What is to be published: JSON texts or letters, by whom, when."""
+    """A request to publish: the JSON texts or letters, the author and the time."""
 
     contents: Sequence[OwnContent]
     identity: Identity
@@ -64,10 +64,10 @@ class Publication(msgspec.Struct, frozen=True):
 
 
 class _Head(msgspec.Struct):
-    """Where the own feed will stand, message by message.
+    """The state of the own feed while a batch is signed.
 
-    ``now_ms``: the time that the next message claims at least. It runs ahead of the clock only
-    while a batch has more messages than fit into a millisecond.
+    ``now_ms`` is the earliest time that the next message may claim. It runs ahead of the clock only
+    if a batch has more messages than fit into a millisecond.
     """
 
     state: FeedState | None
@@ -83,9 +83,9 @@ def publish_all(
     now_ms: float,
     chainer: Chainer | None = None,
 ) -> list[Message]:
-    """Make the messages of all tasks, which are one person's, and write them as one batch.
+    """Create the messages of all tasks, which share an author, and write them as one batch.
 
-    A task whose content is refused has no part in it. Returns what was written.
+    Tasks with refused content are left out. Returns the written messages.
     """
     made: list[tuple[Task[Publication, list[Message]], list[Message]]] = []
     head: _Head | None = None
@@ -110,9 +110,9 @@ def publish_all(
 
 
 def next_timestamp(now_ms: float, last_ms: float) -> float:
-    """Return the claimed time of a message made now: later than a last one of this millisecond.
+    """Return the timestamp for a new message, after ``last_ms`` if in the same millisecond.
 
-    One that claims more than that was made when the clock was ahead, and does not count.
+    A later ``last_ms`` comes from a clock that was ahead, and is ignored.
     """
     if not now_ms <= last_ms < now_ms + 1:
         return now_ms
@@ -169,6 +169,6 @@ def _head_of(feed: FeedId, feed_format: FeedFormat, log: LogWriter) -> _Head:
     raw = Rejected(Reason.NOT_JSON) if held is None else feed_format.parse(held[1])
     newest = raw if isinstance(raw, Rejected) else feed_format.chain_alone(raw)
     if not isinstance(newest, ChainedMessage) or (newest.author, newest.key) != (feed, state.key):
-        # What follows a message that nobody else has would end the feed for everybody.
+        # Following a corrupted message, which no peer has, would end the feed for everybody.
         raise StoreReadFailed(DAMAGED)
     return _Head(state, newest.timestamp)

@@ -1,4 +1,4 @@
-"""What questions are asked of: the log, the views, and how far somebody has read."""
+"""The read interface of a store: log, views, relations and read marks."""
 
 from collections.abc import Collection, Mapping
 from typing import Protocol
@@ -10,19 +10,19 @@ from lichen.store.views.queries import Views
 
 
 class KnownFacts(Protocol):
-    """The facts of the person, to read."""
+    """Read access to the owner's private facts."""
 
     def all(self, kind: str) -> Mapping[str, JsonValue]:
         """Return all facts of a kind by name."""
         ...
 
     def changes(self) -> int | None:
-        """Return a number that grows when facts may have changed; None: they cannot be read."""
+        """Return a counter that grows when facts may have changed; None if unreadable."""
         ...
 
 
 class Records(Protocol):
-    """A store, or what an app gets of one. Everything may be called from any thread."""
+    """A store, or an app's restricted view of one. Thread-safe."""
 
     @property
     def log(self) -> Log:
@@ -35,18 +35,18 @@ class Records(Protocol):
         ...
 
     def own(self) -> FeedId | None:
-        """Return whose data this is."""
+        """Return the owner's feed."""
         ...
 
     def relations(self) -> Mapping[FeedId, int] | None:
-        """Return what the owner last said of others, also in secret; None: ask the views.
+        """Return the owner's relations, including secret ones; None to use the views.
 
-        1: follows, -1: blocks, -2: neither any more.
+        1 is a follow, -1 a block, -2 neither.
         """
         ...
 
     def known_facts(self) -> KnownFacts | None:
-        """Return the facts of the owner; None where there is no key to open them."""
+        """Return the owner's private facts; None without the key to decrypt them."""
         ...
 
     def home_types(self) -> Collection[str]:

@@ -1,7 +1,7 @@
-"""Letting go of an own feed that has published nothing, so that its folder can take another one.
+"""Unbinding an own feed that has published nothing, so that its folder can take another.
 
-Somebody who first imports a log and then the identity that wrote it has bound the folder to a new
-identity meanwhile. Nobody has a message of that one, so that giving it up forks nothing.
+Importing a log before the identity that wrote it binds the folder to a new identity in between.
+That identity has no messages, so giving it up forks nothing.
 """
 
 from contextlib import closing
@@ -20,10 +20,10 @@ from lichen.store.views.private import PRIVATE_FILE
 
 
 def release_feed(directory: Path, own: FeedId, mark: str) -> bool:
-    """Unbind a folder from its own feed; False if that feed has messages, or is another one.
+    """Unbind a folder from ``own``; False if that feed has messages or is not the bound one.
 
-    The caller holds the directory's lock. The setting ``mark`` names the feed before: if the feed
-    is bound again after all, it is known that nobody else published with it.
+    The caller holds the directory's lock. The feed is first saved in the setting ``mark``, so that,
+    if it is bound again after all, it is known to be unused elsewhere.
     """
     path = directory / LOG_FILE
     with opening(path), closing(open_for_writing(path, LOG_SCHEMA)) as log:
@@ -33,7 +33,7 @@ def release_feed(directory: Path, own: FeedId, mark: str) -> bool:
         ).get
         if has_published or bound != own.encode():
             return False
-        # It says which messages this identity could open; the next one can open others.
+        # It lists what this identity could decrypt, which differs for the next one.
         delete_database(directory / PRIVATE_FILE)
         named = msgspec.json.encode(own).decode()
         local = open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)

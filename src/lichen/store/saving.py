@@ -1,8 +1,8 @@
-"""Whether the local facts that a call or a form has changed are on disk.
+"""Tracking of the local writes of one API call or form.
 
-Such a fact counts at once and is written later, so whoever changes it need not wait. The caller
-must not be told "saved" before that, though. ``Local`` therefore notes each write in the context of
-the running call, which waits for the last one: writes succeed in order, or wait together.
+A local change applies at once and is written later, but the caller must not see "saved" before
+that. ``Local`` therefore records each write in the context of the running call, which waits for the
+last one: writes succeed in order, or stay queued together.
 """
 
 import asyncio
@@ -20,11 +20,11 @@ class Saving:
     def __init__(self) -> None:
         self.last: Future[None] | None = None
         self.last_fact: Future[None] | None = None
-        """The last that was no draft and no read mark."""
+        """The last write other than a draft or a read mark."""
         self.has_published = False
 
     async def done(self, *, with_desk: bool) -> None:
-        """Wait for the facts; ``with_desk``: also for drafts and read marks. Raises ``NotSaved``.
+        """Wait for the writes, ``with_drafts`` also drafts and read marks. Raises ``NotSaved``.
 
         A call that has published does not fail here, or it would be repeated.
         """
@@ -38,9 +38,9 @@ _current: ContextVar[Saving | None] = ContextVar("saving", default=None)
 
 @contextmanager
 def saving() -> Iterator[Saving]:
-    """Note the writes of a block, also those of the tasks and threads that it starts.
+    """Track the writes of a block, including the tasks and threads that it starts.
 
-    The writes of an inner block are no concern of the outer one.
+    The writes of a nested block are tracked separately.
     """
     writes = Saving()
     token = _current.set(writes)
@@ -51,7 +51,7 @@ def saving() -> Iterator[Saving]:
 
 
 def note_write(write: Future[None], *, is_fact: bool) -> None:
-    """Tell the running call, if there is one, of a write."""
+    """Record a write for the running call, if any."""
     if writes := _current.get():
         writes.last = write
         if is_fact:
@@ -59,6 +59,6 @@ def note_write(write: Future[None], *, is_fact: bool) -> None:
 
 
 def note_published() -> None:
-    """Tell the running call, if there is one, that it has published."""
+    """Record that the running call, if any, has published."""
     if writes := _current.get():
         writes.has_published = True

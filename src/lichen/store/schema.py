@@ -1,8 +1,8 @@
-"""Opening database files: made private, versioned from the first day, never guessed at.
+"""Database files: opening, versioning, transactions and pools of read connections.
 
-``application_id`` says which of our files it is, ``user_version`` its format. An older format is
-brought forward step by step in one transaction; a newer one, or a file that is something else, is
-refused untouched.
+Files are created private. ``application_id`` identifies the kind of file, ``user_version`` its
+format. An older format is migrated in one transaction; a newer one, or a foreign file, is refused
+and left untouched.
 """
 
 import os
@@ -34,23 +34,25 @@ LOAN_WAIT_S_MAX = 2.0
 """How long closing waits for reads in other threads."""
 LOAN_POLL_S = 0.002
 WRITE_CACHE_KIB = 16_384
-"""Pages the writing connection keeps in memory: the inner pages of a million messages' indexes."""
+"""Page cache of the writing connection: the inner index pages of a million messages."""
 READ_CACHE_KIB = 8_192
-"""Pages each reading connection keeps at most: the inner pages that one question goes through at a
-million messages. SQLite's usual 2 MB make a page of people three times as slow there."""
+"""Page cache of each reading connection: the inner pages of a query over a million messages.
+
+SQLite's default of 2 MB makes a page of people three times as slow there.
+"""
 CHECKPOINT_BYTES = 16 * 1024 * 1024
-"""Size of the write-ahead log at which it is moved to the file: rarer flushes in a first sync."""
+"""Size of the write-ahead log that triggers a checkpoint; large, for fewer flushes in a sync."""
 
 FORMAT_MAX = 1_000
-"""No version of this program will get so far: what says a higher number is damaged."""
+"""A higher format number means damage, not a newer version."""
 
 OnFault = Callable[[StoreReadFailed], None]
 
 
 class Schema(msgspec.Struct, frozen=True):
-    """One kind of file. ``steps[n]`` is the SQL that brings format n to format n + 1.
+    """One kind of file. ``steps[n]`` is the SQL that migrates format n to n + 1.
 
-    ``page_bytes`` counts when a file is made: bigger pages waste less behind long rows.
+    ``page_bytes`` applies when a file is created: bigger pages waste less space after long rows.
     """
 
     name: str
@@ -64,7 +66,7 @@ class Schema(msgspec.Struct, frozen=True):
         return len(self.steps)
 
     def is_newer(self, found: int) -> bool:
-        """Tell whether a later version of this program wrote a file of this format."""
+        """Return whether a later version of this program wrote a file of this format."""
         return self.version < found <= FORMAT_MAX
 
 
@@ -76,7 +78,7 @@ def connect(name: Path | str, flags: int = apsw.SQLITE_OPEN_READONLY) -> apsw.Co
 
 
 def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
-    """Open or create a file, bring it to the current format, and return the one writing connection.
+    """Open or create a file, migrate it, and return its one writing connection.
 
     Raises ``NewerFormat``, ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``.
     """
@@ -86,7 +88,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         opened.callback(db.close, True)
         db.pragma("page_size", schema.page_bytes)
         _check_and_migrate(db, path, schema)
-        # The change itself goes through a journal, which without full flushes may come back torn.
+        # Switching to WAL goes through a journal, which can be torn without full flushes.
         db.pragma("synchronous", "full")
         db.pragma("journal_mode", "wal")
         db.pragma("synchronous", "normal")
@@ -104,7 +106,7 @@ def refuse_newer(path: Path, schema: Schema) -> None:
     try:
         db = connect(path)
     except apsw.Error:
-        return  # opening it for writing says what is the matter
+        return  # opening it for writing reports the problem
     try:
         found_id, found = db.pragma("application_id"), db.pragma("user_version")
     except apsw.Error:
@@ -116,12 +118,12 @@ def refuse_newer(path: Path, schema: Schema) -> None:
 
 
 def is_absent(path: Path) -> bool:
-    """Tell whether a file is not there, or empty: a crash can leave it so, and nothing is in it."""
+    """Return whether a file is missing or empty, as a crash can leave it."""
     return not path.exists() or path.stat().st_size == 0
 
 
 def delete_database(path: Path) -> None:
-    """Throw a database away, with its write-ahead log."""
+    """Delete a database with its write-ahead log."""
     for suffix in ("", "-wal", "-shm", "-journal"):
         Path(f"{path}{suffix}").unlink(missing_ok=True)
 
@@ -150,7 +152,7 @@ def _check_and_migrate(db: apsw.Connection, path: Path, schema: Schema) -> None:
 
 
 def only_row(db: apsw.Connection, sql: str) -> tuple[Any, ...]:
-    """Return the one row that a table always has. Raises ``StoreReadFailed``: it is gone."""
+    """Return the row of a single-row table. Raises ``StoreReadFailed`` if it is missing."""
     row: tuple[Any, ...] | None = db.execute(sql).fetchone()
     if row is None:
         raise StoreReadFailed(DAMAGED)
@@ -159,7 +161,7 @@ def only_row(db: apsw.Connection, sql: str) -> tuple[Any, ...]:
 
 @contextmanager
 def immediate(db: apsw.Connection) -> Iterator[None]:
-    """Run a block as one write transaction; whatever goes wrong, nothing of it stays."""
+    """Run a block as one write transaction, rolled back on any error."""
     db.execute("BEGIN IMMEDIATE")
     try:
         yield
@@ -173,7 +175,7 @@ def immediate(db: apsw.Connection) -> Iterator[None]:
 
 @contextmanager
 def durable(db: apsw.Connection) -> Iterator[None]:
-    """Run a block as one write transaction that has reached the disk itself when it ends."""
+    """Run a block as one write transaction that is flushed to the disk when it ends."""
     db.pragma("synchronous", "full")
     try:
         with immediate(db):
@@ -183,12 +185,12 @@ def durable(db: apsw.Connection) -> Iterator[None]:
 
 
 class Readers:
-    """Read-only connections to one file, lent to any thread, one at a time each."""
+    """A thread-safe pool of read-only connections to one file."""
 
     __slots__ = ("_all", "_generation", "_idle", "_is_closed", "_on_fault", "_opening", "_path")
 
     def __init__(self, path: Path, on_fault: OnFault | None = None) -> None:
-        """``on_fault`` is told, from the thread that meets it, what cannot be read."""
+        """``on_error`` is called with each read error, in the thread that hit it."""
         self._path = path
         self._on_fault = on_fault
         self._idle: deque[tuple[int, apsw.Connection]] = deque()
@@ -204,7 +206,7 @@ class Readers:
 
     @contextmanager
     def telling(self) -> Iterator[None]:
-        """Turn database errors into ``StoreReadFailed``, and tell of them."""
+        """Turn database errors into ``StoreReadFailed``, and report them to ``on_error``."""
         try:
             with reading():
                 yield
@@ -214,7 +216,7 @@ class Readers:
             raise
 
     def renew(self) -> None:
-        """Forget all connections: another file lies there now."""
+        """Drop all connections, because the file was replaced."""
         self._generation += 1
         with suppress(IndexError):  # none is left
             while True:
@@ -248,7 +250,7 @@ class Readers:
 
 
 class _Loan:
-    """A connection on loan, for a ``with``: written out, for each question to a file needs one."""
+    """A borrowed connection. A class, because every query needs one and generators are slow."""
 
     __slots__ = ("_db", "_generation", "_readers")
 

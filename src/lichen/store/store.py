@@ -1,9 +1,8 @@
-"""The store: one data directory, its files opened together, its writer thread, its questions.
+"""The store: the files of one data directory, and the thread that writes them.
 
-``log.db`` holds messages as they came, ``local.db`` facts of this machine, ``views.db`` what is
-folded from the log. The directory belongs to one process, one network and one identity at a time.
-Nothing that fails to be written is believed: the answer is an error, the clock in memory stays,
-and the next batch is tried as usual.
+``log.db`` holds the messages, ``local.db`` local state, and ``views.db`` tables folded from the
+log. The directory belongs to one process, one network and one identity at a time. A failed write
+returns an error and leaves the in-memory clock unchanged; the next batch is tried as usual.
 """
 
 import math
@@ -73,10 +72,13 @@ __all__ = ["Binding", "Store", "read_binding"]
 
 OWN_FORMAT = "classic"
 TOGETHER_MAX = 2_000
-"""Messages of several waiting batches decided in one transaction: some 30 ms of work, 100 ms if all
-their signatures are checked. With half as many a first sync takes 5 % longer."""
+"""Messages of queued batches that share one transaction.
+
+That is about 30 ms of work, or 100 ms if all signatures are verified. With half as many, a first
+sync takes 5 % longer.
+"""
 NEWEST_ROWS = 200
-"""How many messages are the newest ones, for whoever waits to see what was just written."""
+"""How many of the newest messages ``wait_newest`` waits for."""
 ABANDONED = "abandoned-branches"
 """The setting with the time up to which other branches of the own feed prove no fork."""
 
@@ -85,10 +87,10 @@ Verify = Literal["chain", "all"]
 
 
 class Store:
-    """All that is kept, behind one door: ``log``, ``views``, ``local``, ``blobs`` answer."""
+    """One open data directory. Read through ``log``, ``views``, ``local`` and ``blobs``."""
 
     def __init__(self, directory: Path, formats: Mapping[str, FeedFormat]) -> None:
-        """Made by ``open``."""
+        """Use ``open`` instead."""
         self.directory = directory
         self.log: Log
         self.views: Views
@@ -132,12 +134,13 @@ class Store:
         clock_ms: Callable[[], float] = wall_clock_ms,
         signature_threads: int | None = None,
     ) -> "Store":
-        """Open or create a data directory. Raises ``StoreError`` in words.
+        """Open or create a data directory. Raises ``StoreError``.
 
-        ``verify="all"`` leaves no signature to the audit from now on. ``on_audit`` is told from
-        the writer thread what the audit has come to, once it is written; ``on_notice``, what was
-        repaired without asking; ``on_trouble``, when writing begins to fail, and when it works
-        again (None). ``signature_threads`` check beside the writer: by default one a further core.
+        ``further`` are extra files of views. ``verify="all"`` defers no signature to the audit.
+        ``on_audit`` gets the audit's results in the writer thread, once they are written.
+        ``on_notice`` reports automatic repairs. ``on_trouble`` is called when writes start to fail,
+        and with None when they work again. ``signature_threads`` defaults to one for each
+        additional core.
         """
         store = cls(directory, formats)
         store._clock_ms = clock_ms
@@ -181,10 +184,10 @@ class Store:
         source: FeedId | None = None,
         verifies_all: bool = True,
     ) -> Future[IngestResult]:
-        """Check and keep messages, in order. The future fails with ``StoreWriteFailed``.
+        """Validate and store messages, in order. The future may raise ``StoreWriteFailed``.
 
-        Without ``verifies_all`` the signatures that a later one binds are left to the audit, and
-        ``source``, the peer that sent these messages, answers for them.
+        Without ``verifies_all``, signatures covered by a later one are left to the audit, which
+        blames ``source``, the sending peer, for invalid ones.
         """
         verifies_all = verifies_all or self._verifies_all
         return self.chainer.pass_on(
@@ -195,11 +198,11 @@ class Store:
         )
 
     def is_receiving(self) -> bool:
-        """Tell whether messages are being decided, or wait for it."""
+        """Return whether received messages are queued or being validated."""
         return self._is_deciding or self._ingesting.since is not None
 
     def wait_audited(self) -> Future[None]:
-        """Return a future for when every signature in the log now is checked."""
+        """Return a future that resolves once all signatures now in the log are verified."""
         return self._auditor.when_audited()
 
     def publish(
@@ -215,7 +218,7 @@ class Store:
 
     @property
     def pause(self) -> PublishPaused | None:
-        """Return why nothing is published until the owner decides; None if there is no reason."""
+        """Why publishing is paused until the owner decides; None if it is not."""
         own = self._own
         fork = self.log.fork(own) if own is not None and self.log.is_forked(own) else None
         if fork is not None:
@@ -223,7 +226,7 @@ class Store:
         return DataDirCopied(self.directory) if self._is_copy else None
 
     def confirm_only_copy(self) -> None:
-        """Take this directory for the original. Waits for the disk; raises ``StoreError``."""
+        """Record this directory as the original. Blocks; raises ``StoreError``."""
         if self._is_copy:
             with writing():
                 origin.adopt(self.directory, self.local)
@@ -258,19 +261,19 @@ class Store:
         return self._own
 
     def relations(self) -> None:
-        """Leave it to the views whom the owner follows and blocks."""
+        """Return None, so that follows and blocks are read from the views."""
         return
 
     def known_facts(self) -> None:
-        """Know no facts of the person: a store has no key."""
+        """Return None: a store has no key to decrypt private facts."""
         return
 
     def home_types(self) -> tuple[str, ...]:
-        """Know no types but posts: a store has no apps."""
+        """Return no types: a store has no apps."""
         return ()
 
     def bind_own(self, feed: FeedId) -> None:
-        """Bind the directory to the own feed, for good. Raises ``WrongIdentity``."""
+        """Bind the directory to the own feed permanently. Raises ``WrongIdentity``."""
         if self._own != feed:
             self._submit(lambda: self._bind(feed)).result()
 
@@ -280,13 +283,13 @@ class Store:
         return self.faults.now
 
     def follow_clock(self) -> None:
-        """Put times of receipt right if the clock went back, though nothing has come since."""
+        """Correct receive times if the clock went back, even without new messages."""
         now_ms, log = self._clock_ms(), self._log_writer
         if log.is_ahead(now_ms):
             self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
 
     def compact(self) -> Future[None]:
-        """Give the free pages of log and views back to the disk. Other writes wait meanwhile."""
+        """Return the free pages of log and views to the disk. Other writes wait meanwhile."""
 
         def work() -> None:
             self._folding.rebuild(())  # ends the open transactions of the views
@@ -302,35 +305,35 @@ class Store:
         return self.views.contacts()
 
     def contacts_of(self, messages: Iterable[Message]) -> tuple[Contact, ...]:
-        """Return what messages say of following and blocking."""
+        """Return the follows and blocks in these messages."""
         return tuple(filter(None, map(parse_contact, messages)))
 
     def wait_folded(self, *names: str) -> Future[None]:
-        """Return a future for when these views, or all of views.db, show all that is in the log."""
+        """Return a future for when these views, or all of views.db, cover the whole log."""
         return self._folding.wait_for(names, (1, self.log.last_no))
 
     def wait_newest(self, *names: str) -> Future[None]:
-        """Return one for when they show what came last: soon, however much else is not folded."""
+        """Return a future for when they cover the newest messages, whatever else is pending."""
         self.follow_clock()
         last_no = self.log.last_no
         return self._folding.wait_for(names, (max(1, last_no - NEWEST_ROWS + 1), last_no))
 
     def add_view(self, view: View, file: str | None = None) -> Future[None]:
-        """Add a late view (``views/rows.py``) to views.db, or to a further file."""
+        """Add a late view (``views/rows.py``) to views.db, or to an extra file."""
         return self._submit_write(lambda: self._folding.add(view, file))
 
     def rebuild(self, names: Sequence[str]) -> Future[None]:
-        """Empty these views, so that they are folded anew from the whole log."""
+        """Empty these views, so that they are rebuilt from the whole log."""
         return self._submit(lambda: self._folding.rebuild(names))
 
     def read_again(
         self, file: str, numbers: Iterable[int], note: Note | None = None
     ) -> Future[None]:
-        """Fold these ``received_no`` of a further file again; ``note`` writes down why, there."""
+        """Fold these ``received_no`` into an extra file again; ``note`` records why there."""
         return self._submit(lambda: self._folding.read_again(file, numbers, note))
 
     def hold_folding(self, is_held: bool = True) -> None:
-        """Leave folding for later, but for what somebody waits for; or take it up again."""
+        """Pause folding except for what is awaited, or resume it."""
         self._submit(lambda: self._folding.hold(is_held))
 
     # In the writer thread
@@ -352,7 +355,7 @@ class Store:
             self.faults.note(None)
         self._auditor.grew(len(decided.messages), decided.doubted)
         if any(log.is_audited(feed, sequence) for feed, sequence in decided.doubted):
-            self.faults.note_fault(StoreReadFailed(DAMAGED))  # it held once
+            self.faults.note_fault(StoreReadFailed(DAMAGED))  # it was valid when audited
         for task, result in zip(tasks, decided.results, strict=True):
             task.future.set_result(result)
 
@@ -378,7 +381,7 @@ class Store:
             self.local.note_published(LogEnd(self.log.last_no, made[-1].key))
 
     def _now_ms(self) -> float:
-        """Return the time. If the clock was ahead and is right again, so are times of receipt."""
+        """Return the time, after correcting receive times if the clock went back."""
         now_ms = self._clock_ms()
         with writing():
             self._log_writer.follow_clock(now_ms, self._folding.fold_again)
@@ -417,7 +420,7 @@ class Store:
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
         refuse_unfinished_restore(directory)
-        # Before anything is brought forward: an older version could not go back to half of it.
+        # Before any migration: an older version could not open a half-migrated directory.
         refuse_newer_files(directory)
         with opening(directory / LOG_FILE):
             db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
@@ -440,7 +443,7 @@ class Store:
             if is_other_log(self.log, self.local.log_end, is_local_new=is_local_new):
                 on_notice("This log is not the one this folder had; publishing waits for peers.")
                 self.local.note_replaced_log()
-            # What goes wrong with views.db itself is mended, so that a fault here is the log's.
+            # Damage in views.db is repaired automatically, so an error here is the log's.
             self._engine = FoldEngine(
                 directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_fault
             )
@@ -461,4 +464,4 @@ class Store:
 
 
 def _drop_notice(_news: object) -> None:
-    """Nobody asked to be told."""
+    """Ignore a notification."""

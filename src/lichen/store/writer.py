@@ -1,9 +1,9 @@
-"""The one writer thread: everything that changes a file passes through here, in order of urgency.
+"""The writer thread, which performs all writes in order of priority.
 
-Publishing goes first (a person waits), then what peers sent, then notes about this machine, and
-folding views when nothing else waits. Nobody starves: what has waited ``WAIT_S_MAX`` goes next.
-All work of one kind that waits is taken together, so that it can share a transaction. Closing does
-all work that was accepted and then ends the thread; unfolded messages are folded in the next run.
+Publishing goes first (a person is waiting), then received messages, then local state; views are
+folded when nothing else is queued. Work that has waited ``WAIT_S_MAX`` goes next, so nothing
+starves. Queued work of one kind is taken together, to share a transaction. Closing finishes all
+accepted work; unfolded messages are folded in the next run.
 """
 
 import threading
@@ -16,26 +16,29 @@ from typing import Generic, Protocol, TypeVar
 from lichen.store.errors import StoreClosed, StoreError, writing
 
 FOLD_WAIT_S_MAX = 1.0
-"""How long views may lag while messages pour in: folding then takes a turn of one slice, some
-hundreds of the nearest people's newest messages, so that there is something to read meanwhile. With
-four times as many turns a first sync takes 3 % longer."""
+"""How long incoming messages can postpone folding before it gets one slice.
+
+A slice is a few hundred of the closest people's newest messages, so there is something to read
+meanwhile. With four times as many slices, a first sync takes 3 % longer.
+"""
 FOLD_CALM_S = 0.03
-"""How long nothing else must have come before folding begins: between two batches of a first sync
-it would only delay the second one."""
+"""Idle time before folding starts: between two batches of a sync it would delay the second."""
 FOLD_CALM_WORKS = 5
-"""How many times as long as the work before it folding waits at most: single messages, which come
-all the time to a peer with many neighbours, are no batch of a first sync."""
+"""Caps that idle time at a multiple of the preceding work.
+
+A well-connected peer receives single messages all the time, and those are not a sync.
+"""
 WAIT_S_MAX = 0.5
-"""How long less urgent work may be passed over: notes and views stay usable in a first sync."""
+"""How long lower priorities can be skipped, so that they still progress in a first sync."""
 
 Job = Callable[[], None]
-"""Something to do in the writer thread that has no answer."""
+"""A function without a result that runs in the writer thread."""
 Asked = TypeVar("Asked")
 Got = TypeVar("Got")
 
 
 class Task(Generic[Asked, Got]):
-    """Something asked of the writer, and the future in which the answer is awaited."""
+    """A request to the writer, and the future of its result."""
 
     __slots__ = ("asked", "future", "since", "weight")
 
@@ -47,20 +50,20 @@ class Task(Generic[Asked, Got]):
 
 
 class Waiting(Protocol):
-    """Work of one urgency, as the writer sees it."""
+    """A queue of one priority, as the writer sees it."""
 
     @property
     def since(self) -> float | None:
-        """Return since when the first task waits, None if there is none."""
+        """When the first task was queued; None if there is none."""
         ...
 
     def take(self) -> Callable[[], None]:
-        """Take what goes together, and return what does it."""
+        """Dequeue a batch of tasks, and return the function that performs them."""
         ...
 
 
 class Lane(Generic[Asked, Got]):
-    """Tasks of one urgency. ``perform`` gets several at once and must answer each of them."""
+    """Tasks of one priority. ``perform`` gets several at once and must resolve each."""
 
     __slots__ = ("_perform", "_tasks", "_weight_max")
 
@@ -77,11 +80,11 @@ class Lane(Generic[Asked, Got]):
 
     @property
     def since(self) -> float | None:
-        """Return since when the first task waits, None if there is none."""
+        """When the first task was queued; None if there is none."""
         return self._tasks[0].since if self._tasks else None
 
     def take(self) -> Callable[[], None]:
-        """Take at least one task, then as many as ``weight_max`` allows; return what does them."""
+        """Dequeue one task or more, up to ``weight_max``; return a function to perform them."""
         taken: list[Task[Asked, Got]] = []
         weight = 0
         while self._tasks:
@@ -98,14 +101,14 @@ class Lane(Generic[Asked, Got]):
             return
         try:
             self._perform(tasks)
-        except Exception as fault:  # noqa: BLE001 (handed to everyone who waits for it)
+        except Exception as fault:  # noqa: BLE001 (passed to the futures)
             for task in tasks:
                 if not task.future.done():
                     task.future.set_exception(fault)
 
 
 def do_jobs(tasks: Sequence[Task[Job, None]]) -> None:
-    """Do one job after the other; each that fails is told alone."""
+    """Run jobs in order; a failure affects only its own future."""
     for task in tasks:
         try:
             with writing():
@@ -117,7 +120,7 @@ def do_jobs(tasks: Sequence[Task[Job, None]]) -> None:
 
 
 class Writer:
-    """The thread.
+    """The writer thread.
 
     ``lanes``: most urgent first. ``fold`` does a slice of folding and returns after how many
     seconds it has more to do, None if there is nothing left.
@@ -133,7 +136,7 @@ class Writer:
         self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)
 
     def start(self) -> None:
-        """Begin to work."""
+        """Start the thread."""
         self._thread.start()
 
     def submit(self, lane: Lane[Asked, Got], asked: Asked, *, weight: int = 1) -> Future[Got]:
@@ -175,7 +178,7 @@ class Writer:
                 self._put_off_folding(since, is_awaited=lane is self._lanes[-1])
 
     def _put_off_folding(self, since: float, *, is_awaited: bool) -> None:
-        """Fold in a calm moment, at once if a job may have asked for it: what it waits for."""
+        """Schedule folding after a short idle time, or at once if a job may be waiting for it."""
         now = time.monotonic()
         calm_s = 0.0 if is_awaited else min(FOLD_CALM_S, FOLD_CALM_WORKS * (now - since))
         self._fold_at = now + calm_s

@@ -1,1 +1,1 @@
-"""What a Markdown text holds: read in one way for messages, pages, search and the terminal."""
+"""The Markdown of posts, parsed in one way for messages, pages, search and the terminal."""

@@ -20,9 +20,9 @@ def encode_text(text: str) -> str:
 
 
 def encode_line(line: str) -> str:
-    """Return a line with its end, in pieces that are split between characters."""
+    """Return a line with its terminator, folded between characters."""
     pieces, start = [], 0
-    room = LINE_BYTES_MAX - 1  # a space begins each further piece
+    room = LINE_BYTES_MAX - 1  # each continuation starts with a space
     while start < len(line):
         pieces.append(line[start : start + room].encode()[:room].decode(errors="ignore"))
         start += len(pieces[-1])

@@ -9,7 +9,7 @@ from lichen.text.references import TEXT_CHARACTERS_MAX
 
 _NAME = re.compile(r":([\w+-]+):")
 _NAMES = re.compile(r"(?<![A-Za-z0-9:/=\\])(?::[\w+-]+:)+(?![A-Za-z0-9:])")
-"""Names in a row that are no part of a time, a path or ``a::b::c``."""
+"""A run of names that is not part of a time, a path or ``a::b::c``."""
 
 
 def with_emoji(text: str) -> str:
@@ -29,7 +29,7 @@ def _in_piece(text: str) -> str:
 
 
 def emoji_beginning(typed: str) -> dict[str, str]:
-    """Return the emoji in whose name a word begins so, each with that name, the best first."""
+    """Return the emoji with a name word that starts so, each with that name, best first."""
     wanted, table = typed.lower(), _table()
     names = [name for name in table if wanted in name and f"_{wanted}" in f"_{name}"]
     names.sort(key=lambda name: ("skin_tone" in name, not name.startswith(wanted), len(name)))

@@ -1,4 +1,4 @@
-"""Texts of strangers as one line of a page, a title or a terminal."""
+"""Sanitizing untrusted text for one line of a page, a title or a terminal."""
 
 import re
 
@@ -7,12 +7,12 @@ _NO_JOINERS = str.maketrans("", "", _JOINERS)
 
 
 def clean_line(text: str, characters_max: int) -> str:
-    """Return a text as one line that can do no harm: no controls, no turned writing, not too long.
+    """Return a text as one short line, without control characters or direction overrides.
 
-    The two joiners stay, for Persian, Indic scripts and many emoji need them.
+    The two joiners stay, because Persian, Indic scripts and many emoji need them.
     """
     if len(text) <= characters_max and text.isprintable() and "  " not in text:
-        return text.strip(" ")  # as nearly all are; a joiner is not printable
+        return text.strip(" ")  # the common case; a joiner is not printable
     line = " ".join(text[: 8 * characters_max].split())
     if not line.translate(_NO_JOINERS).isprintable() or line.strip(_JOINERS) != line:
         line = "".join(sign for sign in line if sign.isprintable() or sign in _JOINERS)

@@ -1,8 +1,7 @@
-"""Where a text calls somebody by a name: ``@Anna`` among its words.
+"""Finding ``@Name`` mentions in a text.
 
-Nothing in code, in a link or in an id is such a place, nor is an e-mail address, a path or a word
-with a backslash before its ``@``. How far a name reaches is known only to whoever knows the names:
-each place says all that it could be.
+Code, links, ids, e-mail addresses, paths and an escaped ``@`` are not mentions. Only the caller
+knows which names exist, so each place lists all its possible ends.
 """
 
 import re
@@ -16,27 +15,27 @@ from lichen.text.reading import parse_text
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 PLACES_MAX = 200
-"""Places looked at in one text: a message has room for some 60 mentions."""
+"""Places considered in one text; about 60 mentions fit into a message."""
 NAME_CHARACTERS_MAX = 120
 """Characters of a name."""
 NAMES_AT_PLACE_MAX = 24
-"""Names that can begin at one place: each word and each sign can be the last."""
+"""Candidate names at one place: each word and each symbol can be the last."""
 
 _KEY = r"[A-Za-z0-9+/]{43}="
 _AT = re.compile(rf"(?<![/\\@&=])@(?!{_KEY}\.ed25519)")
 _BRACKETS = re.compile(r"\[[^\[\]]*\]")
 _MARKS_FROM = 0xF0000
-"""Private characters: one after each sign tells in what was read where it stands in the text."""
+"""Private-use characters, inserted after each sigil to find it again in the parsed tokens."""
 _MARK = re.compile("[@:]([\U000f0000-\U000ffffd])")
 _MENTION = re.compile(rf"\[(@(?:[^\[\]\n]|\[[^\[\]\n]*\])+)\]\(@{_KEY}\.ed25519\)")
 _JOINERS = "\u200c\u200d"
 _HIRAGANA = re.compile("[\u3041-\u309f]")
 _GLUE = ".-_/@"
-"""Signs that make one word of what stands on both sides of them."""
+"""Characters that join their neighbours into one word."""
 
 
 class Place(msgspec.Struct, frozen=True):
-    """A place where somebody is called: from the ``@`` at ``start``, ending at one of ``ends``.
+    """A possible mention, from the ``@`` at ``start`` to one of ``ends``.
 
     The longest name comes first.
     """
@@ -46,7 +45,7 @@ class Place(msgspec.Struct, frozen=True):
 
 
 def places_in(text: str) -> list[Place]:
-    """Return where a text may call somebody by name, in order."""
+    """Return the possible mentions in a text, in order."""
     if "@" not in text or len(text) > TEXT_CHARACTERS_MAX:
         return []
     found = (
@@ -62,7 +61,7 @@ def places_in(text: str) -> list[Place]:
 
 
 def link_names(text: str, links: Sequence[tuple[int, int, str]]) -> str:
-    """Return a text in which stretches from an ``@`` on are links to ids, as other clients write.
+    """Turn mentions into links to ids, as other clients write them.
 
     ``links``: where each begins and ends, in order, and its id.
     """
@@ -74,12 +73,12 @@ def link_names(text: str, links: Sequence[tuple[int, int, str]]) -> str:
 
 
 def unlink_names(text: str) -> str:
-    """Return a text as it was typed: where it links a person by name, the name alone."""
+    """Replace each linked mention with its name, as it was typed."""
     return _MENTION.sub(r"\1", text)
 
 
 def _candidates(text: str) -> Iterator[int]:
-    # What stands in brackets may be the name of an address given elsewhere in the text.
+    # Text in brackets may be the label of a link defined elsewhere.
     brackets = [found.span() for found in _BRACKETS.finditer(text)] if "]:" in text else []
     for found in _AT.finditer(text):
         at = found.start()
@@ -89,7 +88,7 @@ def _candidates(text: str) -> Iterator[int]:
 
 
 def among_words(text: str, starts: Sequence[int]) -> set[int]:
-    """Return the numbers of those places that are plain words to whoever reads the Markdown."""
+    """Return the indexes of those offsets that are in plain text, outside code and links."""
     pieces, done = [], 0
     for number, start in enumerate(starts):
         pieces += [text[done : start + 1], chr(_MARKS_FROM + number)]
@@ -115,28 +114,28 @@ def _ends(text: str, start: int) -> Iterator[int]:
         last = text[end - 1]
         depth += (last == "[") - (last == "]")
         if depth < 0:
-            return  # no label of a link reaches over a bracket that is closed twice
+            return  # a link label cannot contain an unmatched closing bracket
         if depth == 0 and not last.isspace() and last != "\\" and _can_end(text, end):
             yield end
 
 
 def _can_end(text: str, end: int) -> bool:
-    """Tell whether a name can end before this character."""
+    """Return whether a name can end before this character."""
     last, following = text[end - 1], text[end : end + 1]
     if _is_letter(following):
-        # Japanese puts its endings right behind a name; they are in hiragana.
+        # Japanese attaches particles, written in hiragana, directly to a name.
         is_ending = _HIRAGANA.match(following) is not None and _HIRAGANA.match(last) is None
         return not _is_letter(last) or (is_ending and _is_wide(last))
     return not (following and following in _GLUE and _is_letter(text[end + 1 : end + 2]))
 
 
 def _is_letter(char: str) -> bool:
-    """Tell whether a character is part of a word: a letter, a digit, a mark on one, a joiner."""
+    """Return whether a character is part of a word: a letter, a digit, a mark on one, a joiner."""
     return bool(char) and (
         char.isalnum() or char in _JOINERS or unicodedata.category(char)[0] == "M"
     )
 
 
 def _is_wide(char: str) -> bool:
-    """Tell whether a character is of Chinese, Japanese or Korean, where a name needs no space."""
+    """Return whether a character is Chinese, Japanese or Korean, where names need no space."""
     return unicodedata.east_asian_width(char) in {"W", "F"}

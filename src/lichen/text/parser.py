@@ -1,11 +1,10 @@
-"""The dialect of the JavaScript clients, as tokens.
+"""The Markdown dialect of the JavaScript clients.
 
-It is CommonMark with tables, strikethrough and bare links, where a line break is a line break and
-HTML is text. References that stand bare in a text become links, too, so that whoever reads the
-tokens finds all of them alike.
+It is CommonMark with tables, strikethrough and bare links; line breaks are preserved and HTML is
+text. Bare references become link tokens too, so that consumers handle all links alike.
 
-A text can be written to cost time. What is bounded: its length, how deep it nests, and the cells of
-its tables; beyond that it is read as plain text, or without tables.
+A hostile text can be slow to parse, so its length, nesting depth and table cells are limited.
+Beyond the limits it is read as plain text, or without tables.
 """
 
 import re
@@ -24,14 +23,14 @@ NESTING_MAX = 20
 TABLE_CELLS_MAX = 4000
 """Empty cells are filled in, so that 8 kB of text can ask for 60,000; beyond, no tables."""
 BARE = "bare"
-"""The markup of a link that is a bare reference: what it shows is ours, not the author's."""
+"""The markup of a link made from a bare reference, whose label is generated."""
 
 _DELIMITER_ROW = re.compile(r"^[ \t>]*[|:-][|: \t-]*$", re.MULTILINE)
 _match_uri = re.compile(URI).match
 
 
 class Parser(MarkdownIt):
-    """CommonMark as posts use it; ids and channels are addresses as they stand."""
+    """CommonMark as posts use it; ids and channels are valid link targets."""
 
     def __init__(self, *, has_tables: bool = True) -> None:
         super().__init__(
@@ -44,29 +43,29 @@ class Parser(MarkdownIt):
         self.linkify.set({"fuzzy_link": False, "fuzzy_email": False, "fuzzy_ip": False})
         self.core.ruler.at("linkify", _find_addresses)
         self.inline.ruler.before("linkify", "ssb_uri", _keep_uri)
-        # Before what was escaped is joined to the text around it: \#word is no channel.
+        # Before escapes are merged into the surrounding text: \#word is not a channel.
         self.core.ruler.before("text_join", "references", _link_references)
 
     def validateLink(self, url: str) -> bool:  # noqa: N802 (the parser's name)
-        """Tell whether this may be a link at all."""
+        """Return whether this may be a link at all."""
         return parse_target(url) is not None
 
     def normalizeLink(self, url: str) -> str:  # noqa: N802 (the parser's name)
-        """Escape an address of the web; what is none stays as it is."""
+        """Escape a web address; leave other targets unchanged."""
         target = parse_target(url)
         is_foreign = target is not None and target.kind == "foreign"
         return super().normalizeLink(url) if is_foreign else url
 
 
 class WordsParser(Parser):
-    """Takes every link, wherever it leads: of all of them only the words are wanted."""
+    """Accepts links with any target, for when only their labels are wanted."""
 
     def __init__(self, *, has_tables: bool = True) -> None:
         super().__init__(has_tables=has_tables)
         self.disable("linkify")
 
     def validateLink(self, url: str) -> bool:  # noqa: N802 (the parser's name)
-        """Take any."""
+        """Accept every link."""
         return True
 
     def normalizeLink(self, url: str) -> str:  # noqa: N802 (the parser's name)
@@ -85,7 +84,7 @@ def _parser(kind: type[Parser], has_tables: bool) -> Parser:
 
 
 def has_room_for_tables(text: str) -> bool:
-    """Tell whether the tables of a text are small enough to be read as such."""
+    """Return whether the tables of a text are small enough to parse."""
     rows = [row.count("|") + 1 for row in _DELIMITER_ROW.findall(text)]
     return max(rows, default=0) * (text.count("\n") + 1) <= TABLE_CELLS_MAX
 
@@ -98,13 +97,13 @@ def make_text(content: str) -> Token:
 
 
 def _find_addresses(state: StateCore) -> None:
-    """Make bare addresses links. Most texts have none, and the library looks long for them."""
+    """Link bare addresses. Most texts have none, and the library's search is slow."""
     if "//" in state.src or "mailto:" in state.src.casefold():
         linkify(state)
 
 
 def _keep_uri(state: StateInline, silent: bool) -> bool:
-    """Keep a URI whole: the underscores in its key are no emphasis."""
+    """Consume a URI whole, so that underscores in its key are not emphasis."""
     begin = state.pos - len("ssb")
     if state.src[state.pos] != ":" or begin < 0 or not state.pending.endswith("ssb"):
         return False

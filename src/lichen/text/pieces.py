@@ -1,4 +1,4 @@
-"""A long Markdown text in pieces that are each short enough to be parsed.
+"""Splitting a long Markdown text into pieces that are short enough to parse.
 
 The parser takes no more than a message holds, which bounds the time that a hostile text costs.
 """
@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 PIECE_CHARACTERS_MIN = 2_000
-"""After so many a piece ends before the next block, so that a long block has room in it."""
+"""After this length a piece ends at the next block, so that a long block still fits."""
 
 _FENCE = re.compile(r" {0,3}(`{3,}(?!.*`)|~{3,})")
 _DEFINITION = re.compile(
@@ -39,7 +39,7 @@ def split_text(text: str) -> Iterator[str]:
 
 
 def readable_pieces(text: str) -> Iterator[str]:
-    """Yield pieces that are read one by one: each begins with the definitions of its links."""
+    """Yield pieces that parse independently: each starts with its link definitions."""
     if len(text) <= TEXT_CHARACTERS_MAX:
         yield text
         return

@@ -1,8 +1,7 @@
-"""What is in a text: the links of which something is to be said, and its words alone.
+"""Extraction of links and plain text from Markdown.
 
-Most texts are paragraphs with few of Markdown's signs or none. Their words are found without a
-parser where that gives the same; ``tests/text/test_reading.py`` compares both on texts made at
-random.
+Most texts are paragraphs with little or no markup. Those skip the parser where the result is the
+same; ``tests/text/test_markdown.py`` compares both paths on random texts.
 """
 
 import re
@@ -20,14 +19,14 @@ if TYPE_CHECKING:
 _FENCED_CODE = re.compile(r"(?m)^```[^`|\n]*\n((?:(?! {0,3}```).*\n)*)```[ \t]*(?:\n|\Z)")
 _BLANK_LINES = re.compile(r"\n(?:[ \t]*\n)+")
 _WIDE_SIGNS = ("```", "~~~", "]:")
-"""What can reach over a blank line: odd code, and the definition of a link."""
+"""Markup that can span a blank line: unusual code fences and link definitions."""
 _BLOCK_SIGN = re.compile(r"(?m)^[ \t]*(?:[-+=>|:#*_]|[0-9]+[.)])")
-"""What makes more of lines than a paragraph, or something else."""
+"""Markup that starts a block other than a paragraph."""
 _INLINE_SIGN = re.compile(r"[\\`*_~\[&<@%]|ssb:")
 
 
 class Link(msgspec.Struct, frozen=True):
-    """A link or a picture in a text: where it leads, as it is written, and what it is called."""
+    """A link or an image in a text: its target, the target as written, and its label."""
 
     target: Target
     href: str
@@ -53,7 +52,7 @@ def _links(tokens: Sequence["Token"]) -> Iterator[Link]:
 
 
 def _label(tokens: Sequence["Token"], place: int) -> str:
-    """Return what stands between the brackets; nothing where a reference stands bare."""
+    """Return the text between the brackets; empty for a bare reference."""
     token = tokens[place]
     if token.type == "image" or token.markup:
         return "" if token.markup else _words(token.children or ())
@@ -62,9 +61,9 @@ def _label(tokens: Sequence["Token"], place: int) -> str:
 
 
 def blocks_of(text: str) -> Iterator[str]:
-    """Yield what each paragraph, heading, row of a table and block of code says, in order.
+    """Yield the plain text of each paragraph, heading, table row and code block, in order.
 
-    Of a link that is its label, of a bare id its beginning. Line breaks are kept.
+    Links give their label, bare ids their shortened form. Line breaks are preserved.
     """
     text = text[:TEXT_CHARACTERS_MAX].replace("\0", "\ufffd")
     if "\r" in text:
@@ -82,12 +81,12 @@ def blocks_of(text: str) -> Iterator[str]:
 
 
 def _is_wide(lines: str) -> bool:
-    """Tell whether lines can belong to what stands before a blank one, or reach over the next."""
+    """Return whether these lines may form one block with lines beyond a blank one."""
     return lines[:1] in {" ", "\t"} or any(sign in lines for sign in _WIDE_SIGNS)
 
 
 def _blocks(lines: str) -> Iterator[str]:
-    """Read lines without a blank one among them, which nothing before or after belongs to."""
+    """Yield the blocks of self-contained lines that include no blank line."""
     if _BLOCK_SIGN.search(lines) is not None:
         yield from parsed_blocks(lines)
     elif _INLINE_SIGN.search(lines) is not None:
@@ -98,7 +97,7 @@ def _blocks(lines: str) -> Iterator[str]:
 
 
 def parsed_blocks(text: str) -> Iterator[str]:
-    """Do the same by the parser alone: it judges the quick way."""
+    """Yield the blocks without the fast path; tests compare the fast path with this."""
     row: list[str] | None = None
     for token in parse_text(text, words_only=True):
         if token.type == "tr_open":
@@ -123,7 +122,7 @@ def _words(tokens: Sequence["Token"]) -> str:
 def parse_text(
     text: str, *, words_only: bool = False, is_inline: bool = False
 ) -> Sequence["Token"]:
-    """Return the tokens of a text; ``words_only``: links that lead nowhere are links as well."""
+    """Return the tokens of a text. ``words_only`` also accepts links with invalid targets."""
     from lichen.text.parser import parser_for  # noqa: PLC0415 (slow, and most commands need none)
 
     parser = parser_for(text, words_only=words_only)

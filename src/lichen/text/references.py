@@ -1,12 +1,11 @@
-"""What the text of a post refers to: people, messages, blobs, channels, and the web outside.
+"""References in posts: people, messages, blobs, channels and web links.
 
-References are written as JavaScript clients write them: ids in sigil form, ``ssb:`` URIs, and
-``#channel``. Such a tag holds letters and marks of any script, and signs that join words. It ends
-at white space, a bracket, a quotation mark, or punctuation that ends a sentence or clause, where
-ssb-mentions would go on. It stands at the beginning, after white space, after what opens a bracket,
-a quotation or emphasis, or after punctuation beyond ASCII, which often has no space behind it. Of
-the web only ``http:``, ``https:`` and ``mailto:`` are links; everything else, such as
-``javascript:``, ``data:`` or a path of this peer, is not one.
+They are written as in JavaScript clients: ids in sigil form, ``ssb:`` URIs and ``#channel`` tags. A
+tag holds letters and marks of any script, and characters that join words. It ends at white space, a
+bracket, a quotation mark, or punctuation that ends a sentence or clause, where ssb-mentions would
+continue. It may start the text or follow white space, an opening bracket, quote or emphasis, or
+non-ASCII punctuation, which often has no space after it. Only ``http:``, ``https:`` and ``mailto:``
+are web links; ``javascript:``, ``data:`` and local paths are not.
 """
 
 import re
@@ -32,7 +31,7 @@ from lichen.feed.refs import (
 from lichen.feed.uris import from_uri
 
 TEXT_CHARACTERS_MAX = 8192
-"""A message has no more; a longer text is something else and is read plainly."""
+"""No message is longer; a longer text is treated as plain text."""
 URI = (
     r"(?<![A-Za-z0-9])ssb:(?://)?(?:feed|message|blob)[:/][a-z0-9-]+[:/][A-Za-z0-9_-]{43}=?"
     r"(?![A-Za-z0-9_-])"
@@ -50,16 +49,16 @@ _IN_WORDS = (
     "\u05f3\u05f4\u0f0b\u0f0c"  # Hebrew geresh and gershayim, Tibetan syllable marks
     "\uff06\uff0f\uff3f"  # & / _ in full width
 )
-"""Punctuation beyond ASCII that stands within words, and so ends no tag."""
+"""Non-ASCII punctuation that occurs within words, and so does not end a tag."""
 _JOINING = r"(?<=\w)\u2019(?=[^\W\d_])"
-"""A typographic apostrophe between letters ends no tag either."""
+"""A typographic apostrophe between letters does not end a tag either."""
 _PUNCTUATION_END = 0x1F000
 """Unicode has no punctuation from here on."""
 _match_key = re.compile(KEY_PATTERN).fullmatch
 _SIGN = re.compile("[@%&#:]")
 _FOREIGN = re.compile(r"(?:https?://|mailto:)[^\s]", re.IGNORECASE)
 SHORT_CHARACTERS = 7
-"""The sigil and six characters of the key: what people see of an id that has no name."""
+"""The sigil and six characters of the key: how an id without a name is shown."""
 
 
 class Links(Protocol):
@@ -92,7 +91,7 @@ class Target(msgspec.Struct, frozen=True):
     """The key that opens a blob, in base64, if the link has one."""
 
     def path(self, links: Links) -> str:
-        """Return what stands in ``href``."""
+        """Return the value for ``href``."""
         if is_feed_id(self.to):
             return links.feed(self.to)
         if is_msg_id(self.to):
@@ -109,7 +108,7 @@ class Target(msgspec.Struct, frozen=True):
 
 
 def parse_target(href: str) -> Target | None:
-    """Read where a link leads; None for what must not be a link."""
+    """Parse a link target; None if it must not be a link."""
     if href.startswith(("@", "%", "&")):
         return _parse_sigil(href)
     if href.startswith("ssb:"):
@@ -170,7 +169,7 @@ def _ending(is_ascii: bool) -> re.Pattern[str]:
 
 @cache
 def _endings(is_ascii: bool) -> str:
-    """Return the signs that end a tag. Finding those beyond ASCII takes 20 ms."""
+    """Return the characters that end a tag. Finding the non-ASCII ones takes 20 ms."""
     if is_ascii:
         return _ASCII_ENDINGS
     signs = map(chr, range(0x80, _PUNCTUATION_END))

@@ -1,1 +1,1 @@
-"""How peers talk: bytes in, events and bytes out. No sockets, clocks or randomness."""
+"""The connection protocol: bytes in, events and bytes out. No sockets, clocks or randomness."""

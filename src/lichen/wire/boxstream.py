@@ -82,8 +82,8 @@ class Boxer:
 class Unboxer:
     """The receiving side of one direction.
 
-    ``fault`` is set once something did not open: what was returned before it is genuine, nothing
-    is read after it.
+    ``error`` is set once a box fails to open. Data returned before that is authentic, and nothing
+    is read afterwards.
     """
 
     __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "fault", "is_ended")
@@ -99,11 +99,11 @@ class Unboxer:
 
     @property
     def is_between_boxes(self) -> bool:
-        """Nothing of a next box has come yet."""
+        """Whether no part of the next box has arrived."""
         return not (self._buffer or self._body_bytes)
 
     def receive_data(self, data: bytes) -> bytes:
-        """Take bytes in, return what opened. Look at ``fault`` and ``is_ended`` afterwards."""
+        """Consume bytes and return the plaintext. Check ``error`` and ``is_ended`` afterwards."""
         if self.is_ended or self.fault is not None:
             return b""
         if self._buffer:

@@ -1,17 +1,17 @@
 """A connection: secret handshake, box stream and muxrpc in one stack, without a socket.
 
-Whoever owns the socket gives bytes to ``receive_data`` and handles the events it returns, calls
-``perform`` with what is decided, and writes ``data_to_send`` to the socket. One socket write may
-hold many frames: they are packed into full boxes.
+The socket's owner passes bytes to ``receive_data``, handles the returned events, sends commands
+with ``perform``, and writes ``data_to_send`` to the socket. One write may hold many frames, which
+are packed into full boxes.
 
     connection = Connection(identity=..., network_key=..., ephemeral_seed=..., remote=None)
     events = connection.receive_data(received)      # RemoteProtocolError: handle .events, close
     connection.perform(SendItems(...))
     socket.write(connection.data_to_send())
 
-A server is told who dials (``Identified``) before anything was answered and must ``accept`` or
-``refuse``. Closing well: ``say_goodbye`` and send what is left; the socket may be closed at once,
-or once ``close_reason`` tells that the remote peer has said goodbye too.
+A server gets ``Identified`` before it has answered the client, and must ``accept`` or ``refuse``.
+To close cleanly, call ``say_goodbye`` and send the remaining data. Close the socket at once, or
+when ``close_reason`` shows that the remote peer has said goodbye too.
 """
 
 from typing import Self
@@ -33,8 +33,8 @@ GIVEN_UP = "given-up"
 class Connection:
     """One connection to a peer, from its first byte to its goodbye.
 
-    ``close_reason`` is None while it lives, then the slug of what ended it. Nothing is sent any
-    more once a fault or a refusal has ended it.
+    ``close_reason`` is None while it is open, then a slug for what ended it. Nothing is sent after
+    an error or a refusal.
     """
 
     __slots__ = (
@@ -59,7 +59,7 @@ class Connection:
         remote: FeedId | None,
         calls_max: int = CALLS_STRANGER_MAX,
     ) -> None:
-        """Begin a handshake: as client with ``remote``, as server with whoever dials if None."""
+        """Start a handshake: as client of ``remote``, or as server if that is None."""
         self._prepare(calls_max)
         self._handshake: ClientHandshake | ServerHandshake | None = (
             ServerHandshake(identity, network_key, ephemeral_seed)
@@ -72,7 +72,7 @@ class Connection:
     def plain(cls, *, calls_max: int = CALLS_LOCAL_MAX) -> Self:
         """Make a connection without handshake and boxes, for sockets that the system guards.
 
-        It is ready from the start; the first ``receive_data``, even of nothing, says so.
+        It is ready at once; the first ``receive_data``, even with no bytes, returns ``Ready``.
         """
         connection = cls.__new__(cls)
         connection._prepare(calls_max)
@@ -92,7 +92,7 @@ class Connection:
 
     @property
     def is_ready(self) -> bool:
-        """Calls may flow: the handshake is complete and the connection not over."""
+        """Whether the handshake is complete and the connection still open."""
         return self._handshake is None and self.close_reason is None
 
     @property
@@ -102,7 +102,7 @@ class Connection:
 
     @property
     def unread_bytes(self) -> int:
-        """Bytes kept of a frame that is not whole yet."""
+        """Buffered bytes of an incomplete frame."""
         return self._session.unread_bytes
 
     @property
@@ -123,9 +123,9 @@ class Connection:
         self._reports_arriving = True
 
     def receive_data(self, data: bytes) -> list[WireEvent]:
-        """Take bytes from the socket, return what they mean.
+        """Consume bytes from the socket and return their events.
 
-        RemoteProtocolError ends the connection; its ``events`` came before the fault and hold.
+        RemoteProtocolError ends the connection; its ``events`` came before the error and are valid.
         """
         if self.close_reason is not None:
             return []
@@ -141,7 +141,7 @@ class Connection:
         return events
 
     def receive_eof(self) -> list[WireEvent]:
-        """Take notice that the socket gives nothing more; without a goodbye that is a fault."""
+        """Handle the end of the socket's data; without a goodbye that is an error."""
         if self.close_reason is not None:
             return []
         if self._handshake is not None:
@@ -158,7 +158,7 @@ class Connection:
     def accept(self) -> list[WireEvent]:
         """Let the identified client in; returns ``Ready``.
 
-        What a client says without waiting for this is read by the next ``receive_data``.
+        Data that the client sent early is handled by the next ``receive_data``.
         """
         handshake = self._deciding_handshake()
         handshake.accept()
@@ -172,7 +172,7 @@ class Connection:
         self._give_up(REFUSED)
 
     def perform(self, command: Command) -> None:
-        """Put a command on the session; on a connection that is over it is dropped."""
+        """Pass a command to the session; it is dropped if the connection is closed."""
         if self.close_reason is not None:
             return
         if self._handshake is not None:
@@ -180,9 +180,9 @@ class Connection:
         self._session.perform(command)
 
     def say_goodbye(self) -> None:
-        """Say that nothing more comes from here; what the remote peer still says is read.
+        """End our side of the connection; the remote peer's data is still read.
 
-        In the middle of a handshake nobody is there to hear it: the handshake is given up.
+        During a handshake no goodbye can be sent, so the handshake is aborted.
         """
         if self._handshake is not None:
             self._give_up(GIVEN_UP)
@@ -191,7 +191,7 @@ class Connection:
         self._notice_end()
 
     def data_to_send(self) -> bytes:
-        """Bytes for the socket; each is given once."""
+        """Return and clear the bytes queued for the socket."""
         plain = self._session.data_to_send()
         if self._boxer is None:
             self._outgoing += plain
@@ -267,7 +267,7 @@ class Connection:
         return handshake
 
     def _give_up(self, reason: str) -> None:
-        """End without a word: drop what was to be sent, and every key."""
+        """Abort silently, dropping queued data and all keys."""
         self.close_reason = reason
         if self._handshake is not None:
             self._handshake.close()

@@ -1,12 +1,11 @@
-"""What peers of one local network tell each other by UDP broadcast: here is where I listen.
+"""Peer announcements on the local network, sent by UDP broadcast.
 
-Two payloads are in use, each on a port of its own. The old one (ssb-local; port 8008) is the text
-of an address and proves nothing. The new one (ssb-lan; port 26830) is that address in an object of
-JSON, boxed with the network key, and a signature of its owner over the indented text of the object.
-The nonce is always the same, the first 24 bytes of the network key: the box keeps other networks
-out, it keeps no secret.
+Two payloads are in use, each on its own port. The old one (ssb-local; port 8008) is a plain address
+and proves nothing. The new one (ssb-lan; port 26830) is a JSON object with the address, boxed with
+the network key, plus its owner's signature over the indented object. The nonce is fixed, the first
+24 bytes of the network key: the box excludes other networks but keeps no secret.
 
-A datagram of a stranger is read or it is not: whatever is no address of somebody is None.
+Datagrams are untrusted: anything that is not a peer's address parses as None.
 """
 
 from collections.abc import Sequence
@@ -23,9 +22,9 @@ from lichen.feed.refs import feed_key_bytes
 from lichen.wire.limits import ANNOUNCEMENT_BYTES_MAX
 
 PLAIN_PORT = 8008
-"""Where the old payload is sent to and heard."""
+"""The UDP port of the old payload."""
 SIGNED_PORT = 26830
-"""Where the new payload is sent to and heard."""
+"""The UDP port of the new payload."""
 
 _NONCE_BYTES = 24
 _MAC_BYTES = 16
@@ -33,12 +32,12 @@ _SIGNATURE_BYTES = 64
 
 
 class Announcement(msgspec.Struct, frozen=True):
-    """Somebody says where a peer listens. All addresses are of this one peer."""
+    """The announced addresses of one peer."""
 
     peer: FeedId
     addresses: tuple[NetAddress, ...]
     is_verified: bool
-    """The peer itself signed it, though perhaps long ago; else anybody may have said so."""
+    """Whether the peer itself signed it, perhaps long ago. Otherwise anybody may have sent it."""
 
 
 def encode_plain(address: str) -> bytes:
@@ -54,7 +53,7 @@ def encode_signed(address: str, identity: Identity, network_key: bytes) -> bytes
 
 
 def parse_plain(data: bytes) -> Announcement | None:
-    """Read an old payload; None if it is none."""
+    """Parse an old payload; None if it is invalid."""
     if len(data) > ANNOUNCEMENT_BYTES_MAX:
         return None
     try:
@@ -66,7 +65,7 @@ def parse_plain(data: bytes) -> Announcement | None:
 
 
 def parse_signed(data: bytes, network_key: bytes) -> Announcement | None:
-    """Read a new payload; None if it is none, or one of another network.
+    """Parse a new payload; None if it is invalid or from another network.
 
     A wrong signature is not refused: it shows in ``is_verified``, as in the other peers.
     """

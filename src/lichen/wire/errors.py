@@ -10,7 +10,7 @@ from lichen.wire.events import WireEvent
 
 
 class WireError(Exception):
-    """Whatever goes wrong in this room."""
+    """The base class of this package's errors."""
 
 
 class LocalProtocolError(WireError):
@@ -20,8 +20,8 @@ class LocalProtocolError(WireError):
 class RemoteProtocolError(WireError):
     """The remote peer broke the rules; the connection is over.
 
-    ``reason`` is a short slug to count by, ``words`` a sentence for people, ``events`` what had
-    happened, in the same bytes, before the fault: it is still valid and is to be handled first.
+    ``reason`` is a slug for counting, and ``words`` a sentence for people. ``events`` preceded the
+    error in the same bytes; they are valid and must be handled first.
     """
 
     def __init__(self, reason: str, words: str, events: Sequence[WireEvent] = ()) -> None:

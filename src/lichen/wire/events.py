@@ -1,7 +1,7 @@
-"""What a muxrpc session reports, and what it can be told to do.
+"""The events and commands of a muxrpc session.
 
-Calls are named by one signed number, the number that stands on the frames *we* send for it:
-positive for a call of ours (we chose it: 1, 2, 3 ...), negative for a call of the remote peer.
+A call is identified by the signed number on the frames *we* send for it: positive for our calls (1,
+2, 3 ...), negative for the remote peer's.
 """
 
 from enum import Enum, IntEnum
@@ -133,7 +133,7 @@ class EndCall(msgspec.Struct, frozen=True):
     error: str | None = None
     error_name: str = "Error"
     error_details: bytes = b""
-    """JSON text for a member ``details``, which peers that do not know it pass over."""
+    """JSON text for the member ``details``, which other peers ignore."""
 
 
 Command = OpenCall | SendItems | Answer | EndCall

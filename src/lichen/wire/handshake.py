@@ -13,8 +13,9 @@ hello       112    box(sigA | A, H(K | ab | aB))           client
 accept      80     box(sigB, H(K | ab | aB | Ab))          server, once told to accept
 ==========  =====  ======================================  ==================================
 
-Refused, always without a word: a tag of another network, a point of low order, a key that cannot
-be converted, a box that does not open, a wrong signature, bytes that run ahead of an acceptance.
+These abort the handshake without an answer: a tag of another network, a point of low order, a key
+that cannot be converted, a box that does not open, a wrong signature, too much data before the
+acceptance.
 """
 
 import hashlib
@@ -77,11 +78,11 @@ HANGUP_FAULTS = {
         "the peer hung up when it learnt who we are: it blocks us, or has another key",
     ),
 }
-"""Reason and words for a connection that ends while a side waits."""
+"""Reason and message for a hang-up in each state."""
 
 
 class BoxKeys(msgspec.Struct, frozen=True):
-    """What a handshake leaves for the box stream: a key and a first nonce for each direction."""
+    """The result of a handshake: a box stream key and first nonce for each direction."""
 
     send_key: bytes
     send_nonce: bytes
@@ -97,7 +98,7 @@ def _sha256(data: bytes) -> bytes:
 
 
 def _auth(key: bytes, data: bytes) -> bytes:
-    """HMAC-SHA-512 cut to its first half, as libsodium's ``crypto_auth`` of old."""
+    """HMAC-SHA-512 truncated to its first half, as in libsodium's ``crypto_auth``."""
     return hmac.digest(key, data, "sha512")[:KEY_BYTES]
 
 
@@ -129,7 +130,7 @@ def _open_box(box: bytes, key: bytes, reason: str) -> bytes:
 
 
 class Handshake:
-    """What both sides share: messages of fixed size read from a stream, and what to send."""
+    """The base of both sides: reads fixed-size messages from a stream and queues output."""
 
     __slots__ = (
         "_buffer",
@@ -157,7 +158,7 @@ class Handshake:
         self._keys: BoxKeys | None = None
 
     def receive_data(self, data: bytes) -> None:
-        """Take bytes in; raises RemoteProtocolError at the first that cannot be right."""
+        """Consume bytes; raises RemoteProtocolError at the first invalid message."""
         if self.state is HandshakeState.CLOSED:
             raise LocalProtocolError("the handshake is over")
         self._buffer += data
@@ -174,19 +175,19 @@ class Handshake:
             raise RemoteProtocolError("handshake-early-data", "the client did not wait")
 
     def receive_eof(self) -> RemoteProtocolError:
-        """Give up: the other side is gone. Returns the fault to be raised."""
+        """Abort because the other side hung up, and return the error to raise."""
         reason, words = HANGUP_FAULTS[self.state]
         self.close()
         return RemoteProtocolError(reason, words)
 
     def data_to_send(self) -> bytes:
-        """Bytes for the socket; each is given once."""
+        """Return and clear the bytes queued for the socket."""
         data = bytes(self._outgoing)
         self._outgoing.clear()
         return data
 
     def take_keys(self) -> tuple[BoxKeys, bytes]:
-        """Give, once, the keys agreed on and the bytes that came after the last message."""
+        """Return, once, the agreed keys and the bytes that followed the last message."""
         keys = self._keys
         if keys is None:
             raise LocalProtocolError("no keys are agreed")
@@ -196,7 +197,7 @@ class Handshake:
         return keys, rest
 
     def close(self) -> None:
-        """Give up: nothing is sent any more and every secret is dropped."""
+        """Abort, dropping queued data and all secrets."""
         self.state = HandshakeState.CLOSED
         self._outgoing.clear()
         self._buffer.clear()
@@ -207,7 +208,7 @@ class Handshake:
         raise NotImplementedError
 
     def _drop_secrets(self) -> None:
-        """Forget what could decide or reveal anything later (Python cannot wipe bytes)."""
+        """Drop all references to secrets (Python cannot wipe bytes)."""
         self._identity = None
         self._ephemeral_secret = None
 
@@ -295,7 +296,7 @@ class ClientHandshake(Handshake):
 
 
 class ServerHandshake(Handshake):
-    """The side that is dialled: it answers who knows the network, and decides about the client."""
+    """The side that listens: it answers clients that know the network key."""
 
     __slots__ = (
         "_accept_key",

@@ -1,4 +1,4 @@
-"""How much of everything a remote peer may ask of one connection. Name, unit, value, reason."""
+"""The limits of one connection, each with its reason."""
 
 FRAME_BYTES_MAX = 4 * 1024 * 1024
 """One muxrpc frame: the first notes of a pub with 70,000 feeds still fit, 4 GiB do not."""
@@ -7,7 +7,7 @@ ARGS_BYTES_MAX = 1024 * 1024
 """Arguments of one call: a batch to publish over the local socket is the largest honest one."""
 
 EXACT_BYTES_MAX = 64 * 1024
-"""A request that only the exact and slow reader takes: a message is at most a few of these."""
+"""A request that needs the slow, exact parser; several times the size of a message."""
 
 MALFORMED_CALLS_MAX = 1_000
 """Calls of one connection that could not be read: each is answered; no honest peer makes many."""
@@ -22,7 +22,7 @@ ERROR_CHARS_MAX = 1024
 """Characters kept of a remote error's message: it may be shown and logged."""
 
 ERROR_DETAILS_BYTES_MAX = 16_384
-"""Bytes kept of what an error says to programs; longer details are passed over."""
+"""Bytes of an error's ``details``; longer ones are dropped."""
 
 CALLS_STRANGER_MAX = 8
 """Calls that a stranger may have open at once: a JavaScript peer opens five on connecting. For

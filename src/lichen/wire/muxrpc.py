@@ -14,17 +14,17 @@ their async    we answer or end it                   nothing
 any stream     both sides have ended it              ``CallEnded``, when *their* end comes
 =============  ====================================  ===========================================
 
-Each side ends a stream exactly once; an end that comes in is answered here, an error with the very
-same error. With ``holds_ends`` a normal end of the remote peer's call stays unanswered until
-``EndCall``, so that its caller knows that what it sent was taken. After our end, further items are
-dropped. Frames for numbers that were never a call, or are one no more, are dropped too; so is what
-we are told to send on a call that is over by now, because its end may have crossed our decision.
+Each side ends a stream exactly once. An incoming end is answered here, an error with the same
+error. With ``holds_ends``, the normal end of a remote call stays unanswered until ``EndCall``, so
+that the caller knows its data was processed. After our end, further items are dropped. So are
+frames for unknown or finished calls, and our commands for a finished call, since its end may have
+crossed them.
 
 What answers or ends a call of ours counts with and without the stream flag: scuttlego sets that
 flag on every answer.
 
-Refused: a number used twice at once, and more streams kept half ended than any honest peer has.
-Malformed calls, and calls above the limit, are answered with an error like any other refusal.
+Protocol errors are a number used for two open calls, and more half-ended streams than any honest
+peer has. Malformed calls, and calls above the limit, are answered with an error.
 """
 
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
@@ -120,7 +120,7 @@ class Session:
 
     @property
     def unread_bytes(self) -> int:
-        """Bytes kept of a frame that is not whole yet."""
+        """Buffered bytes of an incomplete frame."""
         return self._reader.unread_bytes
 
     @property
@@ -130,11 +130,11 @@ class Session:
 
     @property
     def is_between_frames(self) -> bool:
-        """Nothing of an unfinished frame is kept."""
+        """Whether no incomplete frame is buffered."""
         return self._reader.is_between_frames
 
     def receive_data(self, data: bytes) -> list[SessionEvent]:
-        """Take bytes in, return what they mean; RemoteProtocolError carries what came before."""
+        """Consume bytes and return their events; RemoteProtocolError carries earlier events."""
         if self.has_received_goodbye:
             return []
         events: list[SessionEvent] = []
@@ -172,7 +172,7 @@ class Session:
         return events
 
     def perform(self, command: Command) -> None:
-        """Do what is asked; what the protocol does not allow raises LocalProtocolError."""
+        """Perform a command; raises LocalProtocolError if the protocol forbids it."""
         if self.has_said_goodbye:
             return
         match command:
@@ -186,7 +186,7 @@ class Session:
                 self._end_call(command)
 
     def say_goodbye(self) -> None:
-        """Say that nothing more comes from here; commands are dropped from now on."""
+        """Send the goodbye; later commands are dropped."""
         if not self.has_said_goodbye:
             self.has_said_goodbye = True
             self._outgoing.append(GOODBYE)
@@ -199,7 +199,7 @@ class Session:
         self.data_to_send()
 
     def data_to_send(self) -> bytes:
-        """Bytes for the layer below; each is given once."""
+        """Return and clear the bytes queued for the layer below."""
         data = b"".join(self._outgoing)
         self._outgoing.clear()
         self.queued_bytes = 0

@@ -1,10 +1,10 @@
-"""Frames: how muxrpc's packets stand in a byte stream, and the few JSON bodies of fixed form.
+"""Frames: muxrpc's packets in a byte stream, and the few JSON bodies of fixed form.
 
 Rules: packet-stream-codec; muxrpc. A frame is nine bytes of header (flags, body length, request
 number) and a body. The JavaScript decoder takes any frame without body as the goodbye, so an empty
 item is never sent. A received one is skipped: ssb-blobs sends it after a multiple of 64 KiB.
 
-Refused before anything of it is kept: a frame longer than the limit, a body of the fourth type.
+A frame above the size limit, or with the unused fourth body type, is refused at its header.
 """
 
 import struct
@@ -40,7 +40,7 @@ pack_header = _header.pack
 
 
 class Frame(msgspec.Struct, frozen=True, gc=False):
-    """One frame: flags, request number as it stands on the wire, body (never empty)."""
+    """One frame: flags, request number as on the wire, and a non-empty body."""
 
     flags: int
     number: int
@@ -48,7 +48,7 @@ class Frame(msgspec.Struct, frozen=True, gc=False):
 
 
 class FrameReader:
-    """Cuts a byte stream into frames. ``fault`` and ``is_ended`` are looked at after reading."""
+    """Splits a byte stream into frames. Check ``error`` and ``is_ended`` after reading."""
 
     __slots__ = ("_buffer", "_needed_bytes", "fault", "is_ended")
 
@@ -60,7 +60,7 @@ class FrameReader:
 
     @property
     def unread_bytes(self) -> int:
-        """Bytes kept of a frame that is not whole yet."""
+        """Buffered bytes of an incomplete frame."""
         return len(self._buffer)
 
     @property
@@ -73,11 +73,11 @@ class FrameReader:
 
     @property
     def is_between_frames(self) -> bool:
-        """Nothing of a next frame has come yet."""
+        """Whether no part of the next frame has arrived."""
         return not self._buffer
 
     def receive_data(self, data: bytes) -> list[Frame]:
-        """Take bytes in, return the frames that are whole."""
+        """Consume bytes and return the complete frames."""
         if self.is_ended or self.fault is not None:
             return []
         if self._buffer:

@@ -1,4 +1,4 @@
-"""The languages of Lichen: every text that a person reads passes through here."""
+"""Translation and localization of every text that people read."""
 
 from lichen.words.languages import (
     LANGUAGES,

@@ -14,7 +14,7 @@ _PLAIN = re.compile(r"\W+|\w(?:[^{(]*\w)?", re.ASCII)
 
 
 def isolate(text: str) -> str:
-    """Return a text that has the direction of its own first letter wherever it stands."""
+    """Wrap a text in isolates, so that its first letter decides its direction."""
     return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
 
 

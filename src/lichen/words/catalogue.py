@@ -1,9 +1,8 @@
-"""A catalogue of translations, read from the ``.po`` file that people edit.
+"""Translation catalogues, read directly from ``.po`` files.
 
-The file is read as it stands when its language is first used, so nothing has to be compiled before
-Lichen can run. What is read is what ``make words`` writes, the common part of gettext's format: one
-string a line, the escapes of ``_ESCAPES``. Entries marked fuzzy and obsolete ones count as absent.
-A file that is not like that is a mistake of ours and raises ``CatalogueError``.
+A file is parsed when its language is first used, so there is no compile step. Only the subset of
+gettext's format that ``make words`` writes is supported: one string a line, and the escapes in
+``_ESCAPES``. Fuzzy and obsolete entries are ignored. Anything else raises ``CatalogueError``.
 """
 
 import re
@@ -23,8 +22,8 @@ class CatalogueError(ValueError):
 class Catalogue:
     """The texts of one language: by context and English text, a form for each plural.
 
-    ``form_of`` says which of the forms fits a number. (No ``msgspec`` here: what the command line
-    imports before it does anything has to be little.)
+    ``form_of`` returns the index of the form for a number. This is not a ``msgspec`` struct, so
+    that the command line starts quickly.
     """
 
     __slots__ = ("form_of", "texts")
@@ -36,7 +35,7 @@ class Catalogue:
         self.form_of = form_of
 
     def add(self, other: "Catalogue") -> None:
-        """Take over texts that are not here; readers of this one may be at work meanwhile."""
+        """Add the texts that this catalogue lacks. Safe while other threads read it."""
         self.texts = other.texts | self.texts
 
 

@@ -1,7 +1,7 @@
-"""Which languages there are, and which of them a browser or a terminal asks for.
+"""The available languages, and the choice of one for a browser or a terminal.
 
-A browser says it in ``Accept-Language`` (RFC 9110, 12.5.4), a terminal in the variables of GNU
-gettext. A language that is not here is passed over; when none is left it is English.
+A browser sends ``Accept-Language`` (RFC 9110, 12.5.4); a terminal sets the variables of GNU
+gettext. Unavailable languages are skipped, and the fallback is English.
 """
 
 from collections.abc import Iterator, Mapping
@@ -31,30 +31,30 @@ LANGUAGES: Mapping[str, str] = MappingProxyType(
         PSEUDO: "[Ƥşḗŭḓǿ]",
     }
 )
-"""The code of each language that has a catalogue, and what those who speak it call it."""
+"""The code and native name of each language that has a catalogue."""
 
 TAGS: Mapping[str, str] = MappingProxyType(
     {code: "en-XA" if code == PSEUDO else code.replace("_", "-") for code in LANGUAGES}
 )
-"""The language tags (BCP 47); ``XA`` is what others use for English in disguise, too."""
+"""The language tags (BCP 47); ``en-XA`` is the usual tag of a pseudo-locale."""
 
 RIGHT_TO_LEFT = frozenset(code for code in _HEADERS if _HEADERS[code].get("X-Direction") == "rtl")
 _CODES = {tag.lower(): code for code, tag in TAGS.items()} | {PSEUDO: PSEUDO}
 
 HEADER_CHARACTERS_MAX = 1000
-"""Browsers send less than 100; what stands behind is not read."""
+"""Browsers send fewer than 100; the rest is ignored."""
 
 _VARIABLES = ("LICHEN_LANGUAGE", "LANGUAGE", "LC_ALL", "LC_MESSAGES", "LANG")
 
 
 def choose_language(accept_language_header: str) -> str:
-    """Return the code of the language that a browser likes best, of those that there are."""
+    """Return the code of the available language that a browser prefers."""
     best, best_weight = DEFAULT, 0.0
     for part in accept_language_header[:HEADER_CHARACTERS_MAX].split(","):
         tag, _, parameters = part.partition(";")
         found = _code_of(tag)
         weight = _weight_of(parameters)
-        # The first of equals wins, as browsers write the dearest first.
+        # On a tie the first wins, since browsers list their preference first.
         if found is not None and weight > best_weight:
             best, best_weight = found, weight
     return best
@@ -70,7 +70,7 @@ def language_of_environment(environment: Mapping[str, str]) -> str:
 
 
 def _wanted(environment: Mapping[str, str]) -> Iterator[str]:
-    """Yield locale names, the dearest first. As in gettext, the first variable set decides."""
+    """Yield locale names by preference. As in gettext, the first variable set decides."""
     yield environment.get(_VARIABLES[0], "")
     for variable in _VARIABLES[1:]:
         if environment.get(variable):

@@ -1,9 +1,9 @@
-"""Texts that are made in one place and told in another, in whatever language is spoken there.
+"""Phrases: texts that are created in one place and translated in another.
 
-A room that knows no reader (the store, the peer, an app's methods) marks its texts with ``N_``, as
-gettext's programs do: ``make words`` finds them, and what comes out is a ``Phrase``. That is the
-English text, for programs and logs, which remembers how it was made; ``Words.tell`` makes it anew
-in the reader's language. It may cross to another process as JSON.
+Code that does not know its reader (the store, the peer, an app's methods) marks texts with ``N_``,
+so that ``make words`` finds them. The resulting ``Phrase`` is the English text, for programs and
+logs, and remembers its template and values; ``Words.translate`` renders it in the reader's
+language. It can be sent to another process as JSON.
 """
 
 from collections.abc import Mapping
@@ -17,9 +17,9 @@ class Phrase(str):
 
     template: str
     values: Mapping[str, str | float]
-    """What fills the template; phrases and numbers are told in the reader's language, too."""
+    """The template's values; phrases and numbers among them are localized too."""
     many: str
-    """The form of the template for other numbers than one, empty if no number decides."""
+    """The plural template; empty if the text has no plural."""
     n: int
 
     def __new__(
@@ -47,18 +47,18 @@ class Phrase(str):
 def N_(template: str, /, **values: object) -> Phrase:  # noqa: N802 (gettext's name for it)
     """Mark a text for translation and fill it in: ``N_("There is no {kind}.", kind=kind)``.
 
-    An amount is given as a number; what is none (a port, a year, a place in a feed) as a text.
+    Pass amounts as numbers, so that they are localized, and ports, years and sequences as strings.
     """
     return Phrase(template, _fillings(values))
 
 
 def N_many(one: str, many: str, n: int, /, **values: object) -> Phrase:  # noqa: N802 (the same)
-    """Mark the two forms of a text; ``n`` chooses and stands in the text as ``{n}``."""
+    """Mark a text with singular and plural forms; ``n`` selects one and fills ``{n}``."""
     return Phrase(one, _fillings({"n": n, **values}), many, n)
 
 
 def phrase_of(text: str) -> Phrase:
-    """Return a text that another room made as it stands in the catalogues, without values."""
+    """Return a phrase without values for a text that is marked for translation elsewhere."""
     return Phrase(text.replace("{", "{{").replace("}", "}}"), {})
 
 

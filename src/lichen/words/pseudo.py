@@ -1,8 +1,8 @@
-"""English in disguise: a language that shows which texts can be translated, and where they break.
+"""A pseudo-locale that reveals untranslated and truncated texts.
 
-Letters wear accents, texts are about a third longer, and brackets show where each begins and ends.
-Text without accents has bypassed gettext; a bracket that cannot be seen was cut off. What programs
-read stays as it is: ``{placeholders}``, ``%(placeholders)s``, HTML tags, entities, web addresses.
+Letters get accents, texts grow by about a third, and brackets mark both ends. Text without accents
+has bypassed gettext; a missing bracket means truncation. ``{placeholders}``, ``%(placeholders)s``,
+HTML tags, entities and web addresses are left unchanged.
 """
 
 import re

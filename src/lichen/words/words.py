@@ -1,8 +1,8 @@
-"""One language: its texts, times, numbers and sizes.
+"""The texts, times, numbers and sizes of one language.
 
-Times are seconds of the wall clock and may be claims of strangers: what no clock can show is said
-to be at no time. Babel knows how dates and numbers are written; it is imported with the first one,
-because the command line must begin at once.
+Times are seconds since the epoch and may be untrusted; one outside the calendar is shown as
+"never". Babel formats dates and numbers. It is imported on first use, so that the command line
+starts quickly.
 """
 
 import datetime as dt
@@ -19,21 +19,25 @@ from lichen.words.pseudo import disguise
 
 _APPS = Path(__file__).parent.with_name("apps")
 _app_locales = sorted(_APPS.glob("*/locale"))
-"""Where the catalogues of apps lie; of a text that is in several the first counts."""
+"""The folders of the apps' catalogues; if several have a text, the first wins."""
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86_400
 SSB_BEGAN_S = 1_388_534_400.0
-"""The year 2014 began: no message is older, so an earlier date is of a clock that was not set."""
+"""The start of 2014. No message is older, so an earlier date comes from an unset clock."""
 CLOCK_DRIFT_S_MAX = 60.0
 """Two good clocks differ by less; what is further ahead is in the future."""
 TEXTS_KEPT_MAX = 4096
-"""Texts of one kind that are kept: a page asks for the same dates each time it is shown."""
+"""Formatted texts cached of each kind: a page needs the same dates each time it is shown."""
 _TIME_S_MAX = 253_402_214_400.0
 _SIZE_UNITS = ("kB", "MB", "GB", "TB")
 
 
 class Words:
-    """One language: its texts, dates and numbers. Safe to share between threads."""
+    """Translates texts and formats times and numbers for one language. Thread-safe.
+
+    Get one from ``words_for``. ``language`` is its code, and ``direction`` is ``ltr`` or ``rtl``.
+    Times are seconds since the epoch.
+    """
 
     __slots__ = ("_catalogue", "_for_pages", "_is_isolating", "direction", "language", "tag")
 
@@ -53,41 +57,41 @@ class Words:
                 self.add(directory)
 
     def for_pages(self) -> "Words":
-        """Return these words for a browser, which unlike most terminals knows isolates."""
+        """Return a variant for HTML, which adds bidi isolates in right-to-left languages."""
         if self.direction == "rtl" and self._for_pages is None:
             made = copy(self)
             made._is_isolating = True
-            self._for_pages = made  # always the same, for it is a key of caches
+            self._for_pages = made  # one instance, since it is a cache key
         return self._for_pages or self
 
     def isolate(self, text: str) -> str:
-        """Return a text, such as an id, so that it keeps its order on a page in this language."""
+        """Protect a text, such as an id, from reordering on a right-to-left page."""
         return isolate(text) if self._is_isolating else text
 
     def add(self, directory: Path) -> None:
-        """Add the texts of a folder with catalogues, if it has one of this language."""
+        """Add the translations for this language from a folder of ``.po`` files, if any."""
         path = directory / f"{self.language}.po"
         if self._catalogue is not None and path.exists():
             self._catalogue.add(read_catalogue(path))
 
     def gettext(self, text: str) -> str:
-        """Return a text in this language; what has no translation stays English."""
+        """Translate a text; without a translation it stays English."""
         return self._form("", text, text, 1)
 
     def ngettext(self, one: str, many: str, n: int) -> str:
-        """Return the form of a text that fits a number; the caller fills the number in."""
+        """Translate a text with a plural form for ``n``; the caller fills in the number."""
         return self._form("", one, many, n)
 
     def pgettext(self, context: str, text: str) -> str:
-        """Return a text whose English has several meanings; the context says which is meant."""
+        """Translate an ambiguous text; ``context`` selects its meaning."""
         return self._form(context, text, text, 1)
 
     def npgettext(self, context: str, one: str, many: str, n: int) -> str:
-        """Return the form that fits a number, of a text with a context."""
+        """Translate an ambiguous text with a plural form for ``n``."""
         return self._form(context, one, many, n)
 
     def tell(self, text: str) -> str:
-        """Return a phrase in this language; a plain text has been told already and stays."""
+        """Translate a phrase made with ``N_``; a plain string is returned unchanged."""
         if not isinstance(text, Phrase):
             return text
         values = {
@@ -110,7 +114,7 @@ class Words:
         return _disguised(english) if self.language == PSEUDO else english
 
     def ago(self, then_s: float, now_s: float) -> str:
-        """Return how long ago something was, shortly; a date when that says more."""
+        """Return a short relative time such as "5 min" or "yesterday", else the date."""
         then = _local(then_s)
         if then is None:
             return self.gettext("never")
@@ -133,21 +137,21 @@ class Words:
         then = _local(then_s)
         if then is None:
             return self.gettext("never")
-        # Without its zone: two times of one instant are equal, whatever their clocks show.
+        # Drop the zone: aware times of one instant are equal as cache keys, whatever their zone.
         return _date_and_time(self.tag, then.replace(second=0, microsecond=0, tzinfo=None))
 
     def iso(self, then_s: float) -> str:
-        """Return a time as programs read it, in UTC; an empty text for no time."""
+        """Return a time in ISO 8601 and UTC; empty if it is out of range."""
         if not 0 <= then_s <= _TIME_S_MAX:
             return ""
         return dt.datetime.fromtimestamp(int(then_s), tz=dt.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
     def number(self, n: float) -> str:
-        """Return a number with the marks of this language."""
+        """Format a number with this language's separators."""
         return _decimal(self.tag, n)
 
     def size(self, n_bytes: int) -> str:
-        """Return a number of bytes, rounded to two or three figures."""
+        """Format a size in bytes with a unit, such as "1.5 MB"."""
         amount, unit = float(n_bytes), "B"
         for larger in _SIZE_UNITS:
             # What would be written as 1000 is 1 of the next unit.
@@ -158,7 +162,7 @@ class Words:
         return self.isolate(f"{self.number(shown)} {unit}")
 
     def duration(self, s: float) -> str:
-        """Return a time span in its largest fitting unit."""
+        """Format a duration in seconds with its largest fitting unit, such as "3 hours"."""
         seconds = max(0, round(s))
         if seconds < MINUTE_S:
             return self.ngettext("{n} second", "{n} seconds", seconds).format(n=seconds)
@@ -176,7 +180,7 @@ _spoken: dict[str, Words] = {}
 
 
 def words_for(language: str) -> Words:
-    """Return the words of a language by its code; an unknown code raises ``ValueError``."""
+    """Return the ``Words`` for a language code; an unknown code raises ``ValueError``."""
     return _spoken.get(language) or _spoken.setdefault(language, Words(language))
 
 

@@ -15,7 +15,7 @@ Act = Callable[[Story, LocalSocket], None]
 
 
 class Scene(msgspec.Struct, frozen=True):
-    """One way to be killed. ``before`` is done to the folder, ``act`` asked of the running peer."""
+    """One way to be killed. ``before`` prepares the folder; ``act`` drives the running peer."""
 
     act: Act
     before: Callable[[Story], None] = lambda _story: None
@@ -76,12 +76,12 @@ def _back_up(story: Story, api: LocalSocket) -> None:
 
 
 def _without_views(story: Story) -> None:
-    """Have all views folded again."""
+    """Force a rebuild of all views."""
     delete_database(story.home / "views.db")
 
 
 def _from_older(story: Story) -> None:
-    """Have the files brought forward from an earlier format."""
+    """Force a migration from an earlier format."""
     if (story.home / "log.db").exists() and (story.home / "local.db").exists():
         make_older(story.home, story.rng)
 

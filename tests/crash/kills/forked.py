@@ -1,4 +1,4 @@
-"""The real peer in a process of its own, started fast: forked from one that has imported it all.
+"""A real peer in its own process, forked from a parent that has imported everything.
 
 In the child ``lichen start`` runs as from a terminal: on a real folder, with real sockets, on
 127.0.0.1 only. The parent must have no thread and no open database.
@@ -20,9 +20,9 @@ from lichen.apps import all_apps
 from lichen.cli.main import run
 
 FD_MAX = 256
-"""Open files that a child does not take along."""
+"""Open files that a child does not inherit."""
 WAIT_S_MAX = 60.0
-"""Nothing here takes long; what takes longer than this does not come at all."""
+"""Nothing here takes long, so exceeding this means a hang."""
 _PREPARED = (
     "lichen.cli.commands.peer.serving",
     "lichen.node.service",
@@ -45,7 +45,7 @@ class Ended(Exception):  # noqa: N818 (says what is the case)
 
 
 class Forked:
-    """A peer that was forked: its process, and the lines of JSON that it says."""
+    """A forked peer: its process, and the JSON lines that it prints."""
 
     def __init__(self, home: Path, plant: Callable[[pytest.MonkeyPatch], None] | None) -> None:
         reading, writing = os.pipe()
@@ -67,7 +67,7 @@ class Forked:
         return json.loads(line)
 
     def kill(self) -> None:
-        """End it as nothing else does."""
+        """Kill it with SIGKILL."""
         os.kill(self.pid, signal.SIGKILL)
 
     def wait(self) -> int:
@@ -85,7 +85,7 @@ class Forked:
             self.wait()
 
     def stop(self) -> int:
-        """Stop it in good order; return its exit code."""
+        """Stop it cleanly; return its exit code."""
         os.kill(self.pid, signal.SIGTERM)
         return self.wait()
 

@@ -1,8 +1,8 @@
-"""Sudden death: the real peer, killed at instants drawn by chance, again and again.
+"""The kill campaign: a real peer is killed repeatedly at random instants.
 
-``python tests/crash/kills/kills.py --kills 2000 --seed 1`` makes a campaign and prints the seed of
-each story that fails; ``--story`` tells one of them again: with the same acts and the same
-instants, as far as a machine with other work keeps to them.
+``python tests/crash/kills/kills.py --kills 2000 --seed 1`` runs a campaign and prints the seed of
+each failing story. ``--story`` replays one with the same actions and, as far as the machine's load
+allows, the same timing.
 """
 
 import argparse
@@ -52,7 +52,7 @@ from lichen.store.store import Binding, Store  # noqa: E402
 
 KILLS_PER_STORY = 12
 LOWERED_SHARE = 0.03
-"""How many messages of the imported file a relay has changed: the audit cuts their feeds."""
+"""The share of imported messages that a relay has altered; the audit truncates their feeds."""
 VIEWS_SHARE = 0.3
 """After how many kills views are compared with a rebuild, which takes longest."""
 KNOWN_FILES = {
@@ -63,7 +63,7 @@ KNOWN_FILES = {
 
 
 class Tally(msgspec.Struct):
-    """How much was done."""
+    """The counts of a campaign."""
 
     kills: int = 0
     early: int = 0
@@ -72,7 +72,7 @@ class Tally(msgspec.Struct):
 
 
 def tell(story: Story, tally: Tally, kills: int) -> None:
-    """Kill a peer some times, look at what is left each time, and see it go on in the end."""
+    """Kill a peer several times, check its folder each time, and let it recover at the end."""
     weights = [scene.weight for scene in SCENES]
     for _ in range(kills):
         scene = story.rng.choices(SCENES, weights)[0]
@@ -118,7 +118,7 @@ def go_on(story: Story) -> None:
 
 
 def check_folder(story: Story, *, has_views: bool, is_stopped: bool = False) -> None:
-    """Look at a copy of what was left: the peer shall find it untouched."""
+    """Check a copy of the folder, so that the peer finds the original untouched."""
     if not (story.home / "log.db").exists():
         claim(not story.told, "the log is gone")
         return
@@ -182,7 +182,7 @@ def _check_blobs(story: Story, store: Store) -> None:
 
 
 def _check_backups(story: Story) -> None:
-    """A finished backup has all that was told before it began."""
+    """A finished backup has everything that was acknowledged before it began."""
     for path, last in story.backups.items():
         claim((path / "manifest.json").exists(), "a backup without its manifest")
         db = apsw.Connection(
@@ -214,7 +214,7 @@ def _check_views(store: Store, directory: Path) -> None:
 
 @contextmanager
 def template() -> Iterator[Path]:
-    """Make a folder with what each story begins with."""
+    """Create the initial folder of every story."""
     forked.prepare()
     with tempfile.TemporaryDirectory() as folder:
         made = Path(folder) / "template"
@@ -225,7 +225,7 @@ def template() -> Iterator[Path]:
 
 
 def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None = None) -> None:
-    """Tell one story; what is wrong names its seed."""
+    """Run one story; a failure names its seed."""
     folder = made.parent / "story"
     shutil.rmtree(folder, ignore_errors=True)
     shutil.copytree(made, folder)
@@ -241,7 +241,7 @@ def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None 
 
 
 def main() -> int:
-    """Make a campaign, or tell one story again."""
+    """Run a campaign, or replay one story."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--kills", type=int, default=100)
     parser.add_argument("--seed", default=str(time.time_ns()))

@@ -1,7 +1,7 @@
-"""A story: a peer that is killed again and again, and a partner who never is and remembers it all.
+"""A story: a seeded scenario with a peer that is killed repeatedly, and a partner that never is.
 
-The partner is a real peer with everybody's messages. It is the judge of forks, too: once it holds a
-message of the one who is killed, it takes no other one in its place.
+The partner is a real peer with everybody's messages. It also detects forks: once it holds a message
+of the killed peer, it accepts no other at that sequence.
 """
 
 import contextlib
@@ -27,7 +27,7 @@ CONTACT = "contact"
 
 
 class Killed(Exception):  # noqa: N818 (says what is the case)
-    """The peer was killed while something was asked of it."""
+    """The peer was killed during a request."""
 
 
 class Partner:
@@ -45,7 +45,7 @@ class Partner:
         return keys_of(self.api, feed, after)
 
     def stop(self) -> None:
-        """Stop it in good order."""
+        """Stop it cleanly."""
         self.api.close()
         assert self.process.stop() == 0
 
@@ -73,7 +73,7 @@ class Story:
         self.blobs: set[str] = set()
         """Blobs that the peer said it has."""
         self.backups: dict[Path, int] = {}
-        """Finished backups, and the last own message that was told of before."""
+        """Finished backups, each with the last own message acknowledged before it."""
         self.ready_s = 0.3
         self.is_killed = False
         self.was_ready = False
@@ -87,7 +87,7 @@ class Story:
         return self._process
 
     def be_killed(self, act: Callable[["Story", LocalSocket], None]) -> None:
-        """Start the peer, have it do something, and kill it at an instant drawn by chance."""
+        """Start the peer, run an action, and kill it at a random instant."""
         is_early = self.rng.random() < 0.3
         self.is_killed = self.was_ready = False
         self._process = Forked(self.home, self.plant)
@@ -110,7 +110,7 @@ class Story:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[LocalSocket]:
-        """Run the peer and stop it in good order."""
+        """Run the peer and stop it cleanly."""
         self.is_killed = False
         self._process = Forked(self.home, self.plant)
         try:
@@ -122,7 +122,7 @@ class Story:
         assert code == 0, f"it ended with {code}: {self.printed()}"
 
     def befriend(self, api: LocalSocket) -> None:
-        """Follow whom there is to follow, once, and connect to the partner."""
+        """Publish the follows, once, and connect to the partner."""
         if not self._has_followed:
             followed = [self.partner.feed, *(person.id for person in crowd(*FOLLOWED))]
             self.publish(api, [follow(feed) for feed in followed])
@@ -136,7 +136,7 @@ class Story:
                 api.call("conn.connect", self.partner.address)
 
     def publish(self, api: LocalSocket, contents: list[Any]) -> None:
-        """Publish, and remember what the peer said of it."""
+        """Publish, and record what the peer acknowledged."""
         for each in json.loads(api.call("lichen.publishMany", contents)):
             sequence, key = each["sequence"], MsgId(each["key"])
             for other in (self.told.get(sequence), self.held.get(sequence)):
@@ -186,7 +186,7 @@ class Story:
             signal.signal(signal.SIGALRM, before)
 
     def _expect_death(self, fault: Exception) -> None:
-        """Make sure that a fault came of the kill."""
+        """Check that an error was caused by the kill."""
         deadline = time.monotonic() + 1
         while not self.is_killed and time.monotonic() < deadline:
             time.sleep(0.01)

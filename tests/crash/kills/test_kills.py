@@ -1,6 +1,6 @@
 """The real peer, killed at random instants: a short campaign; the long one is in the Makefile.
 
-It runs as a program of its own, for it forks: a process with threads must not.
+It runs as a separate program, because it forks, which a process with threads must not.
 """
 
 import os
@@ -19,7 +19,7 @@ BUGS = (
     "the_lock_stays",
     "own_messages_are_told_before_they_are_written",
 )
-"""Those that need no power cut to be seen, and are seen soon."""
+"""The bugs that show quickly and without a power cut."""
 
 
 def kill(kills: int, *options: str) -> subprocess.CompletedProcess[str]:

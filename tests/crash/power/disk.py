@@ -1,7 +1,7 @@
-"""A disk that remembers what reached it: for every instant, the files that a power cut may leave.
+"""A disk model that yields, for every instant, the files that a power cut may leave.
 
-``recorder`` writes down, in order, all that is done to the files of one folder. ``Platter`` reads
-that record up to some instant and draws what is found after the power is back:
+``recorder`` logs every operation on the files of one folder. ``Platter`` replays that log up to
+some instant and draws a state that may be found afterwards:
 
 * what was synced is there; a name is there once its folder was synced;
 * of what was not, any sectors of 512 bytes, each or none, in any order; the file as long as it was
@@ -65,7 +65,7 @@ class FolderSynced(msgspec.Struct, frozen=True):
 
 
 class Promised(msgspec.Struct, frozen=True):
-    """Somebody was told something that a power cut must not take back."""
+    """The store acknowledged something that a power cut must not undo."""
 
     what: object
 
@@ -76,13 +76,13 @@ Record = Change | NameChange | Synced | FolderSynced | Promised
 
 
 class Image(msgspec.Struct, frozen=True):
-    """What lies in the folder: files by relative path, and folders."""
+    """The content of the folder: files by relative path, and folders."""
 
     files: dict[str, bytes]
     folders: tuple[str, ...] = ()
 
     def write(self, directory: Path) -> None:
-        """Put it into a folder, instead of all that is there."""
+        """Replace a folder's content with this image."""
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(mode=0o700, parents=True)
         for folder in self.folders:
@@ -92,7 +92,7 @@ class Image(msgspec.Struct, frozen=True):
 
     @classmethod
     def read(cls, directory: Path) -> "Image":
-        """Take what is in a folder; the index of a write-ahead log is never on the disk."""
+        """Read a folder, except for write-ahead log indexes, which are never durable."""
         paths = sorted(directory.rglob("*"))
         return cls(
             {
@@ -117,7 +117,7 @@ class Platter:
             self._names[path] = -1 - number
 
     def apply(self, record: Record) -> None:
-        """Go on by one record."""
+        """Apply one record."""
         match record:
             case Written() | Cut():
                 self._pending.setdefault(record.file, []).append(record)

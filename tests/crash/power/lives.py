@@ -1,4 +1,4 @@
-"""Lives of a store: what a peer asks of it, drawn from a seed, while its disk is recorded."""
+"""A life: seeded operations on a store over several runs, while its disk is recorded."""
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -30,7 +30,7 @@ BLOB_BYTES_MAX = 200_000
 SETTING = "note"
 PEERS = tuple(FeedId(f"@{letter * 43}=.ed25519") for letter in "PQR")
 CHECKPOINTS = (32_768, 131_072, 16 * 1024 * 1024)
-"""Sizes at which the write-ahead log is moved to the file: early, so that it happens in a life."""
+"""Checkpoint thresholds, small enough to be reached within a life."""
 
 
 def all_views() -> list[View]:
@@ -84,7 +84,7 @@ class Run(Recorder):
         self.store: Store
 
     def live(self) -> list[Record]:
-        """Live; return the record."""
+        """Perform the run and return its record."""
         with by_turns(self.rng.choice(CHECKPOINTS)), self.recording() as start:
             self.start = start
             self._open()
@@ -132,7 +132,7 @@ class Run(Recorder):
         future.add_done_callback(tell)
 
     def receive(self) -> None:
-        """Receive what follows in somebody's feed."""
+        """Receive the next messages of somebody's feed."""
         person = self.rng.choice(people())
         held = self.store.log.received(person.id)
         batch = person.after(held, self.rng.choice((1, 1, 3, 20)))
@@ -159,7 +159,7 @@ class Run(Recorder):
                 self.logs.append(before)
 
     def receive_badly(self) -> None:
-        """Receive what is refused: forged, out of order, here already, a fork."""
+        """Receive invalid input: forged, out of order, duplicate or forked."""
         person = self.rng.choice(people())
         held = self.store.log.received(person.id)
         batch = person.after(max(0, held - 1), 6)
@@ -176,7 +176,7 @@ class Run(Recorder):
                 self.rng.choice((Run.receive, Run.publish, Run.receive_chained, Run.note))(self)
 
     def fold(self) -> None:
-        """Bring views forward."""
+        """Fold some slices."""
         self.turns.fold(self.rng.choice((1, 1, 10**6)))
 
     def read_again(self) -> None:
@@ -186,7 +186,7 @@ class Run(Recorder):
         self.store.read_again(PRIVATE.name, numbers, note).result()
 
     def note(self) -> None:
-        """Note a number in several places; a number is nowhere before those below it."""
+        """Write a counter to several places, so that the order of writes can be checked."""
         self.noted += 1
         local = self.store.local
         self.promise(Noted(self.noted))
@@ -195,7 +195,7 @@ class Run(Recorder):
         local.save_address(SavedAddress("net:127.0.0.1:1~shs:x", PEERS[0], failures=self.noted))
 
     def meet(self) -> None:
-        """Have a session with a peer: it learns what is here, and what it has is kept."""
+        """Simulate a session: a peer learns our clock, and we save its clock."""
         peer = self.rng.choice(PEERS)
         self.promise(Told(peer, dict(self.store.log.clock())))
         for _ in range(self.rng.randint(0, 3)):
@@ -204,19 +204,19 @@ class Run(Recorder):
         self.store.local.save_clock(peer, dict(self.store.log.clock()))
 
     def guard(self) -> None:
-        """Close or open publishing."""
+        """Set or clear the publish guard."""
         is_guarded = not self.store.local.guard().is_guarded
         self.promise(Asked("guarded", value=is_guarded))
         self.store.local.save_guard(is_guarded, PEERS[:1]).result()
         self.promise(Done("guarded", value=is_guarded))
 
     def add_blob(self) -> None:
-        """Keep a blob."""
+        """Store a blob."""
         data = self.rng.randbytes(self.rng.choice((10, 600, 70_000)))
         self.promise(BlobKept(self.store.blobs.add(data, BLOB_BYTES_MAX), data))
 
     def fetch_blob(self) -> None:
-        """Receive a blob piece by piece, perhaps not to its end; or throw one away."""
+        """Receive a blob in pieces, perhaps incompletely, or delete one."""
         held = sorted(self.store.blobs.sizes())
         if held and self.rng.random() < 0.3:
             blob = self.rng.choice(held)
@@ -232,7 +232,7 @@ class Run(Recorder):
                 self.promise(BlobKept(draft.finish(), b"".join(pieces)))
 
     def restart(self) -> None:
-        """End the run well and begin another, or begin another as after a kill."""
+        """Start another run, after a clean shutdown or as after a kill."""
         if self.rng.random() < 0.8:
             self.promise(Asked("clean", value=True))
             self.store.local.end_run().result()
@@ -250,4 +250,4 @@ WEIGHTS = (2, 6, 5, 4, 3, 5, 3, 3, 1, 0.5, 0.5, 0.5, 1, 0.5)
 
 
 def _nothing(_words: str) -> None:
-    """Notices are looked at when the power is back."""
+    """Ignore notices; they are checked after the power cut."""

@@ -1,4 +1,4 @@
-"""What was promised before the power went: to the person, and to the peers, who remember it."""
+"""The guarantees given before a power cut, to the owner and to peers."""
 
 from copy import deepcopy
 from typing import Self
@@ -9,28 +9,28 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 
 
 class Published(msgspec.Struct, frozen=True):
-    """The publisher was told of an own message."""
+    """An own message was acknowledged."""
 
     sequence: int
     key: MsgId
 
 
 class Told(msgspec.Struct, frozen=True):
-    """In a session a peer was told how far each feed is held here."""
+    """A peer was sent our clock."""
 
     peer: FeedId
     clock: dict[FeedId, int]
 
 
 class Asked(msgspec.Struct, frozen=True):
-    """A change was asked for that may be on the disk from now on."""
+    """A change was requested, and may be on disk from now on."""
 
     change: str
     value: bool
 
 
 class Done(msgspec.Struct, frozen=True):
-    """A change is said to be on the disk."""
+    """A change was acknowledged as durable."""
 
     change: str
     value: bool
@@ -43,14 +43,14 @@ class Noted(msgspec.Struct, frozen=True):
 
 
 class BlobKept(msgspec.Struct, frozen=True):
-    """A blob is said to be here."""
+    """A blob was acknowledged as stored."""
 
     blob: BlobId
     data: bytes
 
 
 class BlobDropped(msgspec.Struct, frozen=True):
-    """A blob is going to be thrown away."""
+    """A blob is about to be deleted."""
 
     blob: BlobId
 
@@ -72,7 +72,7 @@ class Memory:
         self.blobs: dict[BlobId, bytes] = {}
 
     def copy(self) -> Self:
-        """Return one that goes its own way."""
+        """Return an independent copy."""
         return deepcopy(self)
 
     def hear(self, promise: Promise) -> None:

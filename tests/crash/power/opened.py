@@ -1,4 +1,4 @@
-"""What private.db is folded from in lives: posts stand for messages of a group that were opened.
+"""A stand-in source for private.db that treats posts as decrypted group messages.
 
 So each message of the log gives the same row however often it is read, and no keys are needed.
 """
@@ -29,7 +29,7 @@ GROUP = Group(GroupId(f"%{ROOT[1:45]}.cloaked"), b"g" * 32, ROOT)
 
 
 def opened(row: FoldRow) -> FoldRow:
-    """Return the message of a group that stands in the place of another one."""
+    """Return the group message that stands in for a row."""
     tips = Tips([ROOT])
     match row.sequence % 5:
         case 0:

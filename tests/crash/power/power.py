@@ -1,7 +1,7 @@
 """Power cuts: a life of several runs, and at many instants of each the images that may be found.
 
-``python tests/crash/power/power.py --cuts 10000 --seed 1`` makes a campaign and prints the seed
-of each life that fails; ``--life`` lives one of them again.
+``python tests/crash/power/power.py --cuts 10000 --seed 1`` runs a campaign and prints the seed of
+each failing life; ``--life`` replays one.
 """
 
 import argparse
@@ -30,7 +30,7 @@ OLDER_SHARE = 0.3
 
 
 class Tally(msgspec.Struct):
-    """How much was done."""
+    """The counts of a campaign."""
 
     cuts: int = 0
     lives: int = 0
@@ -49,7 +49,7 @@ def quick_folder() -> Iterator[Path]:
 
 
 def live(life: str, folder: Path, tally: Tally) -> None:
-    """Live a life of a few runs, each from what a power cut left of the one before."""
+    """Run a life of a few runs, each starting from what a power cut left of the last."""
     rng = Random(f"cuts {life}")
     directory, image_directory = folder / "live", folder / "image"
     Image({}).write(directory)
@@ -72,7 +72,7 @@ def live(life: str, folder: Path, tally: Tally) -> None:
 def cut_everywhere(
     run: Run, memory: Memory, seed: str, own: str, directory: Path, tally: Tally
 ) -> tuple[Memory, Image]:
-    """Cut a run at many instants and look; return what one of them left, to go on from."""
+    """Cut and check a run at many instants; return one image to continue from."""
     rng = Random(f"images {seed}")
     platter, memory = Platter(run.start), memory.copy()
     expected = Expected(run.logs, run.views)
@@ -99,7 +99,7 @@ def cut_everywhere(
 
 
 def choose_instants(run: Run, rng: Random) -> list[int]:
-    """Choose when to cut: often right after somebody was told something, or while it opens."""
+    """Choose when to cut: often just after an acknowledgement, or during opening."""
     promises = [n + 1 for n, record in enumerate(run.records) if isinstance(record, Promised)]
     return [
         rng.choice(
@@ -116,7 +116,7 @@ def choose_instants(run: Run, rng: Random) -> list[int]:
 
 
 def cut_many(cuts: int, seed: str) -> Tally:
-    """Live lives until there were enough cuts."""
+    """Run lives until there were enough cuts."""
     tally = Tally()
     with quick_folder() as folder:
         while tally.cuts < cuts:
@@ -125,7 +125,7 @@ def cut_many(cuts: int, seed: str) -> Tally:
 
 
 def main() -> int:
-    """Make a campaign, or live one life again."""
+    """Run a campaign, or replay one life."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--cuts", type=int, default=1000)
     parser.add_argument("--seed", default=str(time.time_ns()))

@@ -26,22 +26,22 @@ _SYNCS_FOLDER = apsw.SQLITE_OPEN_MAIN_JOURNAL | apsw.SQLITE_OPEN_WAL
 
 
 class Recorder:
-    """Writes down what is done to the files of one folder, between ``begin`` and ``end``."""
+    """Records the operations on the files of one folder."""
 
     def __init__(self, directory: Path, seed: str) -> None:
         self.chance = Random(f"sqlite {seed}")
-        """What SQLite takes its salts from, so that the same is written each time."""
+        """The source of SQLite's salts, so that every replay writes the same bytes."""
         self.records: list[Record] = []
         self._root = f"{directory}/"
         self._files: dict[str, int] = {}
         self._seen: dict[int, bytes] = {}
         self._databases: set[int] = set()
-        """Files that SQLite has opened: each of its writes is heard."""
+        """Files that SQLite has opened, all of whose writes are recorded."""
         self._file_last = 0
 
     @contextmanager
     def recording(self) -> Iterator[Image]:
-        """Record; yields what lies there at the beginning."""
+        """Record a block; yields the folder's initial image."""
         start = Image.read(Path(self._root))
         for number, (path, data) in enumerate(start.files.items()):
             self._files[path] = -1 - number
@@ -58,7 +58,7 @@ class Recorder:
             vfs.unregister()
 
     def promise(self, what: object) -> None:
-        """Note what somebody was told just now."""
+        """Record an acknowledgement."""
         self.records.append(Promised(what))
 
     def place_of(self, path: str | os.PathLike[str]) -> str | None:
@@ -67,13 +67,13 @@ class Recorder:
         return text.removeprefix(self._root) if text.startswith(self._root) else None
 
     def opened_by_sqlite(self, place: str) -> int:
-        """Return the number of the file of a name; from now on SQLite tells what is written."""
+        """Return the number of a named file, whose writes SQLite reports from now on."""
         file = self.named(place)
         self._databases.add(file)
         return file
 
     def named(self, place: str) -> int:
-        """Return the number of the file of a name, new if it is."""
+        """Return the number of a named file, assigning one if it is new."""
         if place not in self._files:
             self._file_last += 1
             self._files[place] = self._file_last
@@ -88,7 +88,7 @@ class Recorder:
             self.records.append(FolderSynced(folder_of(place)))
 
     def _listen(self, patch: pytest.MonkeyPatch) -> None:
-        """Hear what the program does to files by itself."""
+        """Intercept the program's own file operations."""
         self._wrap(patch, "open", self._opened)
         self._wrap(patch, "mkdir", self._made_folder)
         self._wrap(patch, "unlink", self._unlinked)
@@ -152,7 +152,7 @@ class Recorder:
             self.records.append(Synced(self._files[place]))
 
     def _look(self, place: str, path: Path) -> None:
-        """Note what the program has written into a file that is none of SQLite's."""
+        """Record what the program has written to a file outside SQLite."""
         file = self.named(place)
         if file in self._databases:
             return
@@ -163,7 +163,7 @@ class Recorder:
 
 
 class _RecordingVfs(apsw.VFS):
-    """Does what the system's VFS does, and tells the recorder."""
+    """Delegates to the system's VFS and reports to the recorder."""
 
     def __init__(self, recorder: Recorder) -> None:
         super().__init__("recording", "unix", makedefault=True)

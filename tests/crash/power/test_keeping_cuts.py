@@ -1,4 +1,4 @@
-"""Power cuts while a folder is backed up, put back or healed, and right after each was done."""
+"""Power cuts during and just after a backup, a restore and a repair."""
 
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -33,7 +33,7 @@ TEXT = b'{"type":"post","text":"mine"}'
 
 
 class Scene(msgspec.Struct):
-    """A folder with a peer's data in it, and room for others beside it."""
+    """A peer's data folder, inside a parent that also takes its copies."""
 
     place: Path
     blobs: dict[BlobId, bytes] = {}
@@ -84,7 +84,7 @@ class Scene(msgspec.Struct):
 
 
 def cut(work: Callable[[], object], scene: Scene, look: Callable[[Scene, bool], None]) -> None:
-    """Do a work, cut the power at many instants of it and after it, and look at what is left."""
+    """Run a task, cut the power at many instants during and after it, and check the result."""
     recorder = Recorder(scene.place, "keeping")
     with recorder.recording() as start:
         work()
@@ -104,7 +104,7 @@ def apply(platter: Platter, records: Iterable[Record]) -> None:
 
 
 def look_at_backup(scene: Scene, is_done: bool) -> None:
-    """A backup that says it is one is whole."""
+    """A backup with a manifest is intact."""
     try:
         work = scene.restore()
     except BackupRefused:
@@ -116,7 +116,7 @@ def look_at_backup(scene: Scene, is_done: bool) -> None:
 
 
 def look_at_restored(scene: Scene, is_done: bool) -> None:
-    """What is told to be restored is there, and what is half there can be restored again."""
+    """A finished restore is complete, and an unfinished one can be repeated."""
     home = scene.place / "restored"
     if (home / RESTORING_FILE).exists():
         assert not is_done

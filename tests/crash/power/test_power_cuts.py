@@ -55,7 +55,7 @@ def live_many(lives: int, first: int = 0) -> None:
 
 
 def test_a_life_is_the_same_each_time() -> None:
-    """Else a seed would not find a fault again."""
+    """Otherwise a seed would not reproduce a failure."""
     with quick_folder() as folder:
         records = []
         for _ in range(2):

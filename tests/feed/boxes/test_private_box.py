@@ -1,4 +1,4 @@
-"""The first kind of box, against private-box and ssb-keys, and by its own laws."""
+"""Private-box: vectors from private-box and ssb-keys, and properties."""
 
 from collections.abc import Callable
 from typing import Any

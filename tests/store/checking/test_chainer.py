@@ -1,4 +1,4 @@
-"""The process that chains beside the writer: nothing depends on it, and nothing changes by it."""
+"""The worker process: it is never required, and never changes a result."""
 
 import json
 import os
@@ -52,7 +52,7 @@ def ready(chainer: Chainer) -> Chainer:
 
 
 def pass_through(chainer: Chainer, batch: Sequence[Candidate]) -> "Future[list[Candidate]]":
-    """Pass a batch on to nobody: what it had become is the answer."""
+    """Pass a batch through the chainer and return what comes out."""
 
     def onward(candidates: Sequence[Candidate]) -> "Future[list[Candidate]]":
         future: Future[list[Candidate]] = Future()

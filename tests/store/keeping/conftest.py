@@ -55,7 +55,7 @@ class Peer:
         return self._open_store(directory=self.directory, further=[private])
 
     def change(self, sql: str, *bindings: Any, name: str = "log.db") -> None:
-        """Change a file behind everybody's back."""
+        """Change a database directly, bypassing the store."""
         db = apsw.Connection(str(self.directory / name))
         db.execute(sql, bindings)
         assert db.changes(), "the test changed nothing"
@@ -79,7 +79,7 @@ class Peer:
             file.write(with_bytes)
 
     def page_of(self, text: bytes) -> int:
-        """Return the page of the log that a text lies on."""
+        """Return the page of the log that contains a text."""
         return self.log.read_bytes().index(text) // 8192 + 1
 
     def check(self, depth: Depth = Depth.FULL) -> Report:

@@ -1,4 +1,4 @@
-"""A backup is whole and of one moment; put back, it does not publish before peers were asked."""
+"""A backup is a complete snapshot; once restored, it publishes only after asking peers."""
 
 import errno
 import fcntl
@@ -94,7 +94,7 @@ def test_clocks_of_the_time_before_are_void(peer: Peer, tmp_path: Path) -> None:
 
 
 def test_of_a_running_peer_it_is_of_one_moment(peer: Peer, tmp_path: Path) -> None:
-    """Somebody writes all the while: the copy is a prefix of the log, whole and without gaps."""
+    """With concurrent writes, the copy is an intact prefix of the log."""
     store = peer.open()
     stopped = threading.Event()
 
@@ -234,7 +234,7 @@ def test_without_hard_links_pictures_are_copied(
 def test_on_a_disk_without_permissions_a_new_folder_will_do(
     peer: Peer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Everything on it belongs to whoever mounted it, who alone may change modes: to no effect."""
+    """Such a disk belongs to whoever mounted it; only they may change modes, to no effect."""
 
     def refuse(*_path: object) -> None:
         raise PermissionError(errno.EPERM, os.strerror(errno.EPERM))

@@ -1,4 +1,4 @@
-"""A check finds what is damaged, and says whose and from where; what is whole it leaves alone."""
+"""A check reports damage by feed and sequence, and reports nothing for intact data."""
 
 import random
 from typing import Any
@@ -126,7 +126,7 @@ def test_blob_with_other_bytes(peer: Peer) -> None:
 
 
 def test_full_check_settles_the_audit(peer: Peer) -> None:
-    """Every signature was checked just now: nothing waits for it but what is damaged."""
+    """All signatures were just verified, so only damaged feeds stay unaudited."""
     db = apsw.Connection(str(peer.log))
     if db.execute("SELECT 1 FROM sqlite_schema WHERE name = 'unaudited'").get is None:
         db.execute("CREATE TABLE unaudited(feed_no, first, last, source)")

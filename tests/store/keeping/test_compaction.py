@@ -1,4 +1,4 @@
-"""Space is given back, and every message keeps its number: also after a kill or a full disk."""
+"""Compaction frees space and preserves every number, also after a kill or a full disk."""
 
 import shutil
 import subprocess

@@ -1,4 +1,4 @@
-"""Healing keeps what holds, lays the rest aside, and lets peers give it again."""
+"""A repair retains valid data, sets the rest aside, and lets peers send it again."""
 
 import errno
 import json
@@ -48,7 +48,7 @@ def test_damaged_feed_is_cut_and_given_again(peer: Peer) -> None:
     assert store.log.last_no == 161
     assert not store.local.guard().is_guarded
     assert store.local.draft("new").text == "begun"
-    # Peers have it: they give the rest again.
+    # Peers have the rest and send it again.
     assert store.ingest(peer.ada.sent).result(10).progress[0].last == 60
     store.wait_folded().result(30)
     assert store.views.read("SELECT count(*) FROM messages") == [(181,)]
@@ -203,7 +203,7 @@ def test_without_hard_links_the_old_log_is_copied(
 def test_own_messages_that_cannot_be_joined_to_the_log_are_not_forgotten(
     peer: Peer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """They leave before the old log does: killed in between, the peer must not publish."""
+    """They are moved before the old log; if killed in between, the peer must not publish."""
     spoil(peer, peer.ada, 41)
     store = peer.open()
     reader = apsw.Connection(str(peer.log), flags=apsw.SQLITE_OPEN_READONLY)

@@ -1,6 +1,6 @@
-"""Whatever is done to a file: what is damaged is found, and healing ends whole.
+"""Random damage to a file is always found, and a repair leaves an intact directory.
 
-Nothing gets into the healed log that nobody wrote, and with what peers have it is complete again.
+The repaired log contains only authentic messages, and peers can complete it again.
 """
 
 import os
@@ -93,14 +93,14 @@ def test_a_last_own_message_without_an_author_guards_publishing(peer: Peer) -> N
 
 
 def change_value(peer: Peer, rng: random.Random) -> str:
-    """Flip a bit of one value of one row, as a disk may do it; tell what was changed."""
+    """Flip a bit in one value of one row, as a disk might; return what was changed."""
     name = rng.choice(["log.db", "local.db"])
     db = apsw.Connection(str(peer.directory / name))
     tables = [
         table
         for (table,) in db.execute("SELECT name FROM sqlite_schema WHERE type = 'table'")
         if table != "meta" and db.execute(f"SELECT count(*) FROM {table}").get
-    ]  # what the log says of its network stands nowhere else
+    ]  # the log's network keys are stored nowhere else
     table = rng.choice(tables)
     column = rng.choice([row[1] for row in db.execute(f"PRAGMA table_info({table})")])
     values = [value for (value,) in db.execute(f"SELECT {column} FROM {table}") if value]

@@ -1,1 +1,1 @@
-"""Private messages, groups and attachments: what is sealed for whom, and how it opens again."""
+"""Encryption of private messages, group messages and attachments."""

@@ -1,10 +1,9 @@
-"""What somebody answered to an invitation to a group: a private message to oneself.
+"""Answers to group invitations, stored as private messages to oneself.
 
-The format of groups has no answer, so these two types are Lichen's own. They are in the first kind
-of box and for their author alone, and other programs pass over them. ``group/join`` holds all that
-is needed to be in the group again with nothing but one's own feed: the key came in a message of
-somebody else, whose feed may be gone by then. ``group/decline`` names the group, and the
-invitations that it answers.
+The group format has no answers, so these two types are Lichen's own. They are encrypted with
+private-box for their author only, and other programs ignore them. ``group/join`` holds everything
+needed to rejoin from one's own feed alone: the key arrived in somebody else's message, and that
+feed may be gone. ``group/decline`` names the group and the invitations that it answers.
 """
 
 from binascii import b2a_base64
@@ -22,7 +21,7 @@ DECLINE = "group/decline"
 
 
 class Join(Hidden, frozen=True):
-    """The author is in a group from now on, on somebody's invitation."""
+    """The author accepted an invitation to a group."""
 
     group: Group
     creator: FeedId
@@ -30,14 +29,14 @@ class Join(Hidden, frozen=True):
 
 
 class Decline(msgspec.Struct, frozen=True):
-    """The author does not want to be in a group. Some messages name no ``invitations``."""
+    """The author declined to join a group. ``invitations`` may be empty."""
 
     group: GroupId
     invitations: tuple[MsgId, ...] = ()
 
 
 def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
-    """Read an opened content of one's own; None if it is no answer, or no valid one."""
+    """Parse one's own decrypted content; None if it is not a valid answer."""
     kind, group = content.get("type"), content.get("group")
     if not is_cloaked_id(group):
         return None
@@ -55,7 +54,7 @@ def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
 
 
 def encode_answer(answer: Join | Decline) -> dict[str, JsonValue]:
-    """Return the content of an answer; it is to be sealed for its author alone."""
+    """Return the content of an answer, to be encrypted for its author only."""
     if isinstance(answer, Decline):
         content: dict[str, JsonValue] = {"type": DECLINE, "group": answer.group}
         return {**content, "invitations": [*answer.invitations]} if answer.invitations else content

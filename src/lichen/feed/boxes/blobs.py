@@ -1,10 +1,10 @@
-"""Private attachments: a blob in boxes, whose key stands in the message that links to it.
+"""Private attachments: encrypted blobs whose key is in the message that links to them.
 
 The blob is a box stream with that key and a nonce that counts from zero, as ssb-blob-files and
-git-ssb write it: boxes of at most 4096 bytes, each after a header with its length, and a goodbye,
-so that a cut is noticed. Those programs take the hash of the file as key. Then the same file always
-gives the same blob, and whoever has the file sees who else keeps it. A random key, new for each
-blob, tells nobody, and those programs read it as well.
+git-ssb write it: boxes of at most 4096 bytes, each after a header with its length, then a goodbye
+that reveals truncation. Those programs use the file's hash as the key, so the same file always
+gives the same blob, and anyone who has the file can see who else stores it. A new random key for
+each blob reveals nothing, and those programs can still read it.
 """
 
 from nacl.bindings import crypto_secretbox_easy, crypto_secretbox_open_easy
@@ -13,7 +13,7 @@ from nacl.exceptions import CryptoError
 from lichen.feed.boxes.hidden import BoxError, check_size
 
 BLOB_BYTES_MAX = 5 * 1024 * 1024
-"""A blob is smaller than this, boxed or not, or most peers would not take it."""
+"""Most peers reject blobs of this size or more, boxed or not."""
 PLAIN_BYTES_MAX = 5_199_665
 """The longest file that still fits into a blob when it is boxed."""
 BODY_BYTES_MAX = 4096
@@ -24,7 +24,7 @@ _GOODBYE = bytes(18)
 
 
 def box_blob(plain: bytes, key: bytes, bytes_max: int = PLAIN_BYTES_MAX) -> bytes:
-    """Box a file of at most ``bytes_max``; ``key`` is 32 random bytes that box nothing else."""
+    """Box a file of at most ``bytes_max``; ``key`` is 32 random bytes, used only once."""
     check_size("the key of a blob", key, 32)
     if len(plain) > bytes_max:
         raise BoxError(f"a private file has at most {bytes_max} bytes")
@@ -41,7 +41,7 @@ def box_blob(plain: bytes, key: bytes, bytes_max: int = PLAIN_BYTES_MAX) -> byte
 
 
 def unbox_blob(data: bytes, key: bytes) -> bytes | None:
-    """Open a boxed blob; None if the key is another, or anything was changed, cut or added."""
+    """Open a boxed blob; None if the key is wrong or the data was altered."""
     if len(key) != 32:
         return None
     bodies: list[bytes] = []
@@ -63,9 +63,9 @@ def unbox_blob(data: bytes, key: bytes) -> bytes | None:
 
 
 def unbox_beginning(data: bytes, key: bytes) -> bytes | None:
-    """Return what a boxed file begins with, of the first bytes of its blob; None if it is not so.
+    """Decrypt the first box of a blob; None if it does not open.
 
-    ``FIRST_BOX_BYTES`` of the blob give all of the first box.
+    The first ``FIRST_BOX_BYTES`` of the blob are enough.
     """
     try:
         header = crypto_secretbox_open_easy(data[:_HEADER_BYTES], _nonce(0), key)
@@ -78,7 +78,7 @@ def unbox_beginning(data: bytes, key: bytes) -> bytes | None:
 
 
 def plain_size(boxed: int) -> int:
-    """Return how long the file is in a blob of so many bytes."""
+    """Return the size of the file inside a boxed blob of this size."""
     rest = max(0, boxed - _HEADER_BYTES)
     boxes = -(-rest // (_HEADER_BYTES + BODY_BYTES_MAX))
     return max(0, rest - boxes * _HEADER_BYTES)

@@ -1,7 +1,7 @@
-"""Curve25519 keys: signing keys are converted so that two feeds share a secret without meeting.
+"""Curve25519 keys, converted from signing keys so that two feeds can derive a shared secret.
 
-As ssb-keys and chloride do it, through libsodium. Keys of strangers can be no point of the curve,
-or one of the few with which every secret is the same: those give None, never an exception.
+The conversion is libsodium's, as in ssb-keys and chloride. A stranger's key may be off the curve or
+of low order; such keys give None, never an exception.
 """
 
 from nacl.bindings import (
@@ -21,7 +21,7 @@ KEY_BYTES = 32
 
 
 class CurveKeys(Hidden, frozen=True):
-    """The Curve25519 key pair of a feed: what opens the boxes that are for it."""
+    """The Curve25519 key pair of a feed, which opens the boxes addressed to it."""
 
     feed: FeedId
     public: bytes
@@ -29,13 +29,13 @@ class CurveKeys(Hidden, frozen=True):
 
 
 def curve_keys(identity: Identity) -> CurveKeys:
-    """Convert an identity's keys; this takes as long as opening a box, so keep the result."""
+    """Convert an identity's keys. This costs as much as opening a box, so cache the result."""
     secret = crypto_sign_ed25519_sk_to_curve25519(identity.secret)
     return CurveKeys(identity.id, crypto_scalarmult_base(secret), secret)
 
 
 def curve_public(feed: FeedId) -> bytes | None:
-    """Return the Curve25519 key of a feed, None if its id is no key that can be written to."""
+    """Return the Curve25519 key of a feed; None if its id is not a usable key."""
     try:
         return bytes(crypto_sign_ed25519_pk_to_curve25519(feed_key_bytes(feed)))
     except SodiumError:
@@ -43,7 +43,7 @@ def curve_public(feed: FeedId) -> bytes | None:
 
 
 def share_secret(secret: bytes, public: bytes) -> bytes | None:
-    """Return what the owners of two key pairs both can compute; None for a key that is weak."""
+    """Return the shared secret of two key pairs; None for a weak key."""
     check_size("a secret key", secret, KEY_BYTES)
     check_size("a public key", public, KEY_BYTES)
     try:

@@ -1,4 +1,4 @@
-"""How ids stand in what envelope keys are derived from: bytes that say what they are, with lengths.
+"""Encodings of ids and lists for the derivation of envelope keys.
 
 Binary Field Encodings (ssb-bfe) put a type and a format before the 32 bytes of an id; shallow
 length-prefixed encoding (envelope-spec) puts the length before each member of a list.
@@ -19,7 +19,7 @@ def encode_feed(feed: FeedId) -> bytes:
 
 
 def encode_message(key: MsgId | None) -> bytes:
-    """Write the id of a classic message; for None, that of no message: zeros."""
+    """Write the id of a classic message; zeros for None."""
     return b"\x01\x00" + (bytes(32) if key is None else msg_key_bytes(key))
 
 

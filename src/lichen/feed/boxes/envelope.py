@@ -1,13 +1,13 @@
-"""The second kind of box (``.box2``, envelope): for groups and feeds, up to 16 in one message.
+"""Envelope encryption (``.box2``): for groups and feeds, up to 16 recipients a message.
 
-Rules: envelope-spec and private-group-spec; vectors from envelope-js. A random message key gives a
-read key, and that gives a header key and a body key. What is sent:
+Rules: envelope-spec and private-group-spec; vectors from envelope-js. A read key is derived from a
+random message key, and a header key and a body key from the read key. The layout:
 
 header box (32 bytes: where the body starts) | a slot of 32 bytes for each recipient | body box
 
-A slot is the message key, masked by what is derived from the recipient's key. Every derivation
-includes the author and the message before, so a copied box opens nowhere else. A group's key has
-the first slot, and is only tried there.
+A slot is the message key, masked with a key derived from the recipient's. Every derivation includes
+the author and the previous message, so a copied box opens nowhere else. A group's key takes the
+first slot, and is tried only there.
 """
 
 import hmac
@@ -36,7 +36,7 @@ _BODY_KEY = encode_slp(b"body_key")
 
 
 class Unboxed2(Hidden, frozen=True):
-    """An opened envelope: its text, the key that opens it alone, and whose key opened it here."""
+    """An opened envelope: its plaintext, its read key, and the recipient that opened it."""
 
     plain: bytes
     read_key: bytes
@@ -51,7 +51,7 @@ def box2(
     *,
     message_key: bytes,
 ) -> bytes:
-    """Box a text for the message of ``author`` that follows ``previous``, and for no other place.
+    """Box a text so that it opens only in the message of ``author`` after ``previous``.
 
     ``message_key`` is 32 random bytes, new for each envelope.
     """
@@ -79,11 +79,11 @@ def unbox2(
 ) -> Unboxed2 | None:
     """Open an envelope with the first key that fits; None if none does, or it is damaged.
 
-    JavaScript peers try the keys of all groups, then the own key if the author is oneself, then
-    those shared with the author, then those of PO boxes.
+    JavaScript peers try the keys of all groups, then their own key if they are the author, then the
+    keys shared with the author, then those of PO boxes.
     """
     context = _context(author, previous)
-    # A body box of one byte at least follows the slots.
+    # The slots are followed by a body box of at least one byte.
     room = (len(data) - _HEADER_BYTES - _TAG_BYTES - 1) // KEY_BYTES
     for recipient in keys:
         slot_key = _slot_key(recipient, context)
@@ -99,13 +99,13 @@ def unbox2(
 
 
 def cloak(message: MsgId, read_key: bytes) -> bytes:
-    """Return the name of a message that only those can tell who opened it; groups are named so."""
+    """Return a message's cloaked id, which only its readers can compute. It names a group."""
     info = encode_slp(b"cloaked_msg_id", encode_message(message))
     return hmac.digest(read_key, info + b"\x01", "sha256")
 
 
 def _context(author: FeedId, previous: MsgId | None) -> bytes:
-    """Return what all derivations for one place in one feed begin with."""
+    """Return the prefix of all key derivations for one position in one feed."""
     return encode_slp(b"envelope", encode_feed(author), encode_message(previous))
 
 
@@ -132,8 +132,8 @@ def _open_header(data: bytes, context: bytes, read_key: bytes) -> bytes | None:
     if len(data) < _HEADER_BYTES:
         return None
     key = _derive(read_key, context, _HEADER_KEY)
-    # Nearly all keys that are tried are wrong. The key stream alone tells it in half the time: with
-    # a wrong one the body would mostly begin where there is nothing.
+    # Nearly all tried keys are wrong. The key stream alone shows that in half the time: with a
+    # wrong key, the body usually starts past the end of the data.
     stream = crypto_secretbox_easy(_TWO_ZEROS, _NONCE, key)[_TAG_BYTES:]
     body_at = (data[_TAG_BYTES] ^ stream[0]) | (data[_TAG_BYTES + 1] ^ stream[1]) << 8
     return _open(data[:_HEADER_BYTES], key) if body_at < len(data) else None

@@ -1,12 +1,12 @@
-"""Groups: what their members write to one another so that all have the key and know each other.
+"""Private groups: the messages that distribute the key and record the members.
 
-Rules: private-group-spec, version 1, as ssb-tribes 4 uses it. Whoever begins a group publishes a
-``group/init`` that only the new key opens; its cloaked id names the group. A ``group/add-member``
-gives the key to others, the creator first, and a ``group/exclude-member`` takes people out of the
-list, oneself when leaving. The key stays the same: who was excluded can read on, and cannot return.
+Rules: private-group-spec, version 1, as used by ssb-tribes 4. The creator publishes a
+``group/init`` that only the new key opens; its cloaked id names the group. ``group/add-member``
+gives the key to others, the creator first. ``group/exclude-member`` removes members, or oneself
+when leaving. The key never changes: an excluded member can still read, and cannot return.
 
-JavaScript peers pass over contents with members they do not know; here only the unknown members are
-passed over. What is used must hold, else the whole content is refused as None.
+JavaScript peers ignore contents with unknown fields; here only the unknown fields are ignored. If a
+field that is used is invalid, the whole content parses as None.
 """
 
 from binascii import a2b_base64, b2a_base64
@@ -26,17 +26,17 @@ from lichen.feed.message import ChainedMessage, FeedId, Message, MsgId
 from lichen.feed.refs import is_canonical_base64, is_cloaked_id, is_feed_id, is_msg_id
 
 GroupId = NewType("GroupId", str)
-"""``%`` + base64 of 32 bytes + ``.cloaked``: a name that tells strangers nothing."""
+"""``%`` + base64 of 32 bytes + ``.cloaked``: an id that reveals nothing to outsiders."""
 
 CONTENT_BYTES_MAX = 5800
-"""Bytes of a content for a group alone: boxed, it still fits into a message."""
+"""The largest content for a group that still fits into a message when boxed."""
 CONTENT_BYTES_MANY_MAX = 5320
-"""The same with feeds beside the group: each takes a slot."""
+"""The same when feeds are addressed too: each takes a slot."""
 _TIP_BYTES = 55  # an id, its quotes and a comma
 
 
 class Group(Hidden, frozen=True):
-    """A group and its key; ``root`` is the message that began it."""
+    """A group and its key; ``root`` is its ``group/init`` message."""
 
     id: GroupId
     key: bytes
@@ -44,23 +44,23 @@ class Group(Hidden, frozen=True):
 
     @property
     def recipient(self) -> Recipient:
-        """The group as a recipient of envelopes, to write to and to read with."""
+        """The group as an envelope recipient, for writing and reading."""
         return Recipient(self.key, GROUP_SCHEME)
 
 
 class Tips(msgspec.Struct, frozen=True):
-    """The newest messages known of a group: of all, and of those about its members."""
+    """The latest known messages of a group's two tangles."""
 
     group: Sequence[MsgId]
     members: Sequence[MsgId] = ()
 
 
 class GroupInit(msgspec.Struct, frozen=True):
-    """A group begins with this message."""
+    """The first message of a group."""
 
 
 class AddMember(Hidden, frozen=True):
-    """Somebody gives feeds the key of a group. ``group`` is a claim: see ``identify_group``."""
+    """Gives the group key to feeds. ``group`` is unverified: see ``identify_group``."""
 
     group: Group
     members: tuple[FeedId, ...]
@@ -68,7 +68,7 @@ class AddMember(Hidden, frozen=True):
 
 
 class ExcludeMember(msgspec.Struct, frozen=True):
-    """Somebody takes feeds, perhaps itself, out of a group."""
+    """Removes feeds from a group, possibly the author."""
 
     group: GroupId
     members: tuple[FeedId, ...]
@@ -78,9 +78,9 @@ GroupContent = GroupInit | AddMember | ExcludeMember
 
 
 def identify_group(init: ChainedMessage | Message, key: bytes) -> Group | None:
-    """Return the group that a message began, None if this key does not open a ``group/init``.
+    """Return the group that a message created; None if ``key`` opens no ``group/init`` there.
 
-    Whoever is added compares the id with the one that the addition claims.
+    A new member compares the id with the one claimed in the ``group/add-member``.
     """
     boxed = parse_boxed(init.content)
     if boxed is None or boxed.kind is not BoxKind.BOX2 or len(key) != KEY_BYTES:
@@ -96,7 +96,7 @@ def identify_group(init: ChainedMessage | Message, key: bytes) -> Group | None:
 
 
 def parse_group_content(content: dict[str, JsonValue]) -> GroupContent | None:
-    """Read what a decrypted content says about a group; None if nothing, or nothing valid."""
+    """Parse a decrypted content; None if it is not a valid group message."""
     kind = content.get("type")
     if kind == "group/init":
         tangle = parse_tangle(content, "group")
@@ -114,7 +114,7 @@ def parse_group_content(content: dict[str, JsonValue]) -> GroupContent | None:
 
 
 def read_group_key(text: JsonValue) -> bytes | None:
-    """Return the key that a content holds as base64, None if it is none."""
+    """Parse a group key in base64; None if it is invalid."""
     if not isinstance(text, str) or not is_canonical_base64(text):
         return None
     key = a2b_base64(text)
@@ -122,7 +122,7 @@ def read_group_key(text: JsonValue) -> bytes | None:
 
 
 def encode_group_init() -> bytes:
-    """Write the content that begins a group; box it for the new key, then for oneself."""
+    """Write the first content of a group; box it for the new key, then for oneself."""
     tangle = encode_tangle(Tangle(None, ()))
     return encode_compact({"type": "group/init", "tangles": {"group": tangle}}).encode()
 
@@ -155,9 +155,9 @@ def encode_exclude_member(group: Group, members: Sequence[FeedId], tips: Tips) -
 def encode_for_group(
     content: dict[str, JsonValue], group: Group, tips: Tips, feeds: Sequence[FeedId] = ()
 ) -> bytes:
-    """Write any content for a group, and for some feeds beside it, with its place in the tangles.
+    """Write any content for a group and additional feeds, with its tangles.
 
-    Of too many tips the first are named that leave the content short enough, at least one.
+    If there are too many tips, it names the first ones that fit, and at least one.
     """
     if len(feeds) >= RECPS_MAX:
         raise BoxError(f"a message to a group is for at most {RECPS_MAX - 1} people beside it")
@@ -190,7 +190,7 @@ def _parse_add_member(
 
 
 def _read_feeds(ids: JsonValue) -> tuple[FeedId, ...]:
-    """Return the feeds of a list without repetition, none if anything else is in it."""
+    """Return the distinct feeds of a list; empty if it contains anything else."""
     if not isinstance(ids, list):
         return ()
     feeds = tuple(dict.fromkeys(each for each in ids if is_feed_id(each)))

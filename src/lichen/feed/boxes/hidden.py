@@ -1,4 +1,4 @@
-"""What all boxes share: values that do not show what they hold, errors that quote nothing."""
+"""Values, errors and tracebacks that never show keys or plaintext."""
 
 import traceback
 from typing import Any
@@ -10,7 +10,7 @@ FRAMES_MAX = 30
 
 
 class BoxError(ValueError):
-    """Something that cannot be boxed as asked; the words say why, and quote nothing."""
+    """Something cannot be boxed as requested. The message quotes no secret."""
 
 
 class Hidden(msgspec.Struct, frozen=True):
@@ -24,13 +24,13 @@ class Hidden(msgspec.Struct, frozen=True):
 
 
 def check_size(name: str, value: bytes, size: int) -> None:
-    """Raise ``BoxError`` unless a value has its size: libsodium would read past a shorter one."""
+    """Raise ``BoxError`` unless a value has this size; libsodium reads past shorter ones."""
     if len(value) != size:
         raise BoxError(f"{name} has {size} bytes, not {len(value)}")
 
 
 def traceback_of(fault: BaseException) -> list[str]:
-    """Return where a fault, its causes and the faults of a group were raised, without texts."""
+    """Return the tracebacks of an error, its causes and its group, without messages."""
     chain: list[BaseException] = []
     waiting = [fault]
     while waiting:

@@ -1,7 +1,7 @@
-"""Links that open something private: an id, ``?unbox=``, the key, and ``.boxs``.
+"""Links that carry a decryption key: ``ID?unbox=KEY.boxs``.
 
-The key opens one blob, or one message for somebody it was not written to. Whoever sees the link
-can read it, so it stands in private messages only.
+The key opens one blob, or one message for somebody who is not a recipient. Anyone who sees the link
+can read its target, so such links belong in private messages only.
 """
 
 import html
@@ -19,13 +19,13 @@ LINK_CHARACTERS_MAX = 256
 """Characters of a link; one with a key has 113 at most, percent signs may add some."""
 
 _KEY = r"(?:[A-Za-z0-9+/_-]{43}|[A-Za-z0-9+/ ]{43}=)"
-"""Also in the alphabet of URIs, and with the spaces that a query makes of plus signs."""
+"""Also matches the URL-safe alphabet, and spaces where a query string had plus signs."""
 _is_key = re.compile(_KEY).match
 _find_key = re.compile(f"unbox={_KEY}").search
 
 
 class UnboxLink(Hidden, frozen=True):
-    """A blob or message and its key: 32 bytes, 33 for a message in the first kind of box."""
+    """A blob or message and its key: 32 bytes, or 33 for a private-box message."""
 
     target: BlobId | MsgId
     key: bytes
@@ -48,9 +48,9 @@ def encode_unbox_link(link: UnboxLink) -> str:
 
 
 def reveals_key(content: JsonValue) -> bool:
-    """Tell whether a content is public and has the key of a private file or message in it.
+    """Return whether a public content contains the key of a private file or message.
 
-    That is a link in any text, however it is escaped, or a member as in mentions and git's packs.
+    That is a link in any text, however escaped, or a field as in mentions and git packs.
     """
     waiting = [] if is_private(content) else [content]
     while waiting:

@@ -1,8 +1,8 @@
-"""What one identity can open of all private text: boxes and envelopes for it, and for its groups.
+"""Decryption for one identity: boxes and envelopes addressed to it or to its groups.
 
-Keys that it shares with others are kept, for making one takes as long as opening a box. With itself
-it shares one, too: that is how it finds the keys of its groups again, with nothing but its secret
-and its feed. JavaScript peers open such slots as well.
+Shared keys are cached, because deriving one costs as much as opening a box. The identity also
+shares a key with itself, which lets it recover its group keys from only its secret and its feed.
+JavaScript peers open such slots as well.
 """
 
 from collections.abc import Iterable
@@ -19,13 +19,13 @@ from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId, MsgId
 
 SHARED_KEYS_MAX: Final = 20_000
-"""Feeds to which shared keys are kept: some 10 MB."""
+"""Feeds whose shared keys are cached: about 10 MB."""
 
 
 class Unsealed(Hidden, frozen=True):
-    """What was in a private text, and the key that opens this text alone.
+    """A decrypted content, and the key that opens only this message.
 
-    ``group``: whose key opened it here, None if it was sent to the identity itself.
+    ``group`` is the group whose key opened it; None if it was addressed to the identity itself.
     """
 
     content: Content
@@ -34,7 +34,7 @@ class Unsealed(Hidden, frozen=True):
 
 
 class Opener:
-    """Opens private text for one identity. Threads may share it."""
+    """Decrypts messages for one identity. Thread-safe."""
 
     __slots__ = ("_groups", "_keys", "_shared")
 
@@ -44,9 +44,9 @@ class Opener:
         self._shared: dict[FeedId, tuple[Recipient, ...]] = {}
 
     def add_group(self, group: Group) -> None:
-        """Open what is written to a group from now on."""
+        """Add the key of a group."""
         if group.recipient not in self._groups:
-            # A new one each time: other threads may be going through the old one.
+            # Copy on write: other threads may be iterating over the old dict.
             self._groups = {**self._groups, group.recipient: group.id}
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
@@ -57,7 +57,7 @@ class Opener:
         return [recipients[0] for recipients in found]
 
     def open(self, text: bytes, author: FeedId, previous: MsgId | None) -> Unsealed | None:
-        """Open the content of a message, as compact JSON; None: it is open, or for others.
+        """Decrypt a content given as compact JSON; None if it is public or for others.
 
         ``author`` and ``previous`` are those of the message; a ``.box`` does not depend on them.
         """

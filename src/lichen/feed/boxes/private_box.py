@@ -1,11 +1,11 @@
-"""The first kind of box (``.box``, private-box): for up to seven feeds, each by its own key.
+"""Private-box encryption (``.box``): for up to seven feeds.
 
 nonce (24 bytes) | one-time public key (32) | a slot of 49 bytes for each recipient | body box
 
-A slot is a box of the number of slots and the body key; what opens it is the secret that the
-one-time key shares with the recipient's key. Nothing says for whom a box is, so everybody has to
-try every box of everybody: ``unbox1_all`` is made for that. It spends its time in libsodium, which
-runs without Python's global lock, so threads share the work.
+A slot is a box that holds the number of slots and the body key. It opens with the secret shared by
+the one-time key and the recipient's key. A box does not name its recipients, so every peer must try
+every box; use ``unbox1_all`` for that. It spends its time in libsodium, which releases the GIL, so
+threads can share the work.
 """
 
 from collections.abc import Iterable, Sequence
@@ -22,7 +22,7 @@ from lichen.feed.boxes.hidden import BoxError, Hidden, check_size
 from lichen.feed.message import FeedId
 
 RECIPIENTS_MAX = 7
-"""Feeds that a box can be for, its author included, or JavaScript peers would not write it."""
+"""Recipients of a box, including its author; JavaScript peers write no more."""
 SLOTS_TRIED = 8
 """Slots that a reader tries, as JavaScript peers do: one more than they write."""
 NONCE_BYTES = 24
@@ -33,7 +33,7 @@ _ZEROS = bytes(1)
 
 
 class Unboxed1(Hidden, frozen=True):
-    """An opened box: its text, and the key that opens this box alone, for whoever is given it."""
+    """An opened box: its plaintext, and the key that opens only this box."""
 
     plain: bytes
     key: bytes
@@ -47,7 +47,7 @@ def box1(
     one_time_secret: bytes,
     body_key: bytes,
 ) -> bytes:
-    """Box a text for some feeds; the author reads it again only if it is one of them.
+    """Box a text for some feeds; the author can read it only as one of them.
 
     The last three arguments are random bytes, new for each box.
     """
@@ -72,8 +72,8 @@ def unbox1(data: bytes, keys: CurveKeys) -> Unboxed1 | None:
     shared = share_secret(keys.secret, data[NONCE_BYTES:_SLOTS_AT])
     if shared is None:
         return None
-    # All slots have the same nonce, so one byte of key stream shows the first byte of each: the
-    # number of slots. Only a slot whose number leaves room for a body is worth an attempt.
+    # All slots share a nonce, so one byte of key stream reveals the first byte of each: the number
+    # of slots. A slot is tried only if that number leaves space for a body.
     mask = crypto_secretbox_easy(_ZEROS, nonce, shared)[_TAG_BYTES]
     slots_max = _count_slots(data)
     for at in range(_SLOTS_AT, _SLOTS_AT + min(slots_max, SLOTS_TRIED) * _SLOT_BYTES, _SLOT_BYTES):
@@ -91,7 +91,7 @@ def unbox1_all(boxes: Iterable[bytes], keys: CurveKeys) -> list[Unboxed1 | None]
 
 
 def unbox1_with(data: bytes, key: bytes) -> bytes | None:
-    """Open one box with the key that ``unbox1`` found in it; None if it is that of another."""
+    """Open a box with the key that ``unbox1`` returned for it; None if the key is wrong."""
     if len(key) != 1 + KEY_BYTES or key[0] > _count_slots(data):
         return None
     return _open(data[_SLOTS_AT + key[0] * _SLOT_BYTES :], data[:NONCE_BYTES], key[1:])

@@ -1,15 +1,15 @@
-"""Who can open an envelope: a group, another feed, oneself. Each is a key and a scheme.
+"""Envelope recipients (a group, another feed or oneself), and the encodings behind their keys.
 
-Rules: private-group-spec (key-schemes, direct-messages) and ssb-private-group-keys. The key
-of a direct message is what both feeds can compute from their own secret and the other's id.
+Rules: private-group-spec (key-schemes, direct-messages) and ssb-private-group-keys. Both feeds
+derive the key of a direct message from their own secret and the other's id.
 
-The specification sorts the two parts of that computation by their bytes. JavaScript peers sort them
-as texts, after decoding them as UTF-8 with replacements: about one pair of feeds in seven comes out
-the other way round, and gets another key. Therefore there can be two keys for a pair. The first is
-the JavaScript peers' and the one to write with; both are to be tried when reading.
+The specification sorts the two inputs of that derivation as bytes. JavaScript peers sort them as
+strings, decoded as UTF-8 with replacements, so about one pair of feeds in seven gets another key. A
+pair can therefore have two keys. Write with the first, which is the JavaScript one, and try both
+when reading.
 
-To oneself one writes like to another feed. JavaScript peers have a random key for that, in a file:
-what they wrote to themselves is lost with it, but what is written with the shared key they read.
+Messages to oneself are derived in the same way. JavaScript peers use a random key in a file
+instead, and lose those messages with it; but they can read messages under the derived key.
 """
 
 import hmac
@@ -28,16 +28,16 @@ _DIRECT_CONTEXT = b"envelope-ssb-dm-v1/key"
 
 
 class Recipient(Hidden, frozen=True):
-    """A key that opens slots of envelopes, and the scheme that says whose sort of key it is."""
+    """A key that opens envelope slots, and its scheme."""
 
     key: bytes
     scheme: str
 
 
 def direct_recipients(own: CurveKeys, other: FeedId) -> tuple[Recipient, ...]:
-    """Return the keys between oneself and a feed, also the own one; none if its id is no key.
+    """Return the keys shared with a feed, which may be one's own; none if its id is unusable.
 
-    Write with the first, try all when reading, and keep them: they take as long as opening a box.
+    Write with the first and try all when reading. Cache them: they cost as much as opening a box.
     """
     public = curve_public(other)
     if public is None:
@@ -47,7 +47,7 @@ def direct_recipients(own: CurveKeys, other: FeedId) -> tuple[Recipient, ...]:
     shared = share_secret(own.secret, public)
     if shared is None:
         return ()
-    # HKDF, with the parts in JavaScript's order, and by bytes if that is another.
+    # HKDF, with the parts in JavaScript's order, and in byte order if that differs.
     secret = hmac.digest(_DIRECT_SALT, shared, "sha256")
     orders = (tuple(sorted((ours, theirs), key=_as_javascript_text)), tuple(sorted((ours, theirs))))
     infos = (encode_slp(_DIRECT_CONTEXT, *order) + b"\x01" for order in dict.fromkeys(orders))

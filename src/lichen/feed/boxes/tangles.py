@@ -1,7 +1,7 @@
-"""Tangles: messages of several feeds in the order of cause, each naming the newest ones it knew.
+"""Tangles: a causal order over the messages of several feeds.
 
-A message of a group says in ``tangles.group`` which message the tangle began with (``root``) and
-which ones came just before it (``previous``). Whoever writes next names the tips.
+``tangles.group`` of a group message names the tangle's first message (``root``) and the latest ones
+that its author knew (``previous``). The next writer names the tips.
 """
 
 from collections import defaultdict
@@ -15,14 +15,14 @@ from lichen.feed.refs import is_msg_id
 
 
 class Tangle(msgspec.Struct, frozen=True):
-    """Where a message stands in a tangle: in a root, ``root`` is None and ``previous`` empty."""
+    """A position in a tangle. In the root message, ``root`` is None and ``previous`` empty."""
 
     root: MsgId | None
     previous: tuple[MsgId, ...]
 
 
 def parse_tangle(content: dict[str, JsonValue], name: str) -> Tangle | None:
-    """Return where a content stands in the tangle of this name, None if in none."""
+    """Return a content's position in the named tangle; None if it has none."""
     tangles = content.get("tangles")
     tangle = tangles.get(name) if isinstance(tangles, dict) else None
     if not isinstance(tangle, dict):
@@ -37,16 +37,16 @@ def parse_tangle(content: dict[str, JsonValue], name: str) -> Tangle | None:
 
 
 def encode_tangle(tangle: Tangle) -> JsonValue:
-    """Return a tangle as it stands in a content."""
+    """Return the JSON form of a tangle."""
     if tangle.root is None:
         return {"root": None, "previous": None}
     return {"root": tangle.root, "previous": list(tangle.previous)}
 
 
 def find_tips(root: MsgId, previous_of: Mapping[MsgId, Collection[MsgId]]) -> tuple[MsgId, ...]:
-    """Return the messages of a tangle that no other follows, the root alone if there are no more.
+    """Return the messages of a tangle that no other follows; the root if it is alone.
 
-    A message counts only when all that it follows are there and count.
+    A message counts only if all its predecessors are present and count.
     """
     followers: defaultdict[MsgId, list[MsgId]] = defaultdict(list)
     awaited: dict[MsgId, int] = {}
@@ -56,7 +56,7 @@ def find_tips(root: MsgId, previous_of: Mapping[MsgId, Collection[MsgId]]) -> tu
         for each in before:
             followers[each].append(key)
     joined = [root]
-    for key in joined:  # it grows meanwhile
+    for key in joined:  # grows during the loop
         for follower in followers[key]:
             awaited[follower] -= 1
             if not awaited[follower] and follower != root:

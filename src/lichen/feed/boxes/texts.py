@@ -1,8 +1,8 @@
-"""Private text: how a box stands in the content of a message, and what was in it.
+"""Encrypted content: its form in a message, and the content inside.
 
-The content of a private message is not an object but a string: canonical base64 and a suffix that
-names the kind of box, ``.box`` (private-box) or ``.box2`` (envelope). What opens must be a JSON
-object again; the JavaScript peers leave everything else closed, and so do we.
+The content of a private message is a string: canonical base64 and a suffix for the kind of box,
+``.box`` (private-box) or ``.box2`` (envelope). The plaintext must be a JSON object; like JavaScript
+peers, we treat anything else as undecryptable.
 """
 
 from binascii import a2b_base64, b2a_base64
@@ -29,14 +29,14 @@ class BoxKind(Enum):
 
 
 class Boxed(msgspec.Struct, frozen=True, gc=False):
-    """A private text: the kind of its box, and the bytes of the box; none if it is not known."""
+    """An encrypted content: the kind of box and its bytes, which are empty for unknown kinds."""
 
     kind: BoxKind
     data: bytes
 
 
 class Content(Hidden, frozen=True):
-    """What was in a box: the object, and its text as V8 writes it, like that of open messages."""
+    """A decrypted content: the object and its canonical text, as in public messages."""
 
     value: dict[str, JsonValue]
     data: bytes
@@ -47,7 +47,7 @@ _KINDS = {b"box": BoxKind.BOX1, b"box2": BoxKind.BOX2}
 
 
 def parse_boxed(content: bytes) -> Boxed | None:
-    """Read the content of a message, compact JSON; None if it is no string."""
+    """Parse a content given as compact JSON; None if it is not a string."""
     if not content.startswith(b'"'):
         return None
     base64, _, suffix = content[1:-1].partition(b".")
@@ -67,7 +67,7 @@ def encode_boxed(boxed: Boxed) -> bytes:
 
 
 def read_content(plain: bytes) -> Content | None:
-    """Return the content that was in a box, None if it is no JSON object."""
+    """Parse the plaintext of a box; None if it is not a JSON object."""
     try:
         text = canonicalize(plain)
     except JsonError:

@@ -1,9 +1,8 @@
-"""The seam between the network and its feed formats.
+"""The interface of feed formats.
 
-A feed format says how a message is read, which id it has, when it follows the one before it, whose
-signature it must bear, and how the next one is made. Everything above this seam (store, gossip,
-node) sees only the values of ``lichen.feed.message``. The classic format is the first; others
-(metafeeds, index feeds) enter here.
+A feed format defines how a message is parsed, identified, chained, verified and created. The layers
+above (store, gossip, node) see only the values of ``lichen.feed.message``. Only the classic format
+is implemented; others (metafeeds, index feeds) would plug in here.
 """
 
 from collections.abc import Mapping
@@ -22,10 +21,9 @@ from lichen.feed.message import (
 
 
 class ContentError(ValueError):
-    """Content that cannot be published; ``reason`` says why, as it would for a received message.
+    """Content that cannot be published; ``reason`` is as for a received message.
 
-    What only own messages are refused for is said by ``template`` and the ``values`` in it, so that
-    it can be told in another language.
+    Errors that apply only to own messages have a ``template`` and ``values``, for translation.
     """
 
     def __init__(
@@ -38,15 +36,15 @@ class ContentError(ValueError):
 
 
 class FeedFormat(Protocol):
-    """What a feed format does. All of it is pure; refusal is a value."""
+    """A feed format. All methods are pure, and rejections are returned as values."""
 
     @property
     def name(self) -> str:
-        """The word by which the log and the peers call this format."""
+        """The format's name in the log and between peers."""
         ...
 
     def parse(self, data: bytes) -> RawMessage | Rejected:
-        """Read whose message this claims to be, cheaply; nothing is proved."""
+        """Read the claimed author and sequence cheaply, without validating."""
         ...
 
     def chain(self, raw: RawMessage, state: FeedState | None) -> ChainedMessage | Rejected:
@@ -54,23 +52,23 @@ class FeedFormat(Protocol):
         ...
 
     def chain_alone(self, raw: RawMessage) -> ChainedMessage | Rejected:
-        """Check all but the signature and the place in the feed (fetched by id, fork proofs)."""
+        """Check all but the signature and the position (for fetches by id, fork proofs)."""
         ...
 
     def chain_text(self, data: bytes) -> ChainedMessage | Rejected:
-        """Read a text and check all but the signature and the place in the feed, in one go."""
+        """Parse and check all but the signature and the position, in one step."""
         ...
 
     def verify(self, message: ChainedMessage) -> Message | Rejected:
-        """Check the signature: the last step of belief."""
+        """Verify the signature, the last step of validation."""
         ...
 
     def is_signed(self, author: FeedId, data: bytes) -> bool:
-        """Check the signature of a text alone: that it is a message, was checked when it came."""
+        """Verify only the signature of a text that was validated on receipt."""
         ...
 
     def has_key(self, data: bytes, key: bytes) -> bool:
-        """Tell whether a text that was a message when it came still has this id, as bytes."""
+        """Return whether a stored text still hashes to this id, given as bytes."""
         ...
 
     def create(

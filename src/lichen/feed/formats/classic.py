@@ -1,9 +1,8 @@
 """Classic messages: JSON, signed and hashed in the exact text that V8 writes.
 
-The rules are in ``classic_rules``; this is the order in which they are put, and the two ways to the
-text (Scuttlebutt Protocol Guide, Feeds; ssb-validate). Most messages go the way of
-``classic_quick``. All others go the exact way of ``lichen.feed.canonical``, which also finds the
-reason for a refusal.
+The rules are in ``classic_rules``; this module applies them in order (Scuttlebutt Protocol Guide,
+Feeds; ssb-validate). Most messages take the fast path of ``classic_quick``. The others take the
+exact path of ``lichen.feed.canonical``, which also finds the reason for a rejection.
 
 The id hashes only the low byte of each UTF-16 unit of the text, so an id never authenticates a
 text: only ``verify`` does.
@@ -57,7 +56,7 @@ from lichen.feed.message import (
 from lichen.feed.refs import feed_key_bytes, is_feed_id, msg_id_from_bytes
 
 RECEIVED_BYTES_MAX: Final = 131_072
-"""Bytes of a message as received: 8192 units, all escaped, with room for white space."""
+"""Bytes of a message as received: 8192 units, all escaped, plus white space."""
 
 _INDENTED_HEAD: Final = (
     b'{\n  "previous": %b,\n  "sequence": %d,\n  "author": "%b",\n  "timestamp": %b,\n'
@@ -66,7 +65,7 @@ _INDENTED_HEAD: Final = (
 _COMPACT_HEAD: Final = b"".join(_INDENTED_HEAD.split())
 _INDENTED_TAIL: Final = len(',\n  "signature": ""\n}') + SIGNATURE_LENGTH
 """Bytes of the signature at the end of the indented text."""
-# What stands around a content in a later message, the digits of the sequence not counted.
+# Length of the fields before the content in any message but the first, without the sequence.
 _HEADER_UNITS = len(
     '  "previous": "%.sha256",\n  "sequence": ,\n  "author": "@.ed25519",\n'
     '  "timestamp": 1577836800000,\n  "hash": "sha256",\n'
@@ -117,7 +116,7 @@ class ClassicFormat:
     def chain_alone(self, raw: RawMessage) -> ChainedMessage | Rejected:
         """Check everything but the signature and the message before.
 
-        It goes the quick way if that leads to what the message claims to be, else the exact one.
+        The fast path is used if its result matches the claimed author and sequence.
         """
         quick = chain_quickly(raw.data)
         if quick is None or quick.author != raw.author or quick.sequence != raw.sequence:
@@ -139,7 +138,7 @@ class ClassicFormat:
         return as_verified(message)
 
     def is_signed(self, author: FeedId, data: bytes) -> bool:
-        """Check the signature of a text alone: that it is a message, was checked when it came."""
+        """Verify only the signature of a text that was validated on receipt."""
         public = feed_key_bytes(author)
         quick: bytes | None = None
         try:
@@ -150,7 +149,7 @@ class ClassicFormat:
         else:
             if verify_signature(public, signature, quick):
                 return True
-        # What V8 lays out otherwise than msgspec is rare; nothing is called false because of it.
+        # In rare cases msgspec indents differently from V8, so retry exactly before rejecting.
         try:
             exact = self.signed_bytes(data)
         except JsonError:
@@ -158,19 +157,19 @@ class ClassicFormat:
         return exact != quick and verify_signature(public, signature, exact)
 
     def has_key(self, data: bytes, key: bytes) -> bool:
-        """Tell whether a text that was a message when it came still has this id, as bytes."""
+        """Return whether a stored text still hashes to this id, given as bytes."""
         try:
             if measure(msgspec.json.format(data, indent=2))[1] == key:
                 return True
         except (ValueError, RecursionError):
-            pass  # what msgspec does not lay out as V8 does is rare, and no less a message
+            pass  # rare but valid: msgspec cannot format it as V8 does
         try:
             return measure(canonicalize(data).indented)[1] == key
         except JsonError:
             return False
 
     def signed_bytes(self, data: bytes) -> bytes:
-        """Return what the signature of a text has to fit: all before it, indented as V8 does it.
+        """Return the signed bytes of a text: all before the signature, indented as V8 does.
 
         It goes through HMAC where the network has such a key. Raises ``JsonError``.
         """
@@ -182,19 +181,19 @@ class ClassicFormat:
     def create(
         self, content: bytes, identity: Identity, state: FeedState | None, timestamp: float
     ) -> Message:
-        """Make and sign the next own message; its members stand in the order of today's peers."""
+        """Create and sign the next own message, with its fields in the modern order."""
         return self._sign(_parse_content(content, check_publishable), identity, state, timestamp)
 
     def sign(
         self, content: bytes, identity: Identity, state: FeedState | None, timestamp: float
     ) -> Message:
-        """Make what other programs may have signed: all that the format allows. For tests."""
+        """Sign any content that the format allows, as other programs might. For tests."""
         return self._sign(_parse_content(content, check_content), identity, state, timestamp)
 
     def _sign(
         self, content: CanonicalText, identity: Identity, state: FeedState | None, timestamp: float
     ) -> Message:
-        """Write both texts around those of the content. The store reads the result back."""
+        """Build the indented and the compact text. The store verifies the result."""
         if not math.isfinite(timestamp):
             raise ContentError(Reason.TIMESTAMP)
         sequence, previous = (1, None) if state is None else (state.sequence + 1, state.key)
@@ -216,7 +215,7 @@ class ClassicFormat:
         return Message(key, previous, identity.id, sequence, claimed, content.compact, data)
 
     def _chain_exactly(self, raw: RawMessage) -> ChainedMessage | Rejected:
-        """Go the exact way."""
+        """Take the exact path."""
         if len(raw.data) > RECEIVED_BYTES_MAX:
             return Rejected(Reason.TOO_LONG, raw.author, raw.sequence)
         try:
@@ -230,7 +229,7 @@ class ClassicFormat:
         units, digest = measure(canonical.indented)
         if units > TEXT_UNITS_MAX:
             return Rejected(Reason.TOO_LONG, raw.author, raw.sequence)
-        # None of the members before the content has its mark.
+        # The mark cannot occur in the fields before the content.
         content = compact.index(CONTENT_MARK) + len(CONTENT_MARK)
         return ChainedMessage(
             msg_id_from_bytes(digest),
@@ -246,7 +245,7 @@ class ClassicFormat:
 def draft_units(content: bytes, sequence: int) -> int:
     """Return the length in UTF-16 units of the message that a content would become.
 
-    It is that of a message after the first, with a time in whole milliseconds of today.
+    Assumes a message after the first, with a current timestamp in whole milliseconds.
     """
     indented = canonicalize(b'{"content":%b}' % content).indented
     units, _digest = measure(indented)
@@ -254,7 +253,7 @@ def draft_units(content: bytes, sequence: int) -> int:
 
 
 def _parse_content(content: bytes, check: Callable[[JsonValue], None]) -> CanonicalText:
-    """Return a content as it is written; ``check`` raises ``ContentError`` if it must not be."""
+    """Canonicalize a content; ``check`` raises ``ContentError`` if it is not allowed."""
     try:
         canonical = canonicalize(content)
     except JsonError:
@@ -264,7 +263,7 @@ def _parse_content(content: bytes, check: Callable[[JsonValue], None]) -> Canoni
 
 
 def _parse_exactly(data: bytes) -> RawMessage | Rejected:
-    """Read the header of a text that the quick reader does not take."""
+    """Read the header of a text that the fast decoder rejects."""
     if len(data) > RECEIVED_BYTES_MAX:
         return Rejected(Reason.TOO_LONG)
     try:

@@ -1,13 +1,12 @@
-"""The quick way to a classic message: most are, byte for byte, what V8 writes for what it reads.
+"""The fast path for classic messages that are already in canonical compact form, as most are.
 
-What stands around the content of such a message has one form, members in one of two orders; it is
-matched as bytes. The content between is read and written again: the same bytes mean no white space,
-no repeated key and no spelling but the shortest. What V8 would write otherwise though msgspec
-writes it back is kept out: by the type, numbers that are no integers, integers beyond 2^53 - 1 and
-deep nesting; by a search, keys that are array indexes; and lone surrogates msgspec itself refuses.
-Then msgspec indents the text as V8 does, as bytes.
+The fields around the content have a fixed form, in one of two orders, and are matched as bytes. The
+content is decoded and encoded again: equal bytes mean no white space, no repeated key and only
+shortest spellings. Content that msgspec preserves but V8 would rewrite is excluded: by its type,
+non-integers, integers beyond 2^53 - 1 and deep nesting; by a search, keys that are array indexes.
+msgspec itself rejects lone surrogates. It then indents the bytes as V8 does.
 
-``None`` is no refusal: such a message, be it good or bad, goes the exact way of ``canonical``.
+``None`` is not a rejection: that message, valid or not, takes the exact path of ``canonical``.
 """
 
 import re
@@ -33,7 +32,7 @@ COMPACT_TAIL: Final = len(',"signature":""}') + SIGNATURE_LENGTH
 CONTENT_MARK: Final = b'"content":'
 SIGNATURE_FROM: Final = -COMPACT_TAIL + len(',"signature":"')
 SIGNATURE_TO: Final = -len(SIGNATURE_SUFFIX + '"}')
-"""Where the base64 of the signature stands, from the end of the compact text."""
+"""Offsets of the signature's base64 from the end of the compact text."""
 
 _SEQUENCE = '"sequence":([1-9][0-9]{0,9}),'
 _match_head = re.compile(
@@ -59,9 +58,9 @@ _indent = msgspec.json.format
 
 
 def chain_quickly(data: bytes) -> ChainedMessage | None:
-    """Check everything of a text but its signature and what it follows.
+    """Check everything except the signature and the previous message.
 
-    None: it must go the exact way.
+    Returns None if the text must take the exact path.
     """
     head = _match_head(data)
     if head is None or _match_tail(data, len(data) - COMPACT_TAIL) is None:
@@ -95,7 +94,7 @@ def chain_quickly(data: bytes) -> ChainedMessage | None:
 
 
 def _read_sequence(first: bytes | None, second: bytes | None) -> int:
-    """Read the sequence, which stands in one of two places; 0: in both, in none, or too high."""
+    """Read the sequence from one of two positions; 0 if in both, in neither or too high."""
     digits = second if first is None else first
     if digits is None or (first is not None and second is not None):
         return 0

@@ -17,7 +17,7 @@ from lichen.feed.message import FeedId, MsgId, Reason
 from lichen.feed.refs import is_canonical_base64, is_msg_id
 
 TEXT_UNITS_MAX: Final = 8192
-"""UTF-16 units of the indented text with its signature: what every peer of the network refuses."""
+"""UTF-16 units of the indented text with its signature; every peer rejects longer ones."""
 SEQUENCE_MAX: Final = 2**31 - 1
 """Highest sequence; ssb-validate counts in 32-bit integers."""
 TYPE_UNITS_MIN: Final = 3
@@ -77,7 +77,7 @@ def read_members(value: JsonValue, author: FeedId, sequence: int) -> Members | R
 
 
 def find_content_fault(content: object) -> Reason | None:
-    """Say what is wrong with content, None if nothing is."""
+    """Return why a content is invalid; None if it is valid."""
     if isinstance(content, dict):
         kind = content.get("type")
         if isinstance(kind, str):
@@ -91,7 +91,7 @@ def find_content_fault(content: object) -> Reason | None:
 
 
 def is_private_text(text: str) -> bool:
-    """Tell whether this is canonical base64, ``.box``, and anything more on the same line."""
+    """Return whether this is canonical base64, ``.box``, and anything more on the same line."""
     base64, dot, suffix = text.partition(".")
     return (
         dot == "."
@@ -102,7 +102,7 @@ def is_private_text(text: str) -> bool:
 
 
 def read_sequence(value: JsonValue) -> int:
-    """Return a sequence, however it was spelt; 0 for what is none."""
+    """Return a sequence in any numeric spelling; 0 if it is invalid."""
     if not _is_number(value) or not 0 < value <= SEQUENCE_MAX or value != int(value):
         return 0
     return int(value)

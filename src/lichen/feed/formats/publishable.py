@@ -1,9 +1,12 @@
-"""What an own message may hold, beyond what others' may: what is signed cannot be taken back.
+"""Checks on own content before it is signed, which cannot be undone.
 
-Refused is what the network would read otherwise than its author meant. ``recps`` names the people a
-content is for: it is sealed for them, or not published, but never in clear. A lone surrogate is
-half a character: peers with the older validator sign and pass it on, and ssb-validate2 refuses the
-feed from there on.
+Content that the network would read differently than intended is refused. A content with ``recps``
+is encrypted or not published, never sent in clear. A lone surrogate is refused because peers with
+the older validator pass it on, while ssb-validate2 rejects the feed from there on.
+
+``recps`` follows ssb-db (autobox): a single id counts as a list of one, an empty list is an error,
+and nothing is published unless it can be encrypted for every recipient. As in ssb-tribes, a private
+group comes first and up to fifteen people may follow it.
 """
 
 import re
@@ -16,7 +19,7 @@ from lichen.feed.formats.recipients import is_private, recipients_of
 from lichen.feed.message import FeedId, Reason
 
 BEFORE_CHARACTERS = 20
-"""Characters before a broken one that are quoted, so that it is found."""
+"""Characters quoted before a broken one, to help find it."""
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
 
@@ -40,10 +43,10 @@ def check_content(content: JsonValue) -> None:
 
 
 def check_publishable(content: JsonValue, own: FeedId | None = None) -> None:
-    """Raise ``ContentError`` if a content must not become an own message, whatever its length.
+    """Raise ``ContentError`` if a content must not be published, whatever its length.
 
-    With ``own``, whose message it is to be, one with ``recps`` passes if it can be sealed. Without,
-    it is to be published as it is, and is refused.
+    With ``own``, its author, a content with ``recps`` passes if it can be encrypted. Without
+    ``own`` it would be published as it is, and is refused.
     """
     check_content(content)
     is_sealed = is_private(content)
@@ -65,7 +68,7 @@ def check_publishable(content: JsonValue, own: FeedId | None = None) -> None:
 
 
 def _texts(value: JsonValue, place: str) -> Iterator[tuple[str, str]]:
-    """Yield every text of a value, the names of members too, with where it stands."""
+    """Yield the path and text of every string in a value, including keys."""
     if isinstance(value, str):
         yield place, value
     elif isinstance(value, list):

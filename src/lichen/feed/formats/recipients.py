@@ -29,7 +29,7 @@ _TOO_MANY_BESIDE = N_("a message to a private group can name {most} people at mo
 
 
 def is_private(content: JsonValue) -> bool:
-    """Tell whether a content is for some people only: whether JavaScript takes ``recps`` as true.
+    """Return whether a content is private: whether its ``recps`` is truthy in JavaScript.
 
     An empty list counts, too.
     """
@@ -37,7 +37,7 @@ def is_private(content: JsonValue) -> bool:
 
 
 def group_of(content: JsonValue) -> GroupId | None:
-    """Return the private group that a content is for, None if it is for people or for all."""
+    """Return the private group that a content is addressed to, or None."""
     recps = content.get("recps") if isinstance(content, dict) else None
     first = recps[0] if isinstance(recps, list) and recps else recps
     link = first.get("link") if isinstance(first, dict) else first
@@ -45,7 +45,7 @@ def group_of(content: JsonValue) -> GroupId | None:
 
 
 def recipients_of(content: dict[str, JsonValue], own: FeedId) -> tuple[FeedId, ...]:
-    """Return the people for whom a content is, oneself included unless it is for a group.
+    """Return the people among the recipients, including oneself unless it is for a group.
 
     Raises ``ContentError``.
     """

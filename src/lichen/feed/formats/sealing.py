@@ -1,8 +1,7 @@
-"""Sealing own contents that have ``recps``, before they are signed.
+"""Encryption of own contents that have ``recps``, before they are signed.
 
-People get a ``.box``, as every program of theirs can open it. Groups, and invitations to them, are
-a ``.box2``: whoever knows their keys makes a ``Letter``, which is sealed once it is known what it
-follows.
+People get a ``.box``, which every client can open. Groups and their invitations use a ``.box2``:
+the holder of the keys makes a ``Letter``, which is encrypted once the previous message is known.
 """
 
 from collections.abc import Callable, Sequence
@@ -33,7 +32,7 @@ _NO_GROUP = N_("you are not in the private group that it is for")
 
 
 class Letter(Hidden, frozen=True):
-    """A content, JSON text, and the keys of those who shall read it: a group's comes first."""
+    """A content as JSON text and its recipients' keys, a group's first."""
 
     content: bytes
     recipients: Sequence[Recipient]
@@ -47,7 +46,7 @@ OwnContent = bytes | Letter | Sequel[bytes | Letter]
 
 
 def seal_letter(letter: Letter, own: FeedId, previous: MsgId | None, message_key: bytes) -> bytes:
-    """Return what is to be signed for a letter in the message that follows ``previous``.
+    """Return the encrypted content of a letter for the message after ``previous``.
 
     ``message_key``: ``KEY_BYTES`` random bytes, new for each letter. Raises ``ContentError``.
     """
@@ -59,10 +58,10 @@ def seal_letter(letter: Letter, own: FeedId, previous: MsgId | None, message_key
 
 
 def seal_content(content: bytes, own: FeedId, entropy: bytes) -> bytes:
-    """Return what is to be signed for a content, JSON text: private text if it has ``recps``.
+    """Return the JSON content to sign, encrypted if it has ``recps``.
 
-    ``entropy``: ``SEAL_BYTES`` random bytes, new for each content. Raises ``ContentError``. What is
-    missed here, for its name is written with escapes, ``FeedFormat.create`` refuses.
+    ``entropy``: ``SEAL_BYTES`` random bytes, new for each content. Raises ``ContentError``. A
+    ``recps`` key written with escapes is missed here, and refused by ``FeedFormat.create``.
     """
     assert len(entropy) == SEAL_BYTES, "keys are never made of less"
     if RECPS_MARK not in content:
@@ -90,7 +89,7 @@ def seal_content(content: bytes, own: FeedId, entropy: bytes) -> bytes:
 
 
 def _naming_all(content: dict[str, JsonValue], own: FeedId) -> JsonValue:
-    """Return a content that names its author among the recipients: answers go to all of them."""
+    """Add the author to the recipients, so that replies reach everybody."""
     recps = content["recps"]
     named: list[JsonValue] = [*recps] if isinstance(recps, list) else [recps]
     if own not in [each.get("link") if isinstance(each, dict) else each for each in named]:

@@ -1,6 +1,11 @@
-"""What the owner has chosen to hide, read from facts of the person.
+"""Mutes and block lists: the owner's choices, and the pure rules for what they hide.
 
-Other programs can write such facts: a value of the wrong kind counts as absent.
+The owner's decisions come first: a block or a mute hides, and a follow or "always show" overrides
+the blocks of others. Then come subscribed lists, then the threshold. Blocks by anybody else have no
+effect.
+
+The choices are stored as private facts. Other programs can write those too, so a value of the wrong
+type counts as absent.
 """
 
 import math
@@ -15,27 +20,27 @@ from lichen.text.lines import clean_line
 
 PERSON_FACT, WORD_FACT = "moderation-person", "moderation-word"
 THREAD_FACT = "activity-thread"
-"""It also says that a thread is followed, so that none is both followed and muted."""
+"""Also records that a thread is followed, so that none is both followed and muted."""
 LIST_FACT, SHOWN_FACT, SETTING_FACT = "moderation-list", "moderation-shown", "moderation-setting"
 MUTED, THRESHOLD = "muted", "threshold"
 REASON_CHARACTERS_MAX = 300
 """Characters of a reason: a few sentences."""
 UNTIL_MS_MAX = 33e12
-"""An end after the year 3000 is no end: no page could write its date."""
+"""A later end (after the year 3000) counts as none: no page could format its date."""
 
 
 class Mute(msgspec.Struct, frozen=True):
-    """Why something is muted, and until when; None: without end."""
+    """Why something is muted, and until when; None is forever."""
 
     reason: str = ""
     until_ms: float | None = None
 
 
 class Choices(msgspec.Struct, frozen=True):
-    """The choices that hold now.
+    """The owner's current moderation choices.
 
-    ``lists``: whose public blocks the owner takes over. ``shown``: whom no blocks of others hide.
-    ``ends_ms``: when the next mute ends.
+    ``lists``: whose public blocks the owner adopts. ``shown``: who is exempt from the blocks of
+    others. ``ends_ms``: when the next mute expires.
     """
 
     people: Mapping[FeedId, Mute] = {}
@@ -48,7 +53,7 @@ class Choices(msgspec.Struct, frozen=True):
 
 
 def parse_choices(facts_of: Callable[[str], Mapping[str, JsonValue]], now_ms: float) -> Choices:
-    """Return the choices among the facts, which are asked for by kind."""
+    """Read the choices from the facts that ``facts_of`` returns for each kind."""
 
     def mutes(kind: str) -> Iterator[tuple[str, Mute]]:
         for name, value in facts_of(kind).items():
@@ -71,7 +76,7 @@ def parse_choices(facts_of: Callable[[str], Mapping[str, JsonValue]], now_ms: fl
 
 
 def parse_mute(value: JsonValue, now_ms: float) -> Mute | None:
-    """Return the mute that a fact holds; None if it holds none, or that has ended."""
+    """Return the mute in a fact; None if there is none or it has expired."""
     if not isinstance(value, dict) or value.get("state") != MUTED:
         return None
     until = value.get("until")

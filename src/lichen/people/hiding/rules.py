@@ -18,7 +18,7 @@ from lichen.words import Words
 
 BLOCK, MUTE, LIST, CIRCLE, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
 THRESHOLDS = ((50, 8), (15, 4), (0, 3))
-"""From so many followed people on, so many of their blocks hide somebody."""
+"""Pairs of a minimum number of follows and the blocks among them that hide somebody."""
 NAMED_MAX = 3
 """People that the sentence of a cause names."""
 _TEXTS = ("text", "title", "summary", "contentWarning")
@@ -28,7 +28,7 @@ _LETTER = rf"[^\W_{_UNSPACED}]"
 
 
 class Cause(msgspec.Struct, frozen=True):
-    """Why something is hidden. ``feed``: who is, if it is a person. ``by``: who else decided."""
+    """Why something is hidden. ``feed``: the hidden person, if any. ``by``: whose blocks."""
 
     kind: str
     feed: FeedId | None = None
@@ -62,7 +62,7 @@ def hidden_people(
     choices: Choices,
     blockers: Mapping[FeedId, Sequence[FeedId]],
 ) -> dict[FeedId, Cause]:
-    """Return who is hidden apart from own blocks. ``blockers``: who blocks each in public."""
+    """Return who is hidden apart from own blocks. ``blockers`` maps people to who blocks them."""
     needed, causes = threshold(len(follows)), {}
     for feed, others in blockers.items():
         if feed in follows or feed in choices.shown:
@@ -77,12 +77,12 @@ def hidden_people(
 
 
 def plain_words(text: str) -> str:
-    """Return a text as muted words are compared: without case, with single spaces."""
+    """Normalize a text for matching muted words: no case, single spaces."""
     return " ".join(unicodedata.normalize("NFKC", text).casefold().replace("\u2019", "'").split())
 
 
 def has_word(content: Mapping[str, JsonValue], muted: Iterable[str]) -> bool:
-    """Tell whether a content has one of these words or phrases, not as part of a longer word.
+    """Return whether a content has one of these words or phrases, not as part of a longer word.
 
     An id is matched only as a whole, because its letters spell words by chance.
     """

@@ -1,1 +1,1 @@
-"""Checking signatures behind: what waits, who does it, what follows from what is found."""
+"""The audit: background verification of the signatures that were deferred on receipt."""

@@ -1,13 +1,13 @@
-"""The audit behind: signatures that a later one bound are checked when there is time.
+"""The auditor: verifies deferred signatures when the store is otherwise idle.
 
-One thread goes through what the log says is unaudited, feed by feed and in order, and has others
-check it in errands of a few hundred messages, which they read themselves: libsodium works without
-Python's global lock, so all cores are busy when nothing else is to do. While many messages come in
-it makes way, but for one errand every ``WAIT_S_MAX``; while views are folded, one at a time.
+One thread walks the unaudited ranges, feed by feed and in order, and hands jobs of a few hundred
+messages to a pool, whose threads read them. libsodium releases the GIL, so an idle peer uses all
+cores. While many messages arrive, the audit runs only one job every ``WAIT_S_MAX``; while views are
+folded, one job at a time.
 
-What it finds, the writer writes down: it goes on after a restart where it was. A wrong signature
-ends the feed before it; the peers are asked for the rest again. A text with letters beyond ASCII is
-passed over, for its signature was checked when it came (``ingest.deciding``).
+The writer records the progress, so the audit resumes after a restart. An invalid signature
+truncates its feed, and the rest is requested from peers again. Text beyond ASCII is skipped,
+because it was verified on receipt (``ingest.decision``).
 """
 
 import threading
@@ -27,39 +27,43 @@ from lichen.store.errors import StoreClosed, StoreError
 from lichen.store.log import Log
 
 ERRAND_MESSAGES = 256
-"""Messages checked at a stretch by one thread: some 20 ms in which it does not look up."""
+"""Messages that one thread verifies without a break: about 20 ms."""
 ERRAND_BYTES = 1024 * 1024
-"""Text of a feed that is read at once: what an errand of long messages holds in memory."""
+"""Bytes of a feed read at once, which bounds the memory of a job with long messages."""
 MARK_MESSAGES = 4_096
-"""Checked messages after which it is written down: what a crash makes us check again."""
+"""Verified messages after which progress is recorded; a crash repeats at most these."""
 WORKERS_MAX = 8
-"""Threads at most; beyond that reading is what takes time."""
+"""Threads at most; beyond that, reading is the bottleneck."""
 AHEAD_MAX = 2
-"""Errands given out beyond one for each thread, so that none waits for its next."""
+"""Jobs queued beyond one for each thread, so that no thread waits for its next."""
 CALM_S = 0.1
-"""How long no message must have come in before the audit goes on: between two batches of a sync it
-would only delay the second one."""
+"""Time without incoming messages before the audit resumes.
+
+Between two batches of a sync it would only delay the second.
+"""
 CALM_MESSAGES = 100
-"""So many at once are a batch of a sync. For fewer it makes way in proportion: to a peer with many
-neighbours some come all the time."""
+"""So many messages at once count as a batch of a sync.
+
+Fewer delay the audit in proportion, since a well-connected peer receives some all the time.
+"""
 LOOK_S = 0.01
-"""How often it looks whether messages are still being decided; then it hears how many were kept."""
+"""How often to poll whether an ingest is still running; its end reports the count."""
 WAIT_S_MAX = 2.0
-"""How long the audit is put off while messages pour in; then it takes a turn of one errand."""
+"""How long incoming messages can postpone the audit before it runs one job."""
 RETRY_S = 5.0
-"""How long to wait after the disk refused to be read or written."""
+"""How long to wait after a read or write error."""
 
 
 class Audited(msgspec.Struct, frozen=True):
-    """Feeds, and up to which message every signature of each was checked now."""
+    """Feeds, each with the sequence up to which all its signatures are verified."""
 
     feeds: tuple[tuple[FeedId, int], ...]
 
 
 class AuditFailed(msgspec.Struct, frozen=True):
-    """A wrong signature was found: the log of ``feed`` ends before ``sequence`` now.
+    """An invalid signature was found, and ``feed`` was truncated before ``sequence``.
 
-    ``source`` is who sent it, None if nobody is known to have.
+    ``source`` is the peer that sent it, if known.
     """
 
     feed: FeedId
@@ -71,7 +75,7 @@ AuditNews = Audited | AuditFailed
 
 
 class Piece(msgspec.Struct, frozen=True):
-    """Messages of one feed that belong together; ``cuts`` is how often the log had been cut."""
+    """A range of one feed; ``cuts`` is the log's truncation count when it was read."""
 
     feed: FeedId
     first: int
@@ -81,27 +85,27 @@ class Piece(msgspec.Struct, frozen=True):
 
 
 class Register(Protocol):
-    """Where it is written down what the audit finds; each answers once it is."""
+    """Records the audit's results. Each future resolves once the result is written."""
 
     def mark_audited(self, pieces: list[Piece]) -> Future[None]:
-        """Note that all signatures of some pieces hold."""
+        """Record that all signatures of these pieces are valid."""
         ...
 
     def cut(self, piece: Piece, sequence: int) -> Future[None]:
-        """End a feed before a message whose signature does not hold."""
+        """Truncate a feed before a message with an invalid signature."""
         ...
 
     def is_folding(self) -> bool:
-        """Tell whether views are behind the log, and being brought up to it."""
+        """Return whether views are catching up with the log."""
         ...
 
     def is_ingesting(self) -> bool:
-        """Tell whether messages wait to be decided, or are being."""
+        """Return whether received messages are queued or being validated."""
         ...
 
 
 class _Checked(msgspec.Struct, frozen=True):
-    """What an errand came to: pieces that hold, and where one does not."""
+    """The result of a job: the valid pieces, and the first invalid message."""
 
     good: list[Piece]
     failed: tuple[Piece, int] | None
@@ -134,11 +138,11 @@ class Auditor:
         self._thread = threading.Thread(target=self._run, name="auditor", daemon=True)
 
     def start(self) -> None:
-        """Begin, with what an earlier run left."""
+        """Start, including the work that an earlier run left."""
         self._thread.start()
 
     def close(self) -> None:
-        """Write down what is checked and end the threads; whoever still waits is told so."""
+        """Record the progress and stop the threads; waiters get ``StoreClosed``."""
         with self._changed:
             self._is_closing = True
             self._changed.notify()
@@ -149,7 +153,7 @@ class Auditor:
         _answer(waiters, StoreClosed())
 
     def grew(self, count: int, doubted: list[tuple[FeedId, int]]) -> None:
-        """Hear how many messages were kept, and which feeds hold one that cannot be true."""
+        """Note how many messages were stored, and which feeds hold a suspect one."""
         calm_s = CALM_S * min(count, CALM_MESSAGES) / CALM_MESSAGES
         with self._changed:
             self._calm_at = max(self._calm_at, time.monotonic() + calm_s)
@@ -158,7 +162,7 @@ class Auditor:
                 self._changed.notify()
 
     def when_audited(self) -> Future[None]:
-        """Return a future for when every signature in the log now is checked."""
+        """Return a future that resolves once all signatures now in the log are verified."""
         waiter: Future[None] = Future()
         with self._changed:
             if self._is_closing:
@@ -186,7 +190,7 @@ class Auditor:
                     self._waiters += waiters
 
     def _await_work(self) -> bool:
-        """Wait until there is something to do; False: the store is being closed."""
+        """Wait for work; return False if the store is closing."""
         with self._changed:
             while not self._is_closing:
                 if self._waiters or self._log.unaudited_count():
@@ -202,7 +206,7 @@ class Auditor:
             self._changed.wait_for(lambda: self._is_closing, RETRY_S)
 
     def _round(self, *, is_urgent: bool) -> bool:
-        """Audit everything that waits now; False: not all of it could be."""
+        """Audit everything that is pending; return False if that did not complete."""
         cuts = self._log.cuts
         under_way: deque[Future[_Checked]] = deque()
         try:
@@ -226,7 +230,7 @@ class Auditor:
         return 1 if is_slow else self._workers + AHEAD_MAX
 
     def _await_turn(self, *, is_urgent: bool) -> bool:
-        """Wait while messages come in; False: the store is being closed."""
+        """Wait while messages arrive; return False if the store is closing."""
         with self._changed:
             while not self._is_closing:
                 now = time.monotonic()
@@ -241,7 +245,7 @@ class Auditor:
         return False
 
     def _errands(self) -> Iterator[list[Piece]]:
-        """Yield what waits in errands, each feed in order."""
+        """Yield the pending work as jobs, each feed in order."""
         errand: list[Piece] = []
         size = 0
         for piece in chain.from_iterable(map(self._pieces_of, self._log.unaudited_feeds())):
@@ -254,7 +258,7 @@ class Auditor:
             yield errand
 
     def _doubted_errands(self) -> list[list[Piece]]:
-        """Return what waits of feeds that are in doubt, which are no longer after this."""
+        """Return jobs for the suspect feeds, and clear the list of those feeds."""
         with self._changed:
             doubted, self._doubted = self._doubted, {}
         return [[piece] for feed in doubted for piece in self._pieces_of(feed)]
@@ -272,7 +276,7 @@ class Auditor:
         if checked.failed is not None or size >= MARK_MESSAGES or not self._is_calm:
             self._write()
         if checked.failed is not None:
-            # All that was given out before this is of another log now: the writer passes it over.
+            # Jobs issued before this truncation are stale, and the writer ignores their results.
             self._register.cut(*checked.failed).result()
 
     def _write(self) -> None:
@@ -280,7 +284,7 @@ class Auditor:
         if good:
             self._register.mark_audited(good).result()
 
-    # In the other threads
+    # In the pool's threads
 
     def _check(self, errand: list[Piece]) -> _Checked:
         good: list[Piece] = []
@@ -300,7 +304,7 @@ class Auditor:
         while sequence <= piece.last:
             texts = self._log.run_texts(piece.feed, sequence, piece.last, ERRAND_BYTES)
             if not texts:
-                break  # it was cut off meanwhile
+                break  # truncated meanwhile
             for _, data in texts:
                 if data.isascii() and not feed_format.is_signed(piece.feed, data):
                     return sequence

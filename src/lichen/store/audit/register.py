@@ -1,10 +1,9 @@
-"""Writing down what the audit finds: all of it in the writer thread, the log last.
+"""Recording of the audit's results, in the writer thread.
 
-If a signature does not hold, its feed is cut off before it. Power may fail between any two steps,
-so they come in this order, each flushed: what was received is; the views drop the messages
-(those that know how take them out, the others are made anew); this machine notes who sent them, and
-stops trusting what it remembers of the peers, as after any loss; the messages leave the log. What
-is left undone is found again by the next audit.
+An invalid signature truncates its feed. Power may fail between any two steps, so each is flushed,
+in this order: the log is flushed; the views drop the messages (by ``unfold``, or else by a
+rebuild); local.db records the sender and invalidates the saved clocks, as after any loss; the
+messages leave the log. The next audit finds whatever was left undone.
 """
 
 from collections.abc import Callable
@@ -18,7 +17,7 @@ from lichen.store.views.folding import Folding
 
 
 class AuditRegister:
-    """The register of one store. ``submit`` has a job done by the writer."""
+    """Records audit results for one store. ``submit`` runs a job in the writer thread."""
 
     def __init__(
         self,
@@ -39,23 +38,23 @@ class AuditRegister:
         self.is_ingesting = is_ingesting
 
     def mark_audited(self, pieces: list[Piece]) -> Future[None]:
-        """Note that all signatures of some pieces hold."""
+        """Record that all signatures of these pieces are valid."""
         return self._submit(lambda: self._mark(pieces))
 
     def cut(self, piece: Piece, sequence: int) -> Future[None]:
-        """End a feed before a message whose signature does not hold."""
+        """Truncate a feed before a message with an invalid signature."""
         return self._submit(lambda: self._cut(piece, sequence))
 
     def delete(self, feed: FeedId, sequence: int) -> Future[None]:
-        """End a feed before a message because the owner asks for it. Nobody is blamed."""
+        """Truncate a feed at the owner's request, without blaming a peer."""
         return self._submit(lambda: self._delete(feed, sequence, None))
 
     def is_folding(self) -> bool:
-        """Tell whether views are behind the log, and being brought up to it."""
+        """Return whether views are catching up with the log."""
         return self._engine.is_behind()
 
     def _mark(self, pieces: list[Piece]) -> None:
-        # What was read before a cut may not be what the log has there now.
+        # Pieces read before a truncation may not match the log any more.
         current = [piece for piece in pieces if piece.cuts == self._log.cuts]
         if not current:
             return
@@ -72,8 +71,8 @@ class AuditRegister:
     def _delete(self, feed: FeedId, sequence: int, source: FeedId | None) -> None:
         if sequence > self._log.received(feed):
             return
-        # Views and this machine will say of messages and numbers that they were in the log. If a
-        # power cut could still take them, others would get their numbers.
+        # The views and local.db will refer to messages by number. If a power cut could still lose
+        # those messages, others would get their numbers.
         self._writer.flush()
         self._engine.forget(self._writer.numbers_from(feed, sequence))
         newest = self._writer.newest_but(feed, sequence)

@@ -1,1 +1,1 @@
-"""Checking what came, on more cores than one."""
+"""Parsing and signature verification on several cores."""

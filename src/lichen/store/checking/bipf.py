@@ -1,4 +1,4 @@
-"""Records of ssb-db2 as JSON. They are in BIPF (github.com/ssbc/bipf-spec).
+"""Conversion of ssb-db2 records from BIPF (github.com/ssbc/bipf-spec) to JSON.
 
 A value is a varint, which holds its length and in three low bits its type, and then its bytes.
 Strings are UTF-8, so a lone surrogate was saved as U+FFFD: such a message is no longer valid.
@@ -90,7 +90,7 @@ def _number(data: bytes) -> float:
 
 
 def _members(data: bytes, text: str, end: int, limit: int, is_object: bool) -> Any:
-    """Read an object or array between two places.
+    """Read an object or array between two offsets.
 
     ``text`` has one character for each byte of ``data``. Cutting strings from it is faster than
     decoding each of them; ``_encode`` gives their bytes back.

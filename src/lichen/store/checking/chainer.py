@@ -1,11 +1,10 @@
-"""The other process as this one sees it: asked for much at once, and never needed.
+"""The client of the worker process, which speeds up large batches but is never required.
 
-Python computes in one thread at a time. Reading and chaining a message is a good half of what it
-costs to take it in; so where there is a second core and much to do, another process does that half
-(``process``), while this one checks signatures and writes. It is started when a first large batch
-comes, which does not wait for it, and let go when nothing came for ``IDLE_S``. Answers come in the
-order of the requests. If it cannot be started, or ends before its time, all that it owes is done
-here, and from then on all that comes.
+Python computes in one thread at a time, and parsing and chaining are over half the cost of
+ingesting a message. So with a second core and a large batch, another process (``worker``) does that
+half while this one verifies signatures and writes. The first large batch starts it without waiting
+for it, and it exits after ``IDLE_S`` without requests. Answers arrive in the order of the requests.
+If it cannot start or dies, pending and future work is done in this process.
 """
 
 import subprocess
@@ -32,22 +31,22 @@ from lichen.store.checking.work import (
 )
 
 WORTH_MESSAGES = 64
-"""Messages of a batch for which it is worth to ask: fewer are chained before an answer is back."""
+"""The smallest batch worth sending: fewer messages are chained before an answer returns."""
 VERIFYING_MAX = 2
-"""Requests that keep the process busy. With more, the writer would wait for it in the end."""
+"""Pending requests that keep the process busy. With more, the writer would end up waiting."""
 IDLE_S = 10.0
-"""After so long without a request the process is let go: its 30 MB are worth more elsewhere."""
+"""Idle time after which the process is stopped, to free its 30 MB."""
 STOP_S_MAX = 2.0
-"""So long the process may take to end once it is told to."""
+"""How long the process may take to exit."""
 PIPE_BYTES = 1 << 20
-"""Room in each pipe, where the system can give it: a block goes through without stops."""
+"""Pipe capacity, where it can be set, so that a block passes without blocking."""
 COMMAND = (sys.executable, "-P", "-m", "lichen.store.checking.process")
 
 Got = TypeVar("Got")
 
 
 class _Request:
-    """Something asked, and how to do without."""
+    """A request, with the function that does the same work in this process."""
 
     __slots__ = ("body", "do_here", "future", "kind")
 
@@ -64,10 +63,10 @@ _read_chained = msgspec.msgpack.Decoder(Chained).decode
 
 
 class Chainer:
-    """Has batches and blocks of lines chained by a process that comes and goes.
+    """Chains batches and blocks of lines in a worker process that starts on demand.
 
-    ``is_alone``: there is no core for another process, or it is not wanted. ``on_notice`` is told
-    in words if the process was lost.
+    ``is_alone`` disables the process; by default it is disabled on a single core. ``on_notice``
+    gets a message if the process is lost.
     """
 
     def __init__(
@@ -89,24 +88,24 @@ class Chainer:
         self._process: subprocess.Popen[bytes] | None = None
         self._threads: tuple[threading.Thread, ...] = ()
         self.is_ready = False
-        """Whether the process is there and takes requests."""
+        """Whether the process is running and takes requests."""
         self._is_closing = False
         self._is_lost = cores() < 2 if is_alone is None else is_alone
 
     def start(self) -> None:
-        """Have the process started: there will be much to do."""
+        """Start the process ahead of heavy work."""
         with self._changed:
             self._start()
 
     def chain_lines(self, block: bytes) -> Future[Chained] | None:
-        """Have a block of lines chained. None: do it yourself."""
+        """Submit a block of lines; None if the process is not ready."""
         with self._changed:
             if not self.is_ready:
                 return None
             return self._ask(LINES, block, lambda: chain_block(block, self._feed_format))
 
     def chain_records(self, records: Sequence[bytes]) -> Future[Chained] | None:
-        """Do the same with records of ssb-db2."""
+        """Submit records of ssb-db2; None if the process is not ready."""
         with self._changed:
             if not self.is_ready:
                 return None
@@ -114,7 +113,7 @@ class Chainer:
             return self._ask(RECORDS, body, lambda: chain_records(records, self._feed_format))
 
     def verify(self, texts: Sequence[bytes]) -> Future[Chained] | None:
-        """Have texts chained and verified, if the process has time. None: do it yourself."""
+        """Submit texts to chain and verify; None if the process is busy or not ready."""
         with self._changed:
             is_busy = len(self._owed) + len(self._waiting) >= VERIFYING_MAX
             if is_busy or self._is_closing or not self.is_ready:
@@ -127,10 +126,10 @@ class Chainer:
         batch: Sequence[Candidate],
         onward: Callable[[Sequence[Candidate]], Future[Got]],
     ) -> Future[Got]:
-        """Have a batch chained, if that is worth while, then do with it what is to be done.
+        """Chain a batch in the process if that pays, then pass it to ``onward``.
 
-        Batches go onward in the order in which they came. What the process does not take goes on as
-        it is: the reason of a refusal is still to be found.
+        Batches keep their order. Messages that the process rejects are passed on unchanged, since
+        the reason is still to be found.
         """
         with self._changed:
             chained = self._take(batch)
@@ -142,14 +141,14 @@ class Chainer:
             try:
                 merged = self._merge(batch, done.result())
                 onward(merged).add_done_callback(lambda passed: _copy(passed, answer))
-            except Exception as fault:  # noqa: BLE001 (handed to whoever waits for it)
+            except Exception as fault:  # noqa: BLE001 (passed to the future)
                 answer.set_exception(fault)
 
         chained.add_done_callback(go_on)
         return answer
 
     def close(self) -> None:
-        """Wait for what is under way, and let the process go."""
+        """Wait for pending requests, and stop the process."""
         with self._changed:
             self._is_closing = True
             self._changed.notify_all()
@@ -157,7 +156,7 @@ class Chainer:
             thread.join()
 
     def _merge(self, batch: Sequence[Candidate], chained: Chained) -> list[Candidate]:
-        """Take what was chained in place of what claimed to be that."""
+        """Replace each candidate with its chained message, if author and sequence match."""
         name = self._feed_format.name
         return [
             found
@@ -234,11 +233,11 @@ class Chainer:
         with self._changed:
             owes_nothing = not self._owed
         if owes_nothing:
-            # It may still be starting: nobody waits for that.
+            # It may still be starting; do not wait for that.
             process.kill()
 
     def _next(self, process: "subprocess.Popen[bytes]") -> _Request | None:
-        """Return what is to be sent next; None: the process may go."""
+        """Return the next request to send; None if the process may exit."""
         with self._changed:
             while process is self._process and not self._is_lost:
                 if self._waiting and self.is_ready:
@@ -295,7 +294,7 @@ class Chainer:
 def _do_here(request: _Request) -> None:
     try:
         request.future.set_result(request.do_here())
-    except Exception as fault:  # noqa: BLE001 (handed to whoever waits for it)
+    except Exception as fault:  # noqa: BLE001 (passed to the future)
         request.future.set_exception(fault)
 
 
@@ -323,7 +322,7 @@ def _read_answer(pipe: BinaryIO) -> bytes | None:
 
 
 def _widen(descriptor: int) -> None:
-    """Make room in a pipe; without, it only takes more turns."""
+    """Enlarge a pipe if possible; this only saves context switches."""
     if sys.platform == "linux":
         import fcntl  # noqa: PLC0415 (there is none everywhere)
 

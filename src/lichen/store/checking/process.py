@@ -1,9 +1,10 @@
 """The other process: reads requests from standard input, works, writes answers to standard output.
 
-``python -m lichen.store.checking.process``. A request is its length (four bytes, little endian),
-a letter and a body; an answer is its length and a body, in the order of the requests. The first
-request brings the network's HMAC key, if it has one, and its answer says that the process is ready.
-It ends when its input does: with the peer, however that ends. It opens no file and says nothing.
+Run as ``python -m lichen.store.checking.process``, it answers requests from standard input. A
+request is its length (four bytes, little endian), a letter and a body; an answer is its length and
+a body, in request order. The first request carries the network's HMAC key, if any, and its answer
+signals readiness. The process exits at the end of its input, and so with the peer, however that
+ends. It opens no file and logs nothing.
 """
 
 import gc
@@ -55,9 +56,9 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
 
 
 if __name__ == "__main__":
-    # A keyboard and a service manager send these to all processes: the peer decides when it ends.
+    # Terminals and service managers signal all processes; the peer decides when this one exits.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
-    # Nothing here goes in circles, and a search for circles costs a tenth.
+    # Nothing here creates reference cycles, and collecting them costs a tenth of the time.
     gc.disable()
     serve(sys.stdin.buffer, sys.stdout.buffer)

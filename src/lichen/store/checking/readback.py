@@ -1,7 +1,7 @@
-"""Own messages, taken apart and verified from their bytes as if a stranger had sent them.
+"""Verification of own messages from their bytes, as if a stranger had sent them.
 
-That costs twice as much as making them. In a large batch the other process takes pieces while the
-writer signs, and the writer checks those for which the process has no time.
+That costs twice as much as creating them. In a large batch the worker process verifies pieces while
+the writer signs, and the writer verifies the rest.
 """
 
 from concurrent.futures import Future
@@ -13,7 +13,7 @@ from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.checking.work import Chained, verify_texts
 
 PIECE_MESSAGES = 25
-"""More than a millisecond of work: enough to pay for a request, and little to wait for."""
+"""Just over a millisecond of work: worth a request, and a short wait."""
 LARGE_MESSAGES = 200
 """A smaller batch is not worth the start of a process."""
 
@@ -37,13 +37,13 @@ class ReadBack:
             self._chainer.start()
 
     def add(self, message: Message) -> None:
-        """Have a message checked."""
+        """Queue a message for verification."""
         self._left.append(message)
         if len(self._left) % PIECE_MESSAGES == 0:
             self._hand_over()
 
     def holds(self) -> bool:
-        """Check the rest, and tell whether every message is valid and what it was meant to be."""
+        """Verify the rest; return whether every message is valid and parses back unchanged."""
         while self._asked and self._left:
             piece = self._left[-PIECE_MESSAGES:]
             del self._left[-PIECE_MESSAGES:]

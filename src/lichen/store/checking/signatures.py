@@ -1,9 +1,8 @@
-"""Checking many signatures on several cores from one writer thread.
+"""Parallel signature verification for the writer thread.
 
-libsodium works without Python's global lock, so threads help, if they get that lock in between: a
-thread that computes keeps it for up to 5 ms. So the writer, while it prepares a batch, checks a
-signature itself whenever some wait, then goes on with the workers until nothing is left. README.md
-has the figures, also of what was tried and made no difference.
+libsodium releases the GIL, so threads help, but only if they can take the GIL between calls, and a
+computing thread holds it for up to 5 ms. So while the writer prepares a batch, it verifies a
+signature itself whenever some are queued, and afterwards joins the workers until none is left.
 """
 
 import os
@@ -14,11 +13,13 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.message import ChainedMessage, Message, Rejected
 
 WORKERS_MAX = 4
-"""Worker threads at most; beyond that the writer's own share of the work is what takes time."""
+"""Worker threads at most; beyond that, the writer's own work is the bottleneck."""
 
 BACKLOG_MAX = 4
-"""Jobs that may wait before the writer checks one in between: only while it is inside libsodium can
-the workers come back for their next one."""
+"""Queued jobs at which the writer verifies one itself.
+
+Workers can fetch their next job only while the writer is inside libsodium.
+"""
 KEPT_MAX = 4
 """The first jobs of a batch, which the writer does itself: waking a worker takes longer."""
 
@@ -37,7 +38,7 @@ class SignaturePass:
         self._outstanding = 0
 
     def add(self, number: int, feed_format: FeedFormat, message: ChainedMessage) -> None:
-        """Have a signature checked; ``number`` finds its verdict in the result."""
+        """Queue a signature; ``number`` is the key of its verdict in the result."""
         job = (number, feed_format, message, self._verdicts)
         self._outstanding += 1
         if len(self._kept) < KEPT_MAX:
@@ -110,7 +111,7 @@ class SignatureThreads:
 
 
 def cores() -> int:
-    """Return how many cores this process may use, where the system can tell."""
+    """Return how many cores this process may use, as far as the system reports it."""
     if hasattr(os, "sched_getaffinity"):
         return len(os.sched_getaffinity(0))
     return os.cpu_count() or 1

@@ -1,4 +1,4 @@
-"""What is done beside the writer: messages are read and chained alone, some signatures checked."""
+"""The worker process, and its work: chaining messages and verifying some signatures."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -11,18 +11,20 @@ from lichen.feed.lines import chain_lines
 from lichen.feed.message import ChainedMessage, Message, as_verified
 
 VERIFIED_ONE_IN: Final = 5
-"""Of so many messages one signature at most is checked here, if it is due at once."""
+"""The worker verifies at most one signature in so many messages, and only urgent ones."""
 LEFT_ONE_IN: Final = 3
-"""Of so many signatures that are due in a file one is left to the writer, which has nobody to talk
-to meanwhile. So both processes have about as much to do, whether few or many signatures are due."""
+"""In a file, one of so many urgent signatures is left to the writer.
+
+It has no peers to serve meanwhile, so this balances the two processes.
+"""
 
 
 class Chained(msgspec.Struct, array_like=True):
-    """What some texts came to, each by itself.
+    """The results for some texts, each checked on its own.
 
-    ``messages``: None is what was refused, blank or no message: somebody has to find the reason.
-    ``verified``: the places of those whose signature was checked, and holds. ``claimed``: by place,
-    the ids that a file gives messages that have another.
+    ``messages`` has None for a text that was rejected or blank; the caller finds the reason.
+    ``verified`` lists the indexes of verified messages. ``claimed`` maps indexes to the ids that a
+    file claims wrongly.
     """
 
     messages: list[ChainedMessage | None]
@@ -30,7 +32,7 @@ class Chained(msgspec.Struct, array_like=True):
     claimed: dict[int, str]
 
     def found(self) -> list[ChainedMessage | Message | None]:
-        """Return the messages, those verified as such."""
+        """Return the messages, the verified ones as ``Message``."""
         found: list[ChainedMessage | Message | None] = [*self.messages]
         for place in self.verified:
             message = self.messages[place]

@@ -1,4 +1,4 @@
-"""From claimed messages to decided ones: chain, signature, place; nothing is written."""
+"""Validation of received messages: chain, signature and position. Nothing is written here."""
 
 from lichen.store.ingest.deciding import decide
 from lichen.store.ingest.values import (

@@ -1,20 +1,19 @@
-"""Deciding batches: what is checked at once, and what may wait for its audit.
+"""Validation of batches: which signatures are verified at once, and which wait for the audit.
 
-A batch is decided in two passes. First every message is chained, in order, on the state its feed
-would have if all before it were good. Then verdicts are settled in order on what truly holds: the
-good prefix of each feed stays; once a feed has had a refusal, its later messages are decided one by
-one. No feed depends on another. Several peers' batches are decided together and answered apart.
+A batch is decided in two passes. The optimistic pass chains every message, in order, as if all
+earlier ones were valid. The second pass settles the verdicts in order: the valid prefix of each
+feed is accepted, and after a rejection that feed's messages are decided one by one. Feeds are
+independent. Batches of several peers are decided together and answered separately.
 
-In between, signatures are checked, all of them or chain first: that of the newest of each feed's
-run, and of every message that its chain does not bind to the letter or that too much hangs on. An
-id hashes the signature and the low byte of each UTF-16 unit, and ``previous`` names it; so the
-newest's signature makes sure that the author wrote all before it, but for letters beyond U+007F
-(Scuttlebutt Protocol Guide, Feeds: message ids). If one of those checks fails, its feed's run is
-checked one by one.
+Between the passes, either all signatures are verified, or only the newest of each feed's run and
+those for which ``needs_immediate_check`` holds. An id hashes the signature and the low byte of each
+UTF-16 unit, and ``previous`` names it. So the newest signature proves that the author wrote all
+earlier messages, except for characters beyond U+007F (Scuttlebutt Protocol Guide, Feeds: message
+ids). If one of these checks fails, that feed's run is verified message by message.
 
-Refused: what the feed format refuses; messages that do not follow the last one held; everything of
-a feed with a proved fork. A message already held is a duplicate; another one in its place proves a
-fork if both are validly signed (ssb-validate).
+Rejected are messages that the feed format rejects, that do not follow the last stored one, or whose
+feed is forked. A message that is already stored is a duplicate; a different one at the same
+sequence proves a fork if both are validly signed (ssb-validate).
 """
 
 import math
@@ -38,8 +37,8 @@ def decide(
 ) -> Decided:
     """Decide several batches as if they had come one after the other.
 
-    Of the feed ``own`` every signature is checked at once, whatever a claim says. Its owner has
-    abandoned the other branches that were signed up to ``abandoned_ms``: they prove no fork.
+    Every signature of the feed ``own`` is verified at once. Its owner has abandoned the other
+    branches signed up to ``abandoned_ms``, so those prove no fork.
     """
     hopeful = _Hopeful(formats, log, threads, own)
     outcomes = iter(hopeful.chain(claims))
@@ -55,7 +54,7 @@ def decide(
 
 
 class _Run:
-    """What comes of one feed in a transaction, while all goes well."""
+    """One feed's state during the optimistic pass."""
 
     __slots__ = ("is_forked", "state", "waiting")
 
@@ -67,7 +66,7 @@ class _Run:
 
 
 class _Hopeful:
-    """The first pass: chains everything, and has signatures checked."""
+    """The first pass: chains everything and queues the signature checks."""
 
     __slots__ = ("_formats", "_log", "_outcomes", "_own", "_runs", "_threads")
 
@@ -86,7 +85,7 @@ class _Hopeful:
         self._outcomes: list[Outcome] = []
 
     def chain(self, claims: Sequence[Claimed]) -> list[Outcome]:
-        """Return what each message of all batches came to."""
+        """Return the outcome of each message of all batches."""
         outcomes, formats, runs = self._outcomes, self._formats, self._runs
         signatures = self._threads.begin()
         try:
@@ -128,7 +127,7 @@ class _Hopeful:
         return run
 
     def _add_newest(self, add: Callable[[int, FeedFormat, ChainedMessage], None]) -> None:
-        """Have the newest of each run checked: all that waits hangs on it."""
+        """Queue the newest message of each run, whose signature covers the deferred ones."""
         for run in self._runs.values():
             if not run.waiting:
                 continue
@@ -142,7 +141,7 @@ class _Hopeful:
             self._outcomes[number] = verdict
 
     def _check_before(self, failed: Mapping[FeedId, int]) -> None:
-        """Check what waits before the first failure of a feed; what follows is decided alone."""
+        """Verify the deferred messages before each feed's first failure."""
         signatures = self._threads.begin()
         try:
             for feed, first in failed.items():

@@ -1,4 +1,4 @@
-"""The second pass of a decision: verdicts are settled in order, on what truly holds."""
+"""The second pass of validation: settling the verdicts in order."""
 
 from collections.abc import Iterator, Mapping
 
@@ -22,20 +22,23 @@ from lichen.store.checking.signatures import Verdict
 from lichen.store.ingest.values import Claimed, Grown, HeldLog, IngestResult, Kept, Unaudited
 
 Outcome = Verdict | ChainedMessage | None
-"""What the hopeful pass found. ``ChainedMessage``: bound by a later signature, its own unchecked.
-None: not ahead of its feed."""
+"""The result of the optimistic pass for one message.
+
+A ``ChainedMessage`` is unverified but covered by a later signature. None means that the message
+does not extend its feed.
+"""
 _KEPT = (Message, ChainedMessage)
 
 
 class Answer:
-    """What one batch came to, as it grows."""
+    """Collects the result of one batch."""
 
     __slots__ = ("contacts", "duplicates", "forks", "grown", "refused", "rejected", "source")
 
     def __init__(self, source: FeedId | None) -> None:
         self.source = source
         self.grown: list[tuple[_Standing, int]] = []
-        """Feeds that grew, and the sequence from which on."""
+        """Feeds that grew, each with its first new sequence."""
         self.rejected: list[Rejected] = []
         self.forks: list[ForkProof] = []
         self.contacts: list[Contact] = []
@@ -43,7 +46,7 @@ class Answer:
         self.refused: set[FeedId] = set()
 
     def refuse(self, rejected: Rejected, feed: FeedId) -> None:
-        """Note a refusal; a gap that an earlier refusal made is told as such."""
+        """Record a rejection; a gap caused by an earlier one becomes ``DEPENDS``."""
         if feed in self.refused and rejected.reason in (Reason.SEQUENCE_GAP, Reason.PREVIOUS):
             rejected = Rejected(Reason.DEPENDS, rejected.author, rejected.sequence)
         self.refused.add(feed)
@@ -65,7 +68,7 @@ class Answer:
 
 
 class _Standing:
-    """Where a feed truly stands while a transaction is being put together."""
+    """One feed's actual state while a transaction is assembled."""
 
     __slots__ = (
         "_before", "answer", "feed", "first", "is_forked", "is_hopeful", "kept", "last",
@@ -77,34 +80,34 @@ class _Standing:
         self._before = state
         self.is_forked = is_forked
         self.is_hopeful = not is_forked
-        """Nothing was refused: the feed stands where the hopeful pass thought it would."""
+        """Nothing was rejected, so the outcomes of the optimistic pass still apply."""
         self.kept: list[Kept] = []
         self.answer: Answer | None = None
-        """The answer that says of the last message kept."""
+        """The answer that reports the last accepted message."""
         self.unaudited: list[tuple[int, int, FeedId | None]] = []
         self.first = self.last = 0
-        """The stretch that is growing, of those left to the audit and sent by one source."""
+        """The current range of unaudited messages from one source."""
 
     @property
     def state(self) -> FeedState | None:
-        """Return where the feed stands."""
+        """The feed's state after the accepted messages."""
         if self.kept:
             return FeedState(self.kept[-1].sequence, self.kept[-1].key)
         return self._before
 
     def find(self, sequence: int) -> Kept | None:
-        """Return a message kept in this transaction."""
+        """Return a message accepted in this transaction."""
         place = sequence - self.kept[0].sequence if self.kept else -1
         return self.kept[place] if 0 <= place < len(self.kept) else None
 
     def answer_to(self, answer: Answer, first: int) -> None:
-        """Have another answer say of what is kept from here on: of ``first`` for a start."""
+        """Report the messages from ``first`` on in another answer."""
         self.end_stretch()
         self.answer = answer
         answer.grown.append((self, first))
 
     def end_stretch(self) -> None:
-        """Begin another stretch; what lies between two messages of one is taken in."""
+        """Close the current range, merging it with the last one from the same source."""
         if self.first:
             assert self.answer is not None, "an answer has said of these messages"
             source = self.answer.source
@@ -116,7 +119,7 @@ class _Standing:
 
 
 class Settlement:
-    """Decides messages in order, on what truly holds."""
+    """Decides messages in order, against the actual state of their feeds."""
 
     __slots__ = ("_abandoned_ms", "_formats", "_log", "_standings", "doubted", "forks", "messages")
 
@@ -132,10 +135,10 @@ class Settlement:
         self.doubted: list[tuple[FeedId, int]] = []
 
     def unaudited(self) -> list[Unaudited]:
-        """Return the stretches whose signatures are left to the audit: all is settled."""
+        """Return the ranges left to the audit. Call this after all batches are settled."""
         for standing in self._standings.values():
             standing.end_stretch()
-            # Answers know standings: the circle would keep every message until it is found.
+            # Break the reference cycle, which would retain every message until it is collected.
             standing.answer = None
         return [
             Unaudited(standing.feed, first, last, source)
@@ -144,10 +147,10 @@ class Settlement:
         ]
 
     def settle(self, claim: Claimed, outcomes: Iterator[Outcome]) -> IngestResult:
-        """Decide a batch, given what the hopeful pass found of each message."""
+        """Decide a batch, given the outcomes of the optimistic pass."""
         answer = Answer(claim.source)
         standings, messages = self._standings, self.messages
-        # Most messages are as hoped for. What is done for each here, is done a million times.
+        # Hot loop: most messages are as the optimistic pass assumed.
         for raw in claim.batch:
             outcome = next(outcomes)
             standing = standings.get(raw.author)
@@ -181,7 +184,7 @@ class Settlement:
     def _decide(
         self, raw: Candidate, outcome: Outcome, standing: _Standing, answer: Answer
     ) -> Kept | None:
-        """Decide a message that is not as hoped for, or comes after one; None: it is not kept."""
+        """Decide a message that failed the first pass, or follows one; None if not accepted."""
         feed = raw.author
         feed_format = self._formats.get(raw.format)
         if feed_format is None:
@@ -195,7 +198,7 @@ class Settlement:
             answer.refuse(Rejected(Reason.FORKED, feed, raw.sequence), feed)
             return None
         if outcome is None or not standing.is_hopeful:
-            # The hopeful pass went on from a message that was refused since.
+            # The optimistic pass built on a message that was rejected since.
             outcome = _decide_alone(raw, feed_format, state)
         if isinstance(outcome, Rejected):
             standing.is_hopeful = False
@@ -210,7 +213,7 @@ class Settlement:
     def _settle_held(
         self, raw: Candidate, feed_format: FeedFormat, standing: _Standing, answer: Answer
     ) -> None:
-        """Decide a message in whose place another one is held already, or the same."""
+        """Decide a message whose sequence is already taken."""
         held_key, held_data = self._held(raw.author, raw.sequence, standing)
         is_same = held_data == raw.data
         if not is_same:
@@ -218,7 +221,7 @@ class Settlement:
             if not isinstance(other, Rejected) and other.key == held_key:
                 is_same = True
                 if not self._is_audited(raw.author, raw.sequence, standing):
-                    # Of two texts with one id one is false, or both: the signature tells.
+                    # Of two texts with one id, at least one is forged; the signature decides.
                     verdict = _verify(other, feed_format)
                     if isinstance(verdict, Rejected):
                         answer.refuse(verdict, raw.author)
@@ -237,7 +240,7 @@ class Settlement:
         standing: _Standing,
         answer: Answer,
     ) -> None:
-        """Decide a message that cannot be true beside a held one: a fork if it is signed."""
+        """Decide a message that contradicts a stored one: a fork if it is validly signed."""
         feed = raw.author
         if standing.is_forked:
             answer.refuse(Rejected(Reason.FORKED, feed, raw.sequence), feed)
@@ -249,8 +252,8 @@ class Settlement:
         first = _held_message(held, feed_format)
         fork = None if isinstance(first, Rejected) else prove_fork(first, verdict)
         if fork is None:
-            # What is held is false, so it proves nothing: its audit will take it away, or the disk
-            # has changed it.
+            # The stored message is invalid, so it proves nothing. The audit will remove it, or the
+            # disk has corrupted it.
             held_at = raw.sequence if standing.state is None else standing.state.sequence
             self.doubted.append((feed, min(raw.sequence, held_at)))
             answer.refuse(Rejected(Reason.DEPENDS, feed, raw.sequence), feed)
@@ -281,7 +284,7 @@ class Settlement:
 def chain(
     candidate: Candidate, feed_format: FeedFormat, state: FeedState | None
 ) -> Kept | Rejected:
-    """Check what is not proved of a message yet, but for its signature."""
+    """Run the checks that a message has not passed yet, except for its signature."""
     if isinstance(candidate, RawMessage):
         return feed_format.chain(candidate, state)
     return check_place(candidate, state)

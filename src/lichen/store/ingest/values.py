@@ -1,4 +1,4 @@
-"""What goes into a decision and what comes out of it, and whom the decision asks."""
+"""The inputs, results and dependencies of validation."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -20,22 +20,22 @@ from lichen.feed.message import (
 from lichen.store.checking.signatures import Verdict
 
 Kept = Message | ChainedMessage
-"""What is taken: a ``ChainedMessage`` until its audit, a ``Message`` after it or at once."""
+"""An accepted message: a ``ChainedMessage`` if unaudited, a ``Message`` if verified."""
 
 
 class HeldLog(Protocol):
-    """The log as the rules see it: what a transaction builds on."""
+    """The stored log, as validation sees it."""
 
     def state(self, feed: FeedId) -> FeedState | None:
-        """Return where a feed stands, None if it is empty."""
+        """Return the state of a feed, None if it is empty."""
         ...
 
     def is_forked(self, feed: FeedId) -> bool:
-        """Tell whether a fork of a feed is proved."""
+        """Return whether a fork of a feed is proved."""
         ...
 
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
-        """Tell whether the signature of a message in the log was checked."""
+        """Return whether the signature of a message in the log was checked."""
         ...
 
     def held(self, feed: FeedId, sequence: int) -> tuple[MsgId, bytes] | None:
@@ -47,7 +47,7 @@ class Pass(Protocol):
     """The signatures of one transaction."""
 
     def add(self, number: int, feed_format: FeedFormat, message: ChainedMessage) -> None:
-        """Have a signature checked."""
+        """Queue a signature for verification."""
         ...
 
     def finish(self) -> dict[int, Verdict]:
@@ -56,7 +56,7 @@ class Pass(Protocol):
 
 
 class Signatures(Protocol):
-    """Who checks signatures: threads here, nobody in particular in the lab."""
+    """Verifies signatures: a thread pool in the store, a stand-in in the lab."""
 
     def begin(self) -> Pass:
         """Begin a transaction."""
@@ -64,9 +64,10 @@ class Signatures(Protocol):
 
 
 class Claimed(msgspec.Struct, frozen=True):
-    """A batch as it came: from whom, and whether all its signatures are to be checked at once.
+    """A received batch, its sender, and whether all signatures are verified at once.
 
-    ``source`` is blamed when the audit finds a wrong signature; None: a file, or nobody known.
+    ``source`` is blamed if the audit finds an invalid signature; None for a file or an unknown
+    sender.
     """
 
     batch: Sequence[Candidate]
@@ -75,9 +76,9 @@ class Claimed(msgspec.Struct, frozen=True):
 
 
 class Unaudited(msgspec.Struct, frozen=True):
-    """A stretch of a feed with signatures that are still to be checked, and who sent it.
+    """A range of a feed with unverified signatures, and who sent it.
 
-    Both ends are such messages; between them some may have been checked already.
+    Both ends are unverified; some messages between them may be verified.
     """
 
     feed: FeedId
@@ -96,7 +97,7 @@ class Grown(msgspec.Struct, frozen=True):
 
 
 class IngestResult(msgspec.Struct, frozen=True):
-    """What one batch came to. What it says of growth is in the log."""
+    """The result of one batch. The messages in ``progress`` are in the log."""
 
     count: int
     progress: tuple[Grown, ...] = ()
@@ -109,8 +110,8 @@ class IngestResult(msgspec.Struct, frozen=True):
 class Decided(msgspec.Struct, frozen=True):
     """All that one transaction will write, and each batch's answer once it is written.
 
-    ``unaudited``: the stretches of ``messages`` whose signatures are left to the audit.
-    ``doubted``: places where what is held, or will be, cannot be true; their audit is due at once.
+    ``unaudited``: the ranges of ``messages`` whose signatures are left to the audit. ``doubted``:
+    positions of stored or accepted messages that look forged, to be audited at once.
     """
 
     messages: list[Kept]

@@ -1,1 +1,1 @@
-"""Keeping: a data directory is checked, healed, copied away and put back."""
+"""Maintenance of a data directory: check, repair, backup and restore."""

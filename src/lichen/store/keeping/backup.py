@@ -1,10 +1,10 @@
-"""A backup: a consistent copy of what cannot be derived, made while the peer runs.
+"""Backups: a consistent copy of everything that cannot be derived, made while the peer runs.
 
-Each database is copied by SQLite out of one read transaction, so that writing goes on meanwhile;
-``local.db`` first, so that it never speaks of messages that the log beside it does not have. Blobs
-never change: where the backup lies on the same disk they are hard links. Views are left out, for
-they come from the log; so decrypted messages are in no backup. Free pages are left out too. The
-copy is checked before it gets its manifest.
+SQLite copies each database in one read transaction, so writing continues meanwhile. ``local.db`` is
+copied first, so that it never refers to messages missing from the copied log. Blobs never change,
+so on the same disk they are hard links. Free pages are omitted. So are views, which are derived
+from the log; no backup contains decrypted messages. The copy is checked before its manifest is
+written.
 """
 
 import shutil
@@ -42,14 +42,14 @@ from lichen.store.keeping.report import Progress
 from lichen.words import N_
 
 PAGES_AT_ONCE = 256
-"""Pages copied between two signs of life: 2 MiB of the log."""
+"""Pages copied between two progress reports: 2 MiB of the log."""
 BLOBS_AT_ONCE = 50
-"""Blobs between two signs of life."""
+"""Blobs between two progress reports."""
 COPIED_FILES = (LOCAL_FILE, LOG_FILE)
 
 
 class Facts(msgspec.Struct, frozen=True):
-    """What a log holds."""
+    """The owner and the counts of a log."""
 
     feed: FeedId | None
     messages: int
@@ -58,7 +58,7 @@ class Facts(msgspec.Struct, frozen=True):
 
 
 class Backup:
-    """One backup of one directory; ``manifest`` is there when it is done."""
+    """One backup of one directory; ``manifest`` is set when it is done."""
 
     def __init__(
         self, directory: Path, to: Path, *, has_secret: bool, program: str, now_ms: float
@@ -71,7 +71,7 @@ class Backup:
         self._now_ms = now_ms
 
     def run(self) -> Iterator[Progress]:
-        """Make it. Raises ``StoreError`` in words; then nothing of it is left."""
+        """Make the backup. On ``StoreError`` nothing of it is left."""
         if not (self._directory / LOG_FILE).exists():
             raise BackupRefused(N_("There is nothing to back up in {path}.", path=self._directory))
         if self._has_secret and not (self._directory / SECRET_FILE).exists():
@@ -91,7 +91,7 @@ class Backup:
             raise
 
     def _make_folder(self) -> bool:
-        """Make the folder, or see that it is empty; tell whether it was made."""
+        """Create the folder, or check that it is empty; return whether it was created."""
         to = self._to.absolute()
         hint = N_("Choose another place, preferably on another disk.")
         if to.resolve().is_relative_to(self._directory.resolve()):
@@ -106,7 +106,7 @@ class Backup:
                     N_("The folder {path} is not empty.", path=to),
                     N_("Choose a new folder; every backup needs its own."),
                 )
-            if not is_new:  # a new one is private already, if the disk knows of permissions
+            if not is_new:  # a new one is already private, if permissions are supported
                 to.chmod(0o700)
         return is_new
 
@@ -139,7 +139,7 @@ class Backup:
             has_secret=self._has_secret,
             files=files,
         )
-        # A backup counts from its manifest on: all names are on the disk before.
+        # The manifest makes the backup valid, so flush all names first.
         flush_folders(self._to)
         write_manifest(self._to, manifest)
         self.manifest = manifest
@@ -152,7 +152,7 @@ class Backup:
         flush_file(self._to / name)
 
     def _checked(self, name: str) -> KeptFile:
-        """Check a copy; a damaged log shall not look like a backup of one."""
+        """Check a copy, so that a damaged log never passes as a backup."""
         path = self._to / name
         faults = structure_faults(path, SCHEMAS[name], is_quick=False)
         if faults:
@@ -169,13 +169,13 @@ class Backup:
         try:
             link_or_copy(path, to)
         except FileNotFoundError:
-            return False  # thrown away meanwhile
+            return False  # deleted meanwhile
         return True
 
 
 def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
     with closing(apsw.Connection(str(to))) as new:
-        # One snapshot for all steps; without it every write elsewhere would start it again.
+        # One snapshot for all steps; otherwise every concurrent write would restart the copy.
         old.execute("BEGIN")
         old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
         new.pragma("synchronous", "off")  # flushed afterwards, once
@@ -183,12 +183,12 @@ def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
             while not copying.done:
                 copying.step(PAGES_AT_ONCE)
                 yield Progress(to.name, copying.page_count - copying.remaining, copying.page_count)
-        # One file that needs no other beside it, also where nothing can be written.
+        # A single file without a write-ahead log, readable on read-only media.
         new.pragma("journal_mode", "delete")
 
 
 def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
-    """Copy without free pages, and what was deleted from them. SQLite does that in one step."""
+    """Copy without free pages and the deleted data in them, in one step."""
     pages = old.pragma("page_count")
     yield Progress(to.name, 0, pages)
     old.execute("VACUUM INTO ?", (str(to.absolute()),))
@@ -196,7 +196,7 @@ def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
 
 
 def empty_folder(folder: Path, *but: str) -> None:
-    """Take everything out of a folder that was empty before, but for files of these names."""
+    """Delete everything in a folder, except the files named in ``but``."""
     for path in folder.iterdir():
         if path.is_dir():
             shutil.rmtree(path, ignore_errors=True)

@@ -1,8 +1,7 @@
 """Checking a data directory: structure, chain, signatures, proofs of forks, blobs.
 
-Nothing is changed, and nothing but reading is needed: the check works on a folder that nobody uses
-and beside a running peer. It is a generator of ``Progress``, so that whoever drives it can pause it
-or give it up; what it finds stands in ``report``.
+The check only reads, so it works both on an unused folder and next to a running peer. It is a
+generator of ``Progress``, so the caller can pause or abandon it. Findings are in ``report``.
 """
 
 import hashlib
@@ -38,9 +37,9 @@ from lichen.store.schema import Readers, is_absent
 from lichen.words import N_, phrase_of
 
 DAMAGES_MAX = 1_000
-"""Damages that are listed; what is found beyond is counted."""
+"""Damages that are listed; more are only counted."""
 BLOBS_PER_PROGRESS = 20
-"""Blobs hashed between two signs of life: 100 MiB at most with the usual limit of a blob."""
+"""Blobs hashed between two progress reports: at most 100 MiB with the usual size limit."""
 
 _MISSING = N_("this message is missing")
 _UNREADABLE = N_("this message cannot be read from the disk")
@@ -73,7 +72,7 @@ class Check:
         self._named: set[FeedId] = set()
 
     def run(self) -> Iterator[Progress]:
-        """Check everything; yields how far it is. Raises ``NewerFormat``."""
+        """Check everything, yielding progress. Raises ``NewerFormat``."""
         refuse_newer_files(self._directory)
         yield from self._structure()
         path = self._directory / LOG_FILE
@@ -104,7 +103,7 @@ class Check:
         for number, feed, name in db.execute("SELECT feed_no, feed, format FROM feeds"):
             self._feeds[number] = (FeedId(feed), name)
         self.report.feeds = len(self._feeds)
-        with suppress(*UNREADABLE):  # the structure has said it
+        with suppress(*UNREADABLE):  # already reported by the structure check
             self._facts(db, path)
         if self.report.depth is Depth.QUICK:
             self._gaps(db)
@@ -113,7 +112,7 @@ class Check:
             yield from self._forks(db)
 
     def _facts(self, db: apsw.Connection, path: Path) -> None:
-        """See whether what the log says of itself can be true."""
+        """Check that the log's metadata is plausible."""
         for feed, name in self._feeds.values():
             if not is_feed_id(feed) or name not in self._formats:
                 self._found(Damage("log", N_("there are messages of a feed that has no id")))
@@ -129,7 +128,7 @@ class Check:
             self._found(Damage("log", N_("a message has a number that was never assigned")))
 
     def _is_of_nobody(self, own: object, feeds: set[FeedId]) -> bool:
-        """Tell whether the log names an own feed that is none, although that of the key is here."""
+        """Return whether the log names an unknown owner but holds the secret file's feed."""
         if own is None or (isinstance(own, bytes) and own.decode("utf-8", "replace") in feeds):
             return False
         try:
@@ -139,7 +138,7 @@ class Check:
             return False
 
     def _gaps(self, db: apsw.Connection) -> None:
-        """See by the index alone whether a feed has a gap."""
+        """Find gaps in feeds from the index alone."""
         for feed_no, count, first, last in db.execute(
             "SELECT feed_no, count(*), min(sequence), max(sequence)"
             " FROM messages INDEXED BY messages_by_feed GROUP BY feed_no"
@@ -152,7 +151,7 @@ class Check:
                 self._feed_damage(self._feeds[feed_no][0], missing, _MISSING)
 
     def _messages(self, db: apsw.Connection, path: Path) -> Iterator[Progress]:
-        """Read every message and have it judged."""
+        """Read and validate every message."""
         names = {no: name for no, (_, name) in self._feeds.items()}
         judge = Judge(self._formats, names, self._threads)
         checks_signatures = self.report.depth is Depth.FULL
@@ -177,7 +176,7 @@ class Check:
         yield Progress("messages", last, last)
 
     def _note(self, judged: Judged, judge: Judge) -> None:
-        """Note what is wrong with a message, and where the log contradicts it."""
+        """Record a message that is invalid or disagrees with the log's columns."""
         _, feed_no, sequence, key, _, data = judged.row
         feed = self._feeds[feed_no][0] if feed_no in self._feeds else judged.author
         message = judged.message
@@ -203,12 +202,12 @@ class Check:
         for feed_no, sequence in first_unread.items():
             if feed_no in self._feeds:
                 feed, _ = self._feeds[feed_no]
-                self._named.discard(feed)  # what follows is missing because of this
+                self._named.discard(feed)  # this explains the gap reported after it
                 self._drop(feed)
                 self._feed_damage(feed, sequence, _UNREADABLE)
 
     def _note_shorter(self, db: apsw.Connection, judge: Judge, last: int) -> None:
-        """Find feeds whose last messages are in the index alone."""
+        """Find feeds whose last messages exist only in the index."""
         for feed_no, (feed, _) in self._feeds.items():
             newest = db.execute(
                 "SELECT max(sequence) FROM messages INDEXED BY messages_by_feed"
@@ -244,7 +243,7 @@ class Check:
                 with path.open("rb") as file:
                     is_whole = hashlib.file_digest(file, "sha256").digest() == blob_key_bytes(blob)
             except FileNotFoundError:
-                continue  # it was thrown away meanwhile
+                continue  # deleted meanwhile
             except OSError:
                 is_whole = False
             self.report.blobs += 1
@@ -254,7 +253,7 @@ class Check:
         yield Progress("blobs", len(found), len(found))
 
     def _feed_damage(self, feed: FeedId, sequence: int, words: str) -> None:
-        """Note the first damage of a feed; what follows it does not count."""
+        """Record only the first damage of a feed."""
         if feed not in self._named:
             self._named.add(feed)
             self._found(Damage("feed", words, feed, sequence))
@@ -276,7 +275,7 @@ class Check:
 def is_fork_proved(
     halves: list[bytes], feed_format: FeedFormat | None, feed: FeedId | None
 ) -> bool:
-    """Tell whether key and text of two messages prove that a feed is forked."""
+    """Return whether key and text of two messages prove that a feed is forked."""
     if feed_format is None or not all(isinstance(half, bytes) for half in halves):
         return False
     messages: list[Message] = []
@@ -291,7 +290,7 @@ def is_fork_proved(
 
 
 def _local_faults(path: Path) -> list[str]:
-    """Return why local.db cannot be read as a peer does; an older one is brought forward first."""
+    """Return why a peer could not load local.db. Older formats are not checked."""
     if not path.exists():
         return []
     with closing(open_for_looking(path)) as db:
@@ -299,7 +298,7 @@ def _local_faults(path: Path) -> list[str]:
             return []
         try:
             with opening(path):
-                # Nothing is written while a file is looked at.
+                # A check writes nothing.
                 Local(db, Readers(path), lambda _job: Future(), lambda: LogEnd(0, ""))
         except StoreError:
             return [phrase_of(DAMAGED)]

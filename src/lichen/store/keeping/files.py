@@ -1,4 +1,4 @@
-"""The database files of a data directory, opened for looking only, and what SQLite says of them."""
+"""The database files of a data directory: read-only access and structural checks."""
 
 import os
 from collections.abc import Mapping
@@ -30,29 +30,28 @@ SCHEMAS: Mapping[str, Schema] = {
     PRIVATE_FILE: msgspec.structs.replace(VIEWS_SCHEMA, name="private"),
 }
 FAULTS_TOLD_MAX = 10
-"""Sentences of SQLite about one file: more help nobody."""
+"""SQLite's messages reported for one file; more would not help."""
 
 
 def open_for_looking(path: Path) -> apsw.Connection:
-    """Open a database that is not changed, also where nothing can be written.
+    """Open a database read-only, even on read-only media.
 
-    There it can be read only if no write-ahead log waits beside it, which would be passed over;
-    else raises ``NotWritable``.
+    There it raises ``NotWritable`` if the file has a write-ahead log, which would be ignored.
     """
     db = connect(path)
     try:
         db.execute("SELECT count(*) FROM sqlite_schema").fetchall()
     except apsw.CantOpenError:
-        # Beside a file in write-ahead mode SQLite makes another one; here that is not possible.
+        # A file in WAL mode needs a second file next to it, which cannot be created here.
         db.close(True)
         return open_immutable(path)
     except apsw.Error:
-        pass  # what is read of it will show what is the matter
+        pass  # later reads will show what is wrong
     return db
 
 
 def refuse_newer_files(directory: Path) -> None:
-    """Raise ``NewerFormat`` if a later version wrote what cannot be made anew."""
+    """Raise ``NewerFormat`` if a later version wrote a file that cannot be rebuilt."""
     for name in (LOG_FILE, LOCAL_FILE):
         refuse_newer(directory / name, SCHEMAS[name])
 
@@ -64,7 +63,7 @@ def refuse_unfinished_restore(directory: Path) -> None:
 
 
 def structure_faults(path: Path, schema: Schema, *, is_quick: bool) -> list[str]:
-    """Return what is damaged in the structure of one file; a missing file has no faults."""
+    """Return the structural errors of one file; none if it is missing."""
     if not path.exists():
         return []
     try:
@@ -90,7 +89,7 @@ def structure_faults(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
 
 
 def _is_other(db: apsw.Connection, schema: Schema, version: int) -> bool:
-    """Tell whether the columns of a file are not those of its format: to SQLite both are texts."""
+    """Return whether the columns differ from the format's, which SQLite does not check."""
     if not 0 < version <= schema.version:
         return True
     with closing(apsw.Connection(":memory:")) as made:

@@ -1,10 +1,10 @@
-"""Healing a data directory that nobody uses: what holds is kept, the rest laid aside, never lost.
+"""Repair of an unused data directory. Valid data is retained, and the rest is set aside.
 
-A damaged log is replaced by a new one (``rescue``); each feed in it ends before its first message
-that does not hold, so that peers give the rest again. The old file and the messages that were not
-taken over stay in the folder ``damaged``. Clocks of peers are void afterwards, for the log now has
-less than they believe. If the own feed lost anything, or that cannot be told, publishing waits
-until peers were asked for it: a lost own message that a peer has would fork the feed.
+A damaged log is replaced with a new one (``rescue``), in which each feed ends before its first
+invalid message; peers send the rest again. The old file and the dropped messages stay in the folder
+``damaged``. Saved clocks are invalidated, because the log holds less than peers believe. If the own
+feed lost anything, or may have, publishing waits until peers were asked for it: a lost own message
+that a peer has would fork the feed.
 """
 
 # ruff: noqa: S608 (only names of our own tables and question marks are put into SQL)
@@ -45,18 +45,18 @@ from lichen.words import N_
 DAMAGED_FOLDER = "damaged"
 ASIDE_FILE = "messages.jsonl"
 _SPARE_BYTES = 16 << 20
-"""Room that must be left beside the new log."""
+"""Disk space that must stay free in addition to the new log."""
 _RESCUED_TABLES = ("settings", "addresses", "read_marks", "drafts", "pushes", "distrusted")
-"""What of local.db is worth copying from a damaged one; clocks, guard and run begin anew."""
+"""The tables salvaged from a damaged local.db; clocks, guard and run are reset."""
 _DECODERS: Mapping[str, Callable[[Any], object]] = {
     "settings": msgspec.json.decode,
     "pushes": msgspec.json.Decoder(tuple[FeedId, ...]).decode,
 }
-"""What the second column of these tables has to be; other texts may be any."""
+"""Validators for the second column of these tables; other texts are not checked."""
 
 
 class Heal:
-    """One healing; the caller holds the directory's lock."""
+    """One repair; the caller holds the directory's lock."""
 
     def __init__(
         self, directory: Path, formats: Mapping[str, FeedFormat], threads: SignatureThreads
@@ -70,7 +70,7 @@ class Heal:
         self._new_local = directory / "local.new"
 
     def run(self, damages: Sequence[Damage]) -> Iterator[Progress]:
-        """Mend what a full check found. Raises ``StoreWriteFailed``: the log is as it was."""
+        """Repair what a full check found. On ``StoreWriteFailed`` the log is unchanged."""
         try:
             with copying_to(self._directory):
                 yield from self._mend(damages)
@@ -87,13 +87,14 @@ class Heal:
             yield from rescue.run()
             rescued = rescue.result
             is_guarded = _is_own_in_doubt(rescued, has_lost_log="log" in broken)
-            # What cannot be joined leaves before the old log does: that one lacks it meanwhile.
+            # A write-ahead log that cannot be merged is moved away before the old log, which then
+            # lacks it.
             is_guarded |= not _join_write_ahead_log(self._directory / LOG_FILE)
         if "local" in broken:
             self._mend_local()
             is_guarded = True
         if rescued is not None:
-            # Before the new log is in its place: a crash in between asks once too often.
+            # Before the swap, so that a crash in between costs only a needless request to peers.
             note_changed_log(
                 self._directory / LOCAL_FILE, is_guarded=is_guarded, is_renumbered=True
             )
@@ -129,12 +130,12 @@ class Heal:
                 ),
             )
         self._kept.mkdir(mode=0o700, parents=True)
-        delete_database(self._new_log)  # an earlier healing that was broken off
+        delete_database(self._new_log)  # left by an interrupted repair
         delete_database(self._new_log.with_suffix(".read"))
         return Rescue(log, self._new_log, self._kept / ASIDE_FILE, self._formats, self._threads)
 
     def _give_up(self) -> None:
-        """Leave nothing that takes room; what was moved to the folder stays there."""
+        """Delete the temporary files; what was moved to ``damaged`` stays there."""
         for scratch in (self._new_log, self._new_log.with_suffix(".read"), self._new_local):
             delete_database(scratch)
         if not (self._kept / LOG_FILE).exists():
@@ -144,12 +145,12 @@ class Heal:
             self._kept.parent.rmdir()
 
     def _swap_log(self) -> None:
-        """Put the new log in the place of the old one."""
+        """Replace the old log with the new one."""
         delete_database(self._new_log.with_suffix(".read"))
         self._replace(self._directory / LOG_FILE, self._new_log)
 
     def _mend_local(self) -> None:
-        """Put a new file in the place of the damaged one, with what can be read of it."""
+        """Replace a damaged local.db with a new one that has its readable rows."""
         path, scratch = self._directory / LOCAL_FILE, self._new_local
         delete_database(scratch)
         with (
@@ -164,21 +165,21 @@ class Heal:
         self._replace(path, scratch)
 
     def _replace(self, path: Path, new: Path) -> None:
-        """Put a database in the place of another one, which stays in the folder of this healing."""
+        """Replace a database, retaining the old one in this repair's folder."""
         for suffix in ("-wal", "-shm"):
             waiting = Path(f"{path}{suffix}")
             if waiting.exists():
                 waiting.rename(self._kept / waiting.name)
         link_or_copy(path, self._kept / path.name)
-        # A new database must never find the pages of another one beside it: not after a power cut
-        # either, which may keep the last names and forget the first.
+        # The new database must never see the old one's write-ahead log, not even after a power cut,
+        # which may persist later renames and lose earlier ones.
         flush_folders(self._kept.parent)
         flush_folder(self._directory)
         new.replace(path)
         flush_folder(self._directory)
 
     def _drop_blobs(self, damages: Sequence[Damage]) -> int:
-        """Throw damaged blobs away: whoever has them gives them again."""
+        """Delete damaged blobs, so that they are fetched again."""
         damaged = {damage.blob for damage in damages if damage.blob is not None}
         folder = self._directory / BLOBS_FOLDER
         found = [blob for blob, _, _ in find_blobs(folder) if blob in damaged]
@@ -188,10 +189,10 @@ class Heal:
 
 
 def note_changed_log(path: Path, *, is_guarded: bool, is_renumbered: bool) -> None:
-    """Make local.db fit a log that has lost something, or was put here from elsewhere.
+    """Adjust local.db to a log that has lost messages or came from elsewhere.
 
-    Clocks of peers are void; with ``is_guarded``, or where there is no memory at all, publishing
-    waits for the own feed. ``is_renumbered``: read marks no longer mean the same messages.
+    Saved clocks are invalidated. With ``is_guarded``, or without a local.db, publishing waits for
+    the own feed. ``is_renumbered`` drops the read marks.
     """
     is_guarded = is_guarded or is_absent(path)
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
@@ -204,7 +205,7 @@ def note_changed_log(path: Path, *, is_guarded: bool, is_renumbered: bool) -> No
 
 
 def settle_audit(directory: Path, report: Report) -> None:
-    """Note what a full check proved: every signature holds, but for feeds that are damaged.
+    """After a full check, mark all feeds except the damaged ones as audited.
 
     The caller holds the directory's lock. A log of a format without audits is left alone.
     """
@@ -229,13 +230,13 @@ def settle_audit(directory: Path, report: Report) -> None:
 
 
 def _is_own_in_doubt(rescued: Rescued, *, has_lost_log: bool) -> bool:
-    """Tell whether own messages may be missing: if rows of the log are, nobody knows whose."""
+    """Return whether own messages may be missing; lost rows could be anybody's."""
     is_cut = any(cut.feed == rescued.own for cut in rescued.cuts)
     return has_lost_log or rescued.unread > 0 or rescued.own is None or is_cut
 
 
 def _join_write_ahead_log(path: Path) -> bool:
-    """Move what waits in the write-ahead log into the file; tell whether it holds everything."""
+    """Merge the write-ahead log into the file; return whether that succeeded."""
     with (
         suppress(apsw.Error),
         closing(apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READWRITE)) as db,

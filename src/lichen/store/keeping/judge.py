@@ -1,7 +1,7 @@
-"""Judging messages by their text alone: form, id, place in the feed, signature.
+"""Validation of stored messages from their text alone: form, id, position and signature.
 
-What the log says beside the text (its columns and indexes) is not believed here; who checks the
-log compares it with what was found. A feed ends at its first message that does not hold.
+The log's columns and indexes are not trusted here; the check compares them with the result. A feed
+ends at its first invalid message.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -18,7 +18,7 @@ HEADS_AT_ONCE = 500
 
 
 class Judged(msgspec.Struct, frozen=True):
-    """A row as its text proves it: a chained message, or why it is none."""
+    """A row with the message parsed from its text, or the reason why that is invalid."""
 
     row: LogRow
     author: FeedId | None
@@ -28,7 +28,7 @@ class Judged(msgspec.Struct, frozen=True):
 
 
 class Judge:
-    """Judges rows in the order of receipt; remembers where each feed stands and which ended."""
+    """Validates rows in order of receipt, tracking the state of each feed."""
 
     __slots__ = (
         "_format_names",
@@ -52,12 +52,12 @@ class Judge:
         self._states: dict[FeedId, FeedState] = {}
         self._heads: dict[FeedId, ChainedMessage] = {}
         self.ended: dict[FeedId, int] = {}
-        """Feeds with a message that does not hold, and its sequence."""
+        """Feeds with an invalid message, and its sequence."""
         self.signatures = 0
         """How many signatures were checked."""
 
     def judge(self, rows: Sequence[LogRow], *, checks_signatures: bool) -> list[Judged]:
-        """Judge rows that follow those judged before."""
+        """Validate the next rows."""
         chained = [self._chain(row) for row in rows]
         if not checks_signatures:
             return chained
@@ -66,7 +66,7 @@ class Judge:
         return [self._settle(found, bad) for found in chained]
 
     def bad_heads(self) -> Iterator[ChainedMessage]:
-        """Yield the newest messages of feeds whose signatures do not hold."""
+        """Yield those newest messages of feeds that have invalid signatures."""
         heads = [head for feed, head in self._heads.items() if feed not in self.ended]
         for start in range(0, len(heads), HEADS_AT_ONCE):
             together = heads[start : start + HEADS_AT_ONCE]
@@ -77,7 +77,7 @@ class Judge:
                     yield head
 
     def state(self, feed: FeedId) -> FeedState | None:
-        """Return where a feed stands by what held."""
+        """Return the state of a feed after its valid messages."""
         return self._states.get(feed)
 
     def _chain(self, row: LogRow) -> Judged:
@@ -101,7 +101,7 @@ class Judge:
         return 1 if state is None else state.sequence + 1
 
     def _verify(self, messages: Sequence[ChainedMessage]) -> dict[FeedId, int]:
-        """Return the first message of each feed whose signature does not hold."""
+        """Return the first sequence with an invalid signature in each feed."""
         signatures = self._threads.begin()
         try:
             for number, message in enumerate(messages):

@@ -1,6 +1,6 @@
-"""The head of a backup: which files, how big, with which hashes, and what is in them.
+"""The manifest of a backup: its files with sizes and hashes, and a summary of their content.
 
-``manifest.json`` is written last, so that a backup that was broken off has none.
+``manifest.json`` is written last, so an interrupted backup has none.
 """
 
 import hashlib
@@ -37,7 +37,7 @@ class KeptFile(msgspec.Struct, frozen=True):
 
 
 class Manifest(msgspec.Struct, frozen=True):
-    """The head of a backup."""
+    """The content of ``manifest.json``."""
 
     kind: str
     version: int
@@ -54,7 +54,7 @@ class Manifest(msgspec.Struct, frozen=True):
 
 
 def read_manifest(folder: Path) -> Manifest:
-    """Read the head of a backup. Raises ``BackupRefused``: none, damaged, or of a later version."""
+    """Read a manifest. Raises ``BackupRefused`` if it is missing, damaged or too new."""
     path = folder / MANIFEST_FILE
     try:
         data = path.read_bytes()[:MANIFEST_BYTES_MAX]
@@ -81,7 +81,7 @@ def read_manifest(folder: Path) -> Manifest:
 
 
 def write_manifest(folder: Path, manifest: Manifest) -> None:
-    """Write the head of a backup, durably: from now on it counts as one."""
+    """Write a manifest durably, which completes the backup."""
     path = folder / MANIFEST_FILE
     scratch = path.with_suffix(".new")
     with new_file(scratch) as file:
@@ -99,7 +99,7 @@ def hash_file(path: Path, data_format: int = 0) -> KeptFile:
 
 @contextmanager
 def copying_to(folder: Path) -> Iterator[None]:
-    """Turn database and system errors into ``StoreWriteFailed``; nothing of it is tried again."""
+    """Turn database and system errors into ``StoreWriteFailed``, with no promise of a retry."""
     try:
         with writing():
             yield
@@ -111,7 +111,7 @@ def copying_to(folder: Path) -> Iterator[None]:
 
 @contextmanager
 def choosing(folder: Path, hint: str) -> Iterator[None]:
-    """Say of a folder that cannot be used that it cannot, and what to do."""
+    """Turn system errors about a folder into ``BackupRefused`` with this hint."""
     try:
         yield
     except OSError as error:

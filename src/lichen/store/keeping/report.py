@@ -1,4 +1,4 @@
-"""What keeping finds and does, as values: damage by feed and sequence, progress, results."""
+"""The findings, progress and results of maintenance."""
 
 from enum import IntEnum
 
@@ -11,19 +11,19 @@ class Depth(IntEnum):
     """How thoroughly a directory is checked; each depth includes the ones before it."""
 
     QUICK = 0
-    """The structure of the files, and that no feed has a gap: the indexes alone are read."""
+    """The structure of the files, and gaps in feeds; only indexes are read."""
     CHAIN = 1
-    """Every message: its text, its id, what it follows; the signature of each feed's newest."""
+    """Every message's text, id and chain, and the newest signature of each feed."""
     FULL = 2
     """Every signature, and every blob."""
 
 
 class Damage(msgspec.Struct, frozen=True):
-    """One thing that is damaged, in phrases.
+    """One finding of a check.
 
-    ``place``: ``log``, ``local``, ``views``,
-    ``private`` (the file), ``feed``, ``fork`` or ``blob``. Of a feed,
-    ``sequence`` is the first message that does not hold; ``words`` says what is wrong with it.
+    ``place`` is a file (``log``, ``local``, ``views``, ``private``) or ``feed``, ``fork`` or
+    ``blob``. For a feed, ``sequence`` is the first invalid message. ``words`` is a phrase that says
+    what is wrong.
     """
 
     place: str
@@ -34,7 +34,7 @@ class Damage(msgspec.Struct, frozen=True):
 
 
 class Progress(msgspec.Struct, frozen=True):
-    """How far a long work is. ``stage`` is a word for programs; a face has the words for people."""
+    """The progress of a long task. ``stage`` is a slug, which the interface translates."""
 
     stage: str
     count: int
@@ -42,7 +42,7 @@ class Progress(msgspec.Struct, frozen=True):
 
 
 class Report(msgspec.Struct):
-    """What a check looked at, and everything it found; it grows while the check runs."""
+    """What a check examined and found. It is updated while the check runs."""
 
     depth: Depth
     messages: int = 0
@@ -52,16 +52,16 @@ class Report(msgspec.Struct):
     blobs: int = 0
     damages: list[Damage] = []
     omitted: int = 0
-    """How many further damages were found that are not listed."""
+    """How many more damages were found than are listed."""
 
     @property
     def is_whole(self) -> bool:
-        """Tell whether nothing is damaged."""
+        """Whether nothing is damaged."""
         return not self.damages
 
 
 class Cut(msgspec.Struct, frozen=True):
-    """A feed that now ends before ``sequence``; ``count`` of its messages lie aside."""
+    """A feed truncated before ``sequence``; ``count`` of its messages were set aside."""
 
     feed: FeedId
     sequence: int
@@ -69,7 +69,7 @@ class Cut(msgspec.Struct, frozen=True):
 
 
 class Healed(msgspec.Struct, frozen=True):
-    """What healing did. ``kept`` is the folder with all that was taken out, empty if nothing was.
+    """What a repair did. ``kept`` is the folder with the removed data, if any.
 
     ``unread`` counts messages that could not be read at all. ``is_guarded``: publishing waits
     until peers were asked for the own feed.

@@ -1,9 +1,9 @@
-"""Making a new log of what holds in a damaged one.
+"""Building a new log from the valid messages of a damaged one.
 
-Only the texts are believed: each message that is readable, follows the one before it and bears its
-author's signature goes into the new log, in the order of receipt and with its time. All others that
-can be read are written to a file of JSON lines, in the form that ``lichen import`` reads, with the
-reason. Columns and indexes of the old log count for nothing, so that damage there is healed too.
+Only the message texts are trusted. Each readable, chained and validly signed message goes into the
+new log, in order of receipt and with its time. All other readable ones are written, with the
+reason, to a JSON Lines file that ``lichen import`` can read. The old log's columns and indexes are
+ignored, so damage there is repaired too.
 """
 
 from base64 import b64encode
@@ -33,7 +33,7 @@ from lichen.store.log.times import Ahead, later, parse_ahead, received_ms
 from lichen.store.schema import immediate, open_for_writing
 
 PAGE_COUNT_AT = 28
-"""Where the first page says how many pages there are (SQLite file format, 1.3)."""
+"""Offset of the page count in the first page (SQLite file format, 1.3)."""
 TABLE_PAGES = (b"\x05", b"\x0d")
 """The first byte of an inner page and of a leaf of a table (SQLite file format, 1.6)."""
 
@@ -46,11 +46,11 @@ class Rescued(msgspec.Struct):
     unread: int = 0
     cuts: tuple[Cut, ...] = ()
     own: FeedId | None = None
-    """The own feed, if the log says which, and it has messages."""
+    """The own feed, if the log names one and it has messages."""
 
 
 class Rescue:
-    """Reads one log and writes a new one beside it."""
+    """Reads one log and writes a new one next to it."""
 
     def __init__(
         self,
@@ -77,13 +77,13 @@ class Rescue:
         self._counts: Counter[FeedId] = Counter()
 
     def run(self) -> Iterator[Progress]:
-        """Do it; when this ends, both new files have reached the disk."""
+        """Copy the messages; both new files are flushed at the end."""
         with (
             closing(open_for_writing(self._new, LOG_SCHEMA)) as new,
             closing(_open_damaged(self._old, self._new.with_suffix(".read"))) as old,
             self._aside.open("xb") as aside,
         ):
-            new.pragma("synchronous", "off")  # it counts only when all of it is flushed below
+            new.pragma("synchronous", "off")  # flushed once, below
             yield from self._copy(old, new, aside)
             aside.flush()
             flush(aside.fileno())
@@ -125,7 +125,7 @@ class Rescue:
         )
 
     def _find_missing(self, old: apsw.Connection, judge: Judge) -> None:
-        """Name the feeds whose last messages the index knows, and that were not read or not kept.
+        """Find the feeds whose last indexed messages were unreadable or dropped.
 
         A damaged text may name no author, or a wrong one.
         """
@@ -177,9 +177,9 @@ class Rescue:
             self._counts[found.author] += 1
 
     def _keep_facts(self, old: apsw.Connection, new: apsw.Connection) -> None:
-        """Keep what the log says of itself, as far as it makes sense.
+        """Copy the log's metadata, as far as it is valid.
 
-        Without an own feed the next start binds it anew, to the feed of the secret file.
+        Without an own feed, the next start binds the log to the feed of the secret file.
         """
         facts: dict[object, object] = {}
         with suppress(*UNREADABLE):
@@ -214,7 +214,7 @@ class Rescue:
 
 
 def _line(key: bytes, data: bytes, received_ms: float, reason: str) -> bytes:
-    """Return a message as a line of JSON: readable if its text is, else its bytes in base64."""
+    """Return a message as a JSON line, with its bytes in base64 if they are not JSON."""
     head: dict[str, JsonValue] = {
         "key": f"%{b64encode(key).decode()}.sha256",
         "timestamp": received_ms,
@@ -234,7 +234,7 @@ def _format_names(db: apsw.Connection) -> dict[int, str]:
 
 
 def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
-    """Open a log; where the first page is gone, a copy with the first page of a new log.
+    """Open a log. If its first page is lost, open a copy with the first page of a new log.
 
     Every log is made by the same statements, so its tables begin at the same pages. Compacting
     puts them in another order, which is the same in every compacted log.
@@ -263,7 +263,7 @@ def _open_damaged(path: Path, scratch: Path) -> apsw.Connection:
 
 
 def _is_compacted(path: Path, empty: apsw.Connection) -> bool:
-    """Tell whether a table begins where a new log has its first index of messages."""
+    """Return whether a table begins where a new log has its first index of messages."""
     page = empty.execute("SELECT rootpage FROM sqlite_schema WHERE name = 'messages_by_key'").get
     with path.open("rb") as file:
         file.seek((page - 1) * LOG_SCHEMA.page_bytes)

@@ -1,11 +1,11 @@
-"""Putting a backup back, into an empty folder only.
+"""Restoring a backup into an empty folder.
 
 The folder is marked first, and the mark is removed last. Everything else refuses a marked folder,
-so an interrupted restore can be repeated and no new identity is made in its place.
+so an interrupted restore can be repeated and no new identity is created there.
 
-The backup is checked before anything of it is copied: the manifest, each file's hash and format,
-the feeds without gaps. What is restored may lack messages that were published after the backup, so
-publishing waits until peers were asked for the own feed, and no clock of a peer is believed.
+The backup is checked before anything is copied: the manifest, each file's hash and format, and that
+no feed has gaps. It may lack messages published later, so publishing waits until peers were asked
+for the own feed, and saved clocks are invalidated.
 """
 
 import hashlib
@@ -35,7 +35,7 @@ from lichen.store.schema import delete_database
 from lichen.words import N_
 
 BLOBS_AT_ONCE = 20
-"""Blobs between two signs of life."""
+"""Blobs between two progress reports."""
 _SCRATCH = ".new"
 _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
 _NO_DATA = frozenset({LOCK_FILE, HEALER_FILE, "config.toml"})
@@ -43,9 +43,10 @@ _NO_DATA = frozenset({LOCK_FILE, HEALER_FILE, "config.toml"})
 
 
 class Restore:
-    """One restoring: ``manifest`` says what was in the backup.
+    """One restore; ``manifest`` describes the backup.
 
-    ``blobs_damaged`` blobs were not restored, and ``blobs_missing`` more were not in its folder.
+    ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
+    backup.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
@@ -57,12 +58,12 @@ class Restore:
         self._mark = directory / RESTORING_FILE
 
     def run(self) -> Iterator[Progress]:
-        """Do it. Raises ``StoreError`` in words; ``NewerFormat``, for one."""
+        """Restore the backup. Raises ``StoreError``, for example ``NewerFormat``."""
         self.manifest = read_manifest(self._backup)
         with choosing(self._directory, N_("Choose another one with --home.")):
             is_new = not self._directory.exists()
             make_folder(self._directory)
-            self._refuse_unless_empty()  # or its permissions are nothing of ours
+            self._refuse_unless_empty()  # before changing its permissions
             if not is_new:
                 self._directory.chmod(0o700)
             lock = DirectoryLock(self._directory)
@@ -97,7 +98,7 @@ class Restore:
                 self._directory.rmdir()
 
     def _look(self) -> Iterator[Progress]:
-        """See that the backup is whole and can be read by this version."""
+        """Check that the backup is intact and that this version can read it."""
         files = self.manifest.files
         if LOG_FILE not in files or files.keys() - _KNOWN_FILES:
             raise BackupDamaged(self._backup)
@@ -128,7 +129,7 @@ class Restore:
             )
 
     def _is_left_over(self, name: str) -> bool:
-        """Tell whether an interrupted restore may have left a file; another secret is not one."""
+        """Return whether an interrupted restore may have left a file; a secret must match."""
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
@@ -149,14 +150,14 @@ class Restore:
         delete_database(scratch)
         copy_file(self._backup / name, scratch, mode)
         if name == LOCAL_FILE:
-            # Guarded before it has its name: there is no moment at which this log may publish.
+            # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
         scratch.replace(self._directory / name)
         flush_folder(self._directory)
 
     def _copy_blobs(self) -> Iterator[Progress]:
-        """Copy the blobs that hold; one that does not is fetched again from whoever has it."""
+        """Copy the intact blobs; the others are fetched from peers again."""
         found = list(find_blobs(self._backup / BLOBS_FOLDER))
         self.blobs_missing = max(0, self.manifest.blobs - len(found))
         for number, (blob, path, _) in enumerate(found):

@@ -1,7 +1,7 @@
-"""What is the matter with the disk: whether writing works, and whether anything is damaged.
+"""Tracking of disk trouble: failing writes, and damaged data.
 
-A full disk refuses everything that comes, and that is told only once. Damage does not pass by
-itself: it is remembered until the directory is opened anew.
+A full disk fails every write, but is reported only once. Damage is remembered until the directory
+is opened again.
 """
 
 from collections.abc import Callable, Iterator
@@ -13,7 +13,7 @@ from lichen.store.errors import DAMAGES, StoreError, StoreReadFailed, StoreWrite
 
 
 class Trouble(msgspec.Struct, frozen=True):
-    """Writing fails: why, since when, and how often by now."""
+    """Why writes fail, since when, and how many have failed."""
 
     reason: str
     since_ms: float
@@ -21,10 +21,11 @@ class Trouble(msgspec.Struct, frozen=True):
 
 
 class TroubleWatch:
-    """Knows whether writing fails just now; for the writer thread, but for what tells of it.
+    """Tracks whether writes currently fail. Only the writer thread records writes.
 
-    ``damage``: why something could not be read, or not be written where it lies; empty: nothing
-    was met in this run. ``on_damage`` is told of the first, from the thread that meets it.
+    ``damage`` is the first damage found in this run, or empty; ``on_damage`` is called with it in
+    the thread that found it. ``on_change`` is called when writes start to fail, and with None when
+    they work again.
 
     ``on_change`` is told when it begins to fail, and when it works again (None).
     """
@@ -41,7 +42,7 @@ class TroubleWatch:
         self.on_damage: Callable[[str], None] | None = None
 
     def note_fault(self, fault: StoreError) -> None:
-        """Remember a fault that is damage. From any thread."""
+        """Record an error if it indicates damage. Thread-safe."""
         if not isinstance(fault, StoreReadFailed | StoreWriteFailed):
             return
         if fault.reason in DAMAGES and not self.damage:
@@ -51,9 +52,9 @@ class TroubleWatch:
 
     @contextmanager
     def watching(self, *, is_proof: bool = True) -> Iterator[None]:
-        """Note whether the write that is done here fails or works.
+        """Record whether the write in this block fails or succeeds.
 
-        Not ``is_proof``: it may turn out that there is nothing to write.
+        Pass ``is_proof=False`` if the block may write nothing, so that success proves nothing.
         """
         try:
             yield
@@ -64,7 +65,7 @@ class TroubleWatch:
             self.note(None)
 
     def note(self, fault: BaseException | None) -> None:
-        """Note what came of a write; a fault that is not the disk's says nothing of it."""
+        """Record the outcome of a write, ignoring errors unrelated to the disk."""
         if isinstance(fault, StoreWriteFailed):
             self.note_fault(fault)
             before = self.now

@@ -1,8 +1,8 @@
-"""Reading a log of which parts may be unreadable: row by row around the damage.
+"""Reading a partly unreadable log, skipping the damaged rows.
 
-SQLite keeps rows of the log in pages by ``received_no``. A damaged page hides its own rows, a
-damaged inner page all below it; every other row can still be found by its number. Each slice is a
-statement of its own, so that a running peer can move its write-ahead log in between.
+SQLite stores the log's rows in pages ordered by ``received_no``. A damaged leaf hides its own rows
+and a damaged inner page all below it; every other row can still be found by its number. Each slice
+is a separate statement, so that a running peer can checkpoint in between.
 """
 
 from collections.abc import Iterable, Iterator
@@ -15,11 +15,11 @@ import msgspec
 from lichen.store.log.reader import LogRow
 
 SLICE_ROWS = 500
-"""Rows read at once: some 20 ms of work, so that a running peer gets its turns."""
+"""Rows read at once: about 20 ms of work, so that a running peer is not starved."""
 ROW_BYTES_MIN = 256
-"""No row of a log takes less; bounds the numbers that are tried when no index can be read."""
+"""The smallest possible row; bounds the numbers to probe when no index is readable."""
 PROBES_MAX = 2_000_000
-"""Numbers tried one after the other, some 10 s: what is damaged may claim any number to be last."""
+"""Numbers probed in a row, about 10 s: a damaged log may claim any last number."""
 
 UNREADABLE = (
     apsw.CorruptError,
@@ -29,20 +29,20 @@ UNREADABLE = (
     apsw.MismatchError,
     UnicodeDecodeError,
 )
-"""What SQLite says of parts that it cannot read; a text may be none any more, too."""
+"""The errors raised for unreadable parts, including corrupt text."""
 _KINDS = (int, int, int, bytes, float, bytes)
 COLUMNS = "received_no, feed_no, sequence, key, received_ms, data"
 
 
 class Unread(msgspec.Struct, frozen=True):
-    """Numbers of receipt, both ends included, whose rows cannot be read."""
+    """An inclusive range of ``received_no`` whose rows cannot be read."""
 
     first: int
     last: int
 
 
 def last_number(db: apsw.Connection, path: Path) -> int:
-    """Return a number that no row of the log is above: the last one, where that can be read."""
+    """Return the last ``received_no``, or an upper bound if that is unreadable."""
     for source in ("messages", "messages INDEXED BY messages_by_feed"):
         with suppress(*UNREADABLE):
             found: int = db.execute(f"SELECT ifnull(max(received_no), 0) FROM {source}").get  # noqa: S608 (fixed texts)
@@ -53,7 +53,7 @@ def last_number(db: apsw.Connection, path: Path) -> int:
 def walk(
     db: apsw.Connection, last: int, rows_max: int = SLICE_ROWS
 ) -> Iterator[list[LogRow] | Unread]:
-    """Yield all rows up to a number in slices, and between them what cannot be read."""
+    """Yield all rows up to ``last`` in slices, and the unreadable ranges between them."""
     number = 1
     while number <= last:
         rows, is_broken = _slice(db, number, last, rows_max)
@@ -61,7 +61,7 @@ def walk(
             yield rows
             number = rows[-1][0] + 1
         if is_broken or not rows:
-            # What lies behind a changed number is not found in order any more, but by its own.
+            # A scan misses the rows after a corrupted number, but a direct lookup finds them.
             end = min(last, number + PROBES_MAX)
             found = _next_readable(db, number + is_broken, end)
             if is_broken or found <= end:
@@ -72,9 +72,9 @@ def walk(
 
 
 def places(db: apsw.Connection, unread: Iterable[Unread]) -> dict[int, int]:
-    """Return of which feed numbers messages are unreadable, from which sequence on.
+    """Return the first unreadable sequence of each affected feed number.
 
-    The index by feed says so, as far as it can be read itself.
+    This uses the index by feed, as far as that is readable.
     """
     found: dict[int, int] = {}
     spans = [range(span.first, span.last + 1) for span in unread]
@@ -101,7 +101,7 @@ def _slice(db: apsw.Connection, first: int, last: int, rows_max: int) -> tuple[l
             if not _is_row(row):
                 return rows, True
             if row[0] <= number:
-                # Of two that are not in order one claims a number that is not its own.
+                # Of two rows out of order, one has a corrupted number.
                 if rows and row[0] > (rows[-2][0] if len(rows) > 1 else first - 1):
                     rows.pop()
                 return rows, True
@@ -113,7 +113,7 @@ def _slice(db: apsw.Connection, first: int, last: int, rows_max: int) -> tuple[l
 
 
 def _next_readable(db: apsw.Connection, first: int, last: int) -> int:
-    """Return the first number from here on that has a readable row, else the one after the last."""
+    """Return the first number from ``first`` on with a readable row, else ``last + 1``."""
     for number in range(first, last + 1):
         with suppress(*UNREADABLE):
             row = db.execute(
@@ -126,5 +126,5 @@ def _next_readable(db: apsw.Connection, first: int, last: int) -> int:
 
 
 def _is_row(row: tuple[object, ...]) -> bool:
-    """Tell whether the columns hold what they should; of a damaged page they may hold anything."""
+    """Return whether the columns have the right types; a damaged page may hold anything."""
     return len(row) == len(_KINDS) and all(map(isinstance, row, _KINDS))

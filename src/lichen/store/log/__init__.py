@@ -1,8 +1,8 @@
-"""The log: every message as it came, in the order it was received, and the clock in memory.
+"""The log: all messages in order of receipt, and the clock in memory.
 
-Messages are appended, or cut off the end of a feed: each feed is a chain without gaps. Two validly
-signed messages of one feed with the same sequence are kept apart, as proof of a fork, and end it.
-``Log`` reads, from any thread; ``LogWriter`` belongs to the writer thread.
+Messages are appended, or truncated from the end of a feed, so each feed is a chain without gaps.
+Two validly signed messages with the same sequence are stored separately as proof of a fork, which
+ends the feed. ``Log`` reads, from any thread; ``LogWriter`` belongs to the writer thread.
 """
 
 from lichen.store.log.marks import feed_mark, link_mark, message_mark

@@ -1,13 +1,12 @@
-"""Marks: what stands for an id in the views, where the whole of it would be most of every row.
+"""Marks: short substitutes for ids in views, where full ids would fill most of every row.
 
-The mark of a message, and of a feed that has messages here, is the beginning of what its id
-encodes; the log tells whose it is. Nobody can find two messages whose first 16 bytes are the same,
-or a feed with the first 8 of another one's. An id that only begins like another, and which nothing
-has, is easily written; it means no more than if the other one had been written there.
+The mark of a message, or of a feed with messages here, is a prefix of its id's bytes; the log
+resolves it. It is infeasible to find two messages with the same first 16 bytes, or a feed with the
+first 8 of another. A made-up id with the prefix of a real one is easy to write, but means no more
+than writing the real one.
 
-What is linked to may be such an id as well, and there it must not hide the links to the other: the
-mark of a link is a hash of the whole. Whoever follows a link reads the message that has it, and
-sees whether the id is there.
+A link target may be such a made-up id, and must not hide the links to the real one. So the mark of
+a link is a hash of the whole id, and queries confirm that the linking message contains the id.
 """
 
 from binascii import a2b_base64
@@ -19,11 +18,11 @@ from lichen.feed.message import FeedId
 
 MESSAGE_MARK_BYTES = 16
 NUMBER_BYTES = 8
-"""As many as a column of integers keeps."""
+"""The size of an SQLite integer."""
 
 
 def message_mark(key: str) -> bytes:
-    """Return the mark of a message, or of what else somebody may like."""
+    """Return the mark of a message, or of another id that a vote may refer to."""
     return a2b_base64(key[1:45])[:MESSAGE_MARK_BYTES]
 
 

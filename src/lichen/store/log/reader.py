@@ -1,4 +1,4 @@
-"""The read side of the log, and the clock in memory. Everything may be called from any thread."""
+"""The read side of the log, and the clock in memory."""
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
 
@@ -24,14 +24,20 @@ from lichen.store.schema import OnFault, Readers
 
 _COLUMNS = "received_no, feed_no, sequence, m.key, received_ms, data"
 _BY_KEY = "substr(key, 1, 8) = substr(?1, 1, 8) AND key = ?1"
-"""The index holds the first bytes of keys only: written in no order at all, it has to be small. In
-files that have one of whole keys the same question finds that."""
+"""The index holds only key prefixes: it is written in random order, so it must be small.
+
+In files with an index of whole keys, the same query uses that.
+"""
 LogRow = tuple[int, int, int, bytes, float, bytes]
 Texts = list[tuple[bytes, bytes]]
 
 
 class Log:
-    """The read side. Everything may be called from any thread."""
+    """Read access to the stored messages, by id, by feed or in order of receipt.
+
+    Every method may be called from any thread. Those that read the disk may raise
+    ``StoreReadFailed``.
+    """
 
     __slots__ = (
         "_ahead", "_clock", "_cuts", "_feed_nos", "_feeds", "_forked", "_last_no", "_marked",
@@ -52,7 +58,7 @@ class Log:
         self._last_no = 0
         self._ahead: tuple[Ahead, ...] = ()
         self.earlier_ms: dict[tuple[FeedId, int], float] = {}
-        """By feed and sequence: when the owner's former program received what is being imported."""
+        """By feed and sequence: when the owner's previous program received an imported message."""
         with self._readers.lend() as db:
             for number, feed, name, last in db.execute(
                 "SELECT feed_no, feed, format, (SELECT max(sequence) + 0"
@@ -72,7 +78,7 @@ class Log:
                 )
             )
             self._unaudited.update(with_stretches({}, possible(waiting, self._clock)))
-            # Numbers of messages that were cut off again are not given to others.
+            # The numbers of truncated messages are never reused.
             self._last_no = db.execute(
                 "SELECT max(ifnull((SELECT max(received_no) FROM messages), 0),"
                 " ifnull((SELECT value FROM meta WHERE name = 'last_no'), 0))"
@@ -81,48 +87,48 @@ class Log:
 
     @property
     def last_no(self) -> int:
-        """Return the ``received_no`` of the newest message, 0 for an empty log."""
+        """The ``received_no`` of the newest message, 0 for an empty log."""
         return self._last_no
 
     def received(self, feed: FeedId) -> int:
-        """Return the sequence of the last message held of a feed, 0 for none. Never blocks."""
+        """Return the sequence of a feed's last stored message, 0 for none. Never blocks."""
         return self._clock.get(feed, 0)
 
     def clock(self) -> Mapping[FeedId, int]:
-        """Return feed to last held sequence as of now, for feeds with messages. Never blocks."""
+        """Return a snapshot of the last stored sequence of each feed. Never blocks."""
         return MappingProxyType(self._clock.copy())
 
     def audited(self, feed: FeedId) -> int:
-        """Return up to which message every signature of a feed was checked. Never blocks."""
+        """Return the sequence up to which a feed's signatures are verified. Never blocks."""
         received = self._clock.get(feed, 0)
         stretches = self._unaudited.get(feed)
         if stretches:
             return stretches[0].first - 1
-        # What was cut off in between was taken from the clock first.
+        # A concurrent truncation lowers the clock first.
         return min(received, self._clock.get(feed, 0))
 
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
-        """Tell whether the signature of a message in the log was checked. Never blocks."""
+        """Return whether the audit has passed a stored message. Never blocks."""
         stretches = self._unaudited.get(feed, ())
         return not any(each.first <= sequence <= each.last for each in stretches)
 
     def is_checked(self, stored: Stored) -> bool:
-        """Tell whether a signature was checked: by the audit, or, beyond ASCII, on receipt."""
+        """Return whether a message's signature was verified, by the audit or on receipt."""
         if isinstance(stored, Revised):
             return self.is_checked(stored.original) and self.is_checked(stored.by)
         return self.is_audited(stored.feed, stored.sequence) or not stored.data.isascii()
 
     @property
     def cuts(self) -> int:
-        """Return how often the end of a feed was cut off since the log was opened."""
+        """How often a feed was truncated since the log was opened."""
         return self._cuts
 
     def unaudited_feeds(self) -> list[FeedId]:
-        """Return the feeds with messages that wait for the audit of their signatures."""
+        """Return the feeds that have unaudited messages."""
         return list(self._unaudited.copy())
 
     def unaudited(self, feed: FeedId) -> Stretches:
-        """Return the stretches of a feed that wait for their audit, in order."""
+        """Return the unaudited ranges of a feed, in order."""
         return self._unaudited.get(feed, ())
 
     def format_of(self, feed: FeedId) -> str:
@@ -130,7 +136,7 @@ class Log:
         return self._feeds[self._feed_nos[feed]][1]
 
     def unaudited_count(self) -> int:
-        """Return how many messages wait for the audit of their signatures. Never blocks."""
+        """Return the number of unaudited messages. Never blocks."""
         return count(self._unaudited.copy().values())
 
     def count(self) -> int:
@@ -138,7 +144,7 @@ class Log:
         return sum(self._clock.copy().values())
 
     def is_forked(self, feed: FeedId) -> bool:
-        """Tell whether a fork of this feed is proved: nothing is added to it any more."""
+        """Return whether a feed is proved to be forked, and so cannot grow."""
         return feed in self._forked
 
     def forked(self) -> frozenset[FeedId]:
@@ -146,7 +152,7 @@ class Log:
         return frozenset(self._forked)
 
     def fork(self, feed: FeedId) -> StoredFork | None:
-        """Return the proof that a feed is forked."""
+        """Return the proof that a feed is forked, or None."""
         with self._readers.lend() as db:
             row = db.execute(
                 "SELECT sequence, first_key, first_data, second_key, second_data FROM forks"
@@ -160,16 +166,19 @@ class Log:
         return StoredFork(feed, sequence, first_key, first_data, second_key, second_data)
 
     def get(self, key: MsgId) -> Stored | None:
-        """Return a message by its id."""
+        """Return the message with this id; None if it is not stored."""
         found = self._select(f"WHERE {_BY_KEY}", (msg_key_bytes(key),))
         return found[0] if found else None
 
     def at(self, feed: FeedId, sequence: int) -> Stored | None:
-        """Return a message by its place in its feed."""
+        """Return a feed's message with this sequence; None if it is not stored."""
         return next(iter(self.run(feed, sequence, sequence, 0)), None)
 
     def run(self, feed: FeedId, first: int, last: int, bytes_max: int) -> list[Stored]:
-        """Return messages ``first`` to ``last`` of a feed, as many as fit: always one if any."""
+        """Return a feed's messages with the sequences ``first`` to ``last``, in order.
+
+        Stops before ``bytes_max`` is exceeded, but always includes the first message.
+        """
         number = self._feed_nos.get(feed)
         if number is None:
             return []
@@ -190,7 +199,7 @@ class Log:
         return found
 
     def run_texts(self, feed: FeedId, first: int, last: int, bytes_max: int) -> Texts:
-        """Return keys and texts alone of ``run``: what is sent to peers that want plain values."""
+        """Return only the keys and JSON texts of the messages that ``run`` would return."""
         found: Texts = []
         size = 0
         with self._readers.lend() as db:
@@ -206,7 +215,7 @@ class Log:
         return found
 
     def size(self, feed: FeedId, first: int, last: int) -> int:
-        """Return the bytes of messages ``first`` to ``last`` of a feed."""
+        """Return the size in bytes of a feed's messages ``first`` to ``last``."""
         with self._readers.lend() as db:
             size: int = db.execute(
                 "SELECT ifnull(sum(length(data)), 0) FROM messages"
@@ -232,7 +241,7 @@ class Log:
         return self._select(where, (received_no, limit))
 
     def at_numbers(self, numbers: Sequence[int]) -> list[Stored]:
-        """Return the messages with these ``received_no``, in the order asked for."""
+        """Return the stored messages with these ``received_no``, in the given order."""
         if not numbers:
             return []
         # One statement for all costs a quarter of one for each.
@@ -245,12 +254,12 @@ class Log:
             return list(self._stored(rows))
 
     def with_keys(self, keys: Collection[MsgId]) -> dict[MsgId, Stored]:
-        """Return those messages with these ids that are in the log."""
+        """Return the stored messages with these ids, by id."""
         found = self.with_marks(list(map(message_mark, keys))).values()
         return {stored.key: stored for stored in found if stored.key in keys}
 
     def with_marks(self, marks: Collection[bytes]) -> dict[bytes, Stored]:
-        """Return those messages with these marks (``marks.py``) that are in the log."""
+        """Return the stored messages with these marks (see ``message_mark``), by mark."""
         if not marks:
             return {}
         with self._readers.lend() as db:
@@ -267,8 +276,8 @@ class Log:
     ) -> Iterator[Stored]:
         """Yield messages by ``received_no``, both ends included, oldest first.
 
-        With ``types``, only messages whose text has one of these types somewhere, which nearly
-        always is their own: a quick sieve, not an answer.
+        ``types`` is a fast prefilter that matches the type anywhere in the text, so check the type
+        of each result.
         """
         sieve = ""
         marks = [type_pattern(kind) for kind in types or ()]
@@ -286,7 +295,7 @@ class Log:
     def numbers_of(
         self, feed: FeedId, *, after: int, before: int, limit: int, newest_first: bool
     ) -> list[int]:
-        """Return the ``received_no`` of a feed's messages between two numbers, both left out."""
+        """Return the ``received_no`` of a feed's messages between two exclusive bounds."""
         direction = "DESC" if newest_first else "ASC"
         feed_no, last = self._feed_nos.get(feed), self._clock.get(feed, 0)
         with self._readers.lend() as db:
@@ -299,8 +308,8 @@ class Log:
                 ).get
                 return 0 if found is None else found
 
-            # A feed is received in the order of its sequence, so that both grow together: places
-            # are found by halves, however deep in a long feed a page begins.
+            # A feed's ``received_no`` grow with its sequence, so the bounds are found by bisection,
+            # however long the feed is.
             feed_sequences = range(1, last + 1)
             first = bisect_right(feed_sequences, after, key=number_of) + 1 if after else 1
             if before <= self._last_no:
@@ -318,12 +327,12 @@ class Log:
     def missing(self, keys: Sequence[MsgId], *, after: int | None = None) -> list[MsgId]:
         """Return those ids whose messages are not in the log.
 
-        With ``after`` they are looked for first among the messages received after that number.
+        With ``after``, the messages received after that number are searched first.
         """
         wanted = {msg_key_bytes(key).hex().upper(): key for key in keys}
         if not wanted:
             return []
-        # One step of the database for all of them: between two, another thread may compute.
+        # One database step for all of them: between steps, another thread may take the GIL.
         with self._readers.lend() as db:
             if after is not None:
                 recent: str | None = db.execute(
@@ -341,7 +350,7 @@ class Log:
     def last_no_at(self, received_ms: float) -> int:
         """Return the ``received_no`` of the last message received at or before a time, or 0.
 
-        Whoever was given a message while the clock was ahead finds it by the time it had then.
+        A time handed out while the clock was ahead still finds its message.
         """
         with self._readers.lend() as db:
 
@@ -356,7 +365,7 @@ class Log:
             return last_no_at(self._ahead, self._last_no, received_ms, noted)
 
     def ids_with_prefix(self, prefix: str, limit: int) -> list[MsgId]:
-        """Return up to ``limit`` message ids that begin like ``prefix``, with or without ``%``."""
+        """Return up to ``limit`` message ids that start with ``prefix``; ``%`` is optional."""
         wanted = prefix.removeprefix("%")
         base64 = wanted.removesuffix(".sha256")[:43]
         try:
@@ -377,18 +386,18 @@ class Log:
         return [key for key in found if key[1:].startswith(wanted)]
 
     def feeds_with_prefix(self, prefix: str, limit: int) -> list[FeedId]:
-        """Return up to ``limit`` held feeds that begin like ``prefix``, with or without ``@``."""
+        """Return up to ``limit`` stored feeds that start with ``prefix``; ``@`` is optional."""
         wanted = "@" + prefix.removeprefix("@")
         return sorted(feed for feed in self._clock.copy() if feed.startswith(wanted))[:limit]
 
     def feed_of(self, mark: int) -> FeedId | None:
-        """Return the feed in the log that has a mark (``marks.py``). Never blocks."""
+        """Return the stored feed with this mark (see ``feed_mark``), or None. Never blocks."""
         if mark not in self._marked:
             self._marked = {feed_mark(feed): feed for feed, _ in self._feeds.copy().values()}
         return self._marked.get(mark)
 
     def damage(self) -> str:
-        """Read the whole file and return what is damaged in it, nothing if all is well."""
+        """Check the whole file; return a description of its damage, empty if there is none."""
         with self._readers.lend() as db:
             found = [str(words) for (words,) in db.execute("PRAGMA quick_check(3)")]
         return "" if found == ["ok"] else "; ".join(found)
@@ -407,7 +416,7 @@ class Log:
             for no, feed_no, sequence, key, at_ms, data in rows:
                 feed, name = self._feeds[feed_no]
                 if self._ahead:
-                    at_ms = received_ms(self._ahead, no, at_ms)  # noqa: PLW2901 (a million times)
+                    at_ms = received_ms(self._ahead, no, at_ms)  # noqa: PLW2901 (hot loop)
                 yield Stored(no, msg_id_from_bytes(key), feed, sequence, at_ms, data, name)
         except (KeyError, TypeError) as error:
-            raise apsw.CorruptError from error  # such a number is that of no feed
+            raise apsw.CorruptError from error  # the row's feed number is unknown

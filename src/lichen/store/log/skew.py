@@ -1,8 +1,8 @@
-"""How the clock of this machine stands beside those of others, by what their messages claim.
+"""Detection of local clock skew from the timestamps of received messages.
 
-Nobody can write before the time comes: if several feeds claim times that are yet to come, it is
-this clock that is behind. And what is received as it is written bears the time of receipt; if the
-nearest that several feeds come to it is always as far away, this clock is ahead by as much.
+If several feeds claim times in the future, the local clock is behind. Messages received live should
+claim their time of receipt; if the smallest delays of several feeds are equally large, the local
+clock is ahead by that much.
 """
 
 import re
@@ -15,30 +15,32 @@ from lichen.store.log.times import Ahead, later, with_ahead
 FEEDS_MIN = 3
 """Feeds that have to agree: one or two may well have a wrong clock themselves."""
 MESSAGES_MAX = 500
-"""Newest messages that are looked at."""
+"""Newest messages that are examined."""
 SKEW_MS_MIN = 600_000
-"""Less does no harm, and messages take their time."""
+"""A smaller skew is harmless, and could be transit time."""
 FRESH_MS_MAX = 86_400_000
 AGREED_MS_MAX = 60_000
-"""How far apart the feeds may be that show a clock ahead: some seconds pass until one arrives."""
+"""How far the delays of feeds may differ and still agree: delivery takes some seconds."""
 
 AHEAD_MS_MIN = 10_000
-"""How much later than now the newest message must have been received before that is put right:
-within it, times of receipt wait for the clock, which is set back a little every now and then."""
+"""How far in the future the newest receive time must be before it is corrected.
+
+Clocks are often set back slightly; within this margin, receive times wait for the clock.
+"""
 CLOCK_MS_MIN = 1_767_225_600_000
-"""The year 2026: no log is older, so that a clock that says less was never set."""
+"""The start of 2026. No log is older, so an earlier clock was never set."""
 OWN_MAX = 20
-"""Newest own messages that are looked at."""
+"""Newest own messages that are examined."""
 OWN_AHEAD_MS_MIN = 60_000
 """A clock that is set back by less was about right."""
 EVERY_BYTE = 1 << 30
 
 _find_claimed = re.compile(rb'"timestamp":([-+.0-9Ee]+)').search
-"""Before it in a message's text stand only ids and a number."""
+"""Only ids and a number precede the timestamp in a message's text."""
 
 
 def is_behind(log: Log, own: FeedId | None, now_ms: float) -> bool:
-    """Tell whether most others who wrote lately claim a time that is yet to come."""
+    """Return whether most recent authors claim a time in the future."""
     newest: dict[FeedId, float] = {}
     for feed, claimed_ms, _ in _lately(log, own):
         newest.setdefault(feed, claimed_ms)
@@ -49,7 +51,7 @@ def is_behind(log: Log, own: FeedId | None, now_ms: float) -> bool:
 def ahead_ms(log: Log, own: FeedId | None, now_ms: float) -> float:
     """Return by how much this clock seems to be ahead of those of others, 0 if it does not.
 
-    What was received long ago says nothing about the clock now.
+    Only recently received messages count.
     """
     nearest: dict[FeedId, float] = {}
     for feed, claimed_ms, received_ms in _lately(log, own):
@@ -64,10 +66,10 @@ def ahead_ms(log: Log, own: FeedId | None, now_ms: float) -> float:
 
 
 def put_right(log: Log, own: FeedId | None, now_ms: float) -> tuple[int, tuple[Ahead, ...]] | None:
-    """Return the first message received later than now, and the log's notes that put that right.
+    """Return the first message received in the future, and the corrections for the log.
 
-    From it on all count as received just before now, in their order. None if there is no such
-    message, or if it is the clock now that is wrong: never set, or behind what others claim.
+    It and all later ones then count as received just before now, in order. Returns None if there is
+    no such message, or if the current clock is the wrong one: never set, or behind others.
     """
     newest = log.before(log.last_no + 1, 1)
     if not newest or newest[0].received_ms < now_ms + AHEAD_MS_MIN or now_ms < CLOCK_MS_MIN:
@@ -82,7 +84,7 @@ def put_right(log: Log, own: FeedId | None, now_ms: float) -> tuple[int, tuple[A
 
 
 def own_from_future(log: Log, own: FeedId, now_ms: float) -> int:
-    """Return how many of the newest own messages claim a time that is yet to come."""
+    """Return how many of the newest own messages claim a time in the future."""
     last = log.received(own)
     newest = log.run(own, last - OWN_MAX + 1, last, EVERY_BYTE)
     return sum(_claimed_ms(stored.data) > now_ms + OWN_AHEAD_MS_MIN for stored in newest)
@@ -96,7 +98,7 @@ def _lately(log: Log, own: FeedId | None) -> Iterator[tuple[FeedId, float, float
 
 
 def _claimed_ms(data: bytes) -> float:
-    """Return what a message claims; 0 if the disk has changed it."""
+    """Return a message's claimed timestamp; 0 if its text is corrupt."""
     found = _find_claimed(data)
     try:
         return float(found[1]) if found else 0.0

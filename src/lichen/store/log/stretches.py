@@ -1,7 +1,7 @@
-"""Which messages of a feed still wait for the audit of their signatures: stretches, in order.
+"""The unaudited ranges of a feed, in order.
 
-They are few: what comes from one peer in one go is one stretch, also if some messages within were
-checked on receipt. To check those once more costs less than to keep the pieces apart.
+There are few: what one peer sends in one go is one range, even if some messages in it were verified
+on receipt. Verifying those again costs less than tracking the pieces.
 """
 
 from collections.abc import Iterable, Iterator, Mapping
@@ -10,13 +10,13 @@ from lichen.feed.message import FeedId
 from lichen.store.ingest.values import Unaudited
 
 JOIN_GAP_MAX = 64
-"""Checked messages between two stretches that are still made one: the newest of each batch is."""
+"""Verified messages that may lie between two merged ranges; each batch's newest is verified."""
 
 Stretches = tuple[Unaudited, ...]
 
 
 def possible(read: Iterable[Unaudited], clock: Mapping[FeedId, int]) -> Iterator[Unaudited]:
-    """Yield stretches as far as they can be; of one that the disk has changed, all that follows."""
+    """Clamp stored ranges to their feeds; a corrupt range extends to the feed's end."""
     for each in read:
         newest = clock.get(each.feed, 0)
         if each.first <= newest:
@@ -27,7 +27,7 @@ def possible(read: Iterable[Unaudited], clock: Mapping[FeedId, int]) -> Iterator
 def with_stretches(
     held: Mapping[FeedId, Stretches], added: Iterable[Unaudited]
 ) -> dict[FeedId, Stretches]:
-    """Return what the stretches of those feeds become that go on with further ones."""
+    """Return the new ranges of the feeds to which ranges are added."""
     changed: dict[FeedId, Stretches] = {}
     for new in added:
         feed = new.feed
@@ -46,7 +46,7 @@ def with_stretches(
 
 
 def without(stretches: Stretches, first: int, last: int) -> Stretches:
-    """Return what is left of stretches when messages ``first`` to ``last`` are audited, or gone."""
+    """Return the ranges without messages ``first`` to ``last``."""
     left: list[Unaudited] = []
     for each in stretches:
         if each.last < first or last < each.first:

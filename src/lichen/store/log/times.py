@@ -1,9 +1,8 @@
-"""When messages were received, if the clock of this machine was ahead for a while.
+"""Receive times, and their correction after the local clock was ahead.
 
-The log notes with each message what the clock said, and a note is never changed. Once the clock has
-gone back, the messages noted for later than now count as received just before it did: ``Ahead``
-says which. So times of receipt follow the clock and still grow from message to message, and a time
-is a place in the log.
+The log records the clock's time with each message, and never changes it. After the clock goes back,
+messages recorded in the future count as received just before that moment; ``Ahead`` lists them. So
+receive times follow the clock but still increase, and a time identifies a position in the log.
 """
 
 import math
@@ -14,13 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 import msgspec
 
 RECEIVED_STEPS_PER_MS = 1000
-"""New receive times are whole numbers of such steps. No two are the same: they order the log."""
+"""The resolution of new receive times. They are unique, so they order the log."""
 
 
 class Ahead(msgspec.Struct, frozen=True, array_like=True):
-    """Messages noted while the clock was ahead: from ``first_ms`` on, each a step after the other.
+    """Messages recorded while the clock was ahead; they count in steps from ``first_ms``.
 
-    Their notes grow from the first to the last.
+    Their recorded times increase from the first to the last.
     """
 
     first: int
@@ -33,13 +32,13 @@ class Ahead(msgspec.Struct, frozen=True, array_like=True):
 
 
 Noted = Callable[[int, int], tuple[int, float]]
-"""Give number and note of the first message between two numbers, infinity where none is."""
+"""Returns number and recorded time of the first message in a range; infinity if it is empty."""
 
 _decode = msgspec.json.Decoder(tuple[Ahead, ...]).decode
 
 
 def parse_ahead(text: object) -> tuple[Ahead, ...]:
-    """Read what the log says of this; what is no such note counts for nothing."""
+    """Parse the log's stored corrections; invalid ones are ignored."""
     try:
         return _decode(text) if isinstance(text, bytes) else ()
     except msgspec.MsgspecError:
@@ -47,12 +46,12 @@ def parse_ahead(text: object) -> tuple[Ahead, ...]:
 
 
 def encode_ahead(ahead: Sequence[Ahead]) -> bytes:
-    """Return the text for the log."""
+    """Return the corrections as the log stores them."""
     return msgspec.json.encode(ahead)
 
 
 def wall_clock_ms() -> float:
-    """Return what the clock of this machine says."""
+    """Return the system time in milliseconds."""
     return time.time() * 1000
 
 
@@ -64,8 +63,8 @@ def later(ms: float, steps: int) -> float:
 def kept_times(earlier: Iterable[float | None], last_ms: float, now_ms: float) -> Iterator[float]:
     """Yield times of receipt for messages that another program received earlier, or not (None).
 
-    Programs continue after such a time, so it is kept exactly if it is after the last and not in
-    the future. Otherwise it becomes the next step, which leaves room for the times that follow.
+    Programs resume from such a time, so it is preserved exactly if it is after the last one and not
+    in the future. Otherwise it becomes the next step, which leaves space for the following times.
     """
     for at_ms in earlier:
         if at_ms is not None and last_ms < at_ms <= now_ms:
@@ -78,7 +77,7 @@ def kept_times(earlier: Iterable[float | None], last_ms: float, now_ms: float) -
 
 
 def received_ms(ahead: Sequence[Ahead], number: int, noted_ms: float) -> float:
-    """Return when a message counts as received, by what was noted with it."""
+    """Return the corrected receive time of a message."""
     for each in ahead:
         if each.first <= number <= each.last:
             return each.received_ms(number)
@@ -86,9 +85,10 @@ def received_ms(ahead: Sequence[Ahead], number: int, noted_ms: float) -> float:
 
 
 def with_ahead(ahead: Sequence[Ahead], first: int, last: int, first_ms: float) -> tuple[Ahead, ...]:
-    """Return the notes once all messages from ``first`` on count as received from ``first_ms`` on.
+    """Return the corrections after moving the messages from ``first`` on to ``first_ms``.
 
-    ``last`` is the newest one. What was noted apart stays apart, for within each the notes grow.
+    ``last`` is the newest message. Existing ranges stay separate, because recorded times increase
+    only within each.
     """
     kept: list[Ahead] = []
     starts = {first}
@@ -108,8 +108,7 @@ def with_ahead(ahead: Sequence[Ahead], first: int, last: int, first_ms: float) -
 def last_no_at(ahead: Sequence[Ahead], last_no: int, at_ms: float, noted: Noted) -> int:
     """Return the number of the last message received at or before a time, 0 for none.
 
-    The time that was noted with a message finds that message, also if it counts no longer: a
-    program was given it, and goes on from there.
+    A recorded time still finds its message after a correction, since a program may resume from it.
     """
     for each in ahead:
         numbers = range(each.first, each.last + 1)
@@ -118,7 +117,7 @@ def last_no_at(ahead: Sequence[Ahead], last_no: int, at_ms: float, noted: Noted)
         if place:
             before_no, before_ms = noted(numbers[place - 1], each.last)
         after_ms = noted(numbers[place], each.last)[1] if place < len(numbers) else math.inf
-        # Who wants what came before a message asks for the time just before its own.
+        # To get what precedes a message, programs ask for the time just before its own.
         if at_ms == before_ms or math.nextafter(at_ms, math.inf) == after_ms:
             return before_no
     return bisect_right(

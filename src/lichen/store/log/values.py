@@ -1,4 +1,4 @@
-"""What is read from the log: messages as they lie there, and proofs of forks."""
+"""The values read from the log: stored messages and fork proofs."""
 
 from typing import Literal
 
@@ -8,7 +8,14 @@ from lichen.feed.message import FeedId, MsgId
 
 
 class Stored(msgspec.Struct, frozen=True):
-    """A message as it lies in the log. ``received_no`` counts up in the order of receipt."""
+    """A message in the log.
+
+    ``key`` is its id, ``author`` its feed, and ``sequence`` its position there, from 1.
+    ``received_no`` numbers all messages in the order in which this peer received them; use it for
+    paging, but never publish it. ``received_ms`` is the time of receipt in milliseconds since the
+    epoch. ``data`` is the message value as compact JSON, with private content still encrypted.
+    ``feed`` is the same as ``author``.
+    """
 
     received_no: int
     key: MsgId
@@ -20,12 +27,12 @@ class Stored(msgspec.Struct, frozen=True):
 
     @property
     def signed(self) -> "Stored":
-        """Return the message as it was signed, whatever became of it."""
+        """The message as it was signed, before any edit or deletion."""
         return self
 
 
 class Revised(Stored, frozen=True, kw_only=True):
-    """A message that its author edited or deleted ``by`` a later one, as apps get it.
+    """A message as apps see it after its author edited or deleted it ``by`` a later one.
 
     ``data`` has the current content and no signature.
     """
@@ -36,12 +43,12 @@ class Revised(Stored, frozen=True, kw_only=True):
 
     @property
     def signed(self) -> Stored:
-        """Return the message as it was signed."""
+        """The message as it was signed."""
         return self.original
 
 
 class StoredFork(msgspec.Struct, frozen=True):
-    """Two messages of one feed that cannot both be: the one in the log, and the other one."""
+    """Two conflicting messages of one feed: the one in the log, and the other."""
 
     feed: FeedId
     sequence: int

@@ -1,4 +1,4 @@
-"""The write side of the log, for the writer thread: transactions, and the memory kept level."""
+"""The write side of the log: transactions, and the in-memory state that mirrors them."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
@@ -53,13 +53,13 @@ LOG_SCHEMA = Schema(
 )
 
 NUMBERS_FREE = 1_000_000
-"""Numbers that a log may have given to messages that it has no more, however short it is."""
+"""Allowance for unused ``received_no`` in a log of any length."""
 CUT_NO_MAX = 1_000_000_000
-"""The last number at a cut: with a higher one, a terabyte of messages has been in the log."""
+"""The highest plausible number at a truncation; more implies a terabyte of messages."""
 
 
 class LogWriter:
-    """The write side, for the writer thread alone: transactions, and the memory kept level."""
+    """Writes the log and updates the ``Log``'s in-memory state. Writer thread only."""
 
     __slots__ = ("_db", "_last_ms", "_log", "_states")
 
@@ -77,7 +77,7 @@ class LogWriter:
         self._last_ms = 0.0 if newest is None else received_ms(log._ahead, *newest)
 
     def state(self, feed: FeedId) -> FeedState | None:
-        """Return where a feed stands in the log, None if nothing of it is held."""
+        """Return the state of a feed in the log, None if it is empty."""
         state = self._states.get(feed)
         if state is not None:
             return state
@@ -92,15 +92,15 @@ class LogWriter:
         return state
 
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
-        """Tell whether the signature of a message in the log was checked."""
+        """Return whether the signature of a message in the log was checked."""
         return self._log.is_audited(feed, sequence)
 
     def has_unaudited(self, feed: FeedId) -> bool:
-        """Tell whether messages of a feed wait for the audit of their signatures."""
+        """Return whether messages of a feed wait for the audit of their signatures."""
         return bool(self._log.unaudited(feed))
 
     def is_forked(self, feed: FeedId) -> bool:
-        """Tell whether a fork of this feed is proved."""
+        """Return whether a fork of this feed is proved."""
         return feed in self._log._forked
 
     def fork_sequence(self, feed: FeedId) -> int | None:
@@ -127,10 +127,10 @@ class LogWriter:
         now_ms: float,
         is_durable: bool = False,
     ) -> None:
-        """Write messages, each following the last of its feed, and proofs of forks, or nothing.
+        """Write messages, each the next of its feed, and fork proofs in one transaction.
 
-        ``unaudited``: the stretches of these messages whose signatures are not checked yet.
-        ``is_durable``: they have reached the disk itself when this returns.
+        ``unaudited``: the ranges of these messages with unverified signatures. ``is_durable``:
+        flush before returning.
         """
         if not messages and not forks:
             return
@@ -157,7 +157,7 @@ class LogWriter:
         if rows:
             self._last_ms = rows[-1][4]
         log._feed_nos.update(new_feeds)
-        # Before the clock: what it says then is never taken for audited.
+        # Before the clock, so that new messages never appear audited.
         self._remember_stretches(stretches)
         self._remember(messages, forks, number + len(rows))
 
@@ -170,14 +170,14 @@ class LogWriter:
         return (step / RECEIVED_STEPS_PER_MS for step in range(first, first + len(messages)))
 
     def is_ahead(self, now_ms: float) -> bool:
-        """Tell whether the newest message was received well after now. From any thread."""
+        """Return whether the newest message was received well after now. From any thread."""
         return self._last_ms >= now_ms + AHEAD_MS_MIN
 
     def follow_clock(self, now_ms: float, fold_again: Callable[[tuple[int, int]], None]) -> None:
-        """Have messages received later than now count as received just before it (``put_right``).
+        """Correct the receive times that lie in the future (``correct_receive_times``).
 
-        ``fold_again`` is given the first and the last of them beforehand: if this is interrupted,
-        it is found and done once more.
+        ``fold_again`` gets their range first, so that an interrupted correction is repeated in
+        full.
         """
         if not self.is_ahead(now_ms):
             return
@@ -191,7 +191,7 @@ class LogWriter:
             self._last_ms = received_ms(ahead, log.last_no, now_ms)
 
     def mark_audited(self, checked: Sequence[tuple[FeedId, int, int]]) -> None:
-        """Note that all signatures hold of some feeds' messages, from the first to the last."""
+        """Mark ranges of feeds, given as feed, first and last, as audited."""
         log = self._log
         changed: dict[FeedId, Stretches] = {}
         for feed, first, last in checked:
@@ -213,7 +213,7 @@ class LogWriter:
         ]
 
     def newest_but(self, feed: FeedId, sequence: int) -> tuple[int, MsgId] | None:
-        """Return number and key of the newest message that a cut of this feed would leave."""
+        """Return number and key of the newest message that would survive this truncation."""
         row = self._db.execute(
             "SELECT received_no, key FROM messages WHERE feed_no <> ? OR sequence < ?"
             " ORDER BY received_no DESC LIMIT 1",
@@ -222,9 +222,9 @@ class LogWriter:
         return None if row is None else (row[0], msg_id_from_bytes(row[1]))
 
     def cut(self, feed: FeedId, sequence: int) -> None:
-        """Take away a feed's messages from one on, durably: they are invalid, or not wanted.
+        """Delete a feed's messages from ``sequence`` on, durably.
 
-        With them goes the proof of a fork that follows: the feed may come again, up to there.
+        A fork proof in that range is deleted too, so the feed can be received again up to the fork.
         """
         log = self._log
         number = log._feed_nos[feed]
@@ -242,7 +242,7 @@ class LogWriter:
         self._states.pop(feed, None)
         if not is_forked:
             log._forked.discard(feed)
-        # The clock goes back first, so that nobody takes what is gone for audited.
+        # Lower the clock first, so that deleted messages never appear audited.
         if sequence > 1:
             log._clock[feed] = sequence - 1
         else:
@@ -257,25 +257,25 @@ class LogWriter:
         self._log._forked.discard(feed)
 
     def flush(self) -> None:
-        """Return once every message in the log has reached the disk itself."""
-        # A durable transaction flushes the write-ahead log with all that stood in it before.
+        """Flush every message in the log to the disk."""
+        # A durable transaction flushes the whole write-ahead log.
         with durable(self._db):
             self._db.execute("REPLACE INTO meta VALUES('flushed_at', ?)", (self._last_ms,))
 
     def meta(self, name: str) -> bytes | None:
-        """Return one of the log's facts about itself."""
+        """Return one item of the log's metadata."""
         found: bytes | None = self._db.execute("SELECT value FROM meta WHERE name = ?", (name,)).get
         return found
 
     def set_meta(self, **facts: bytes) -> None:
-        """Write facts about the log itself, durably."""
+        """Write items of the log's metadata, durably."""
         with durable(self._db):
             self._db.executemany("REPLACE INTO meta VALUES(?,?)", facts.items())
 
     def _write_stretches(
         self, feed_nos: Mapping[FeedId, int], changed: Mapping[FeedId, Stretches]
     ) -> None:
-        """Bring the table level with what the stretches of some feeds become."""
+        """Update the table to the new ranges of some feeds."""
         gone: list[tuple[int, int]] = []
         rows: list[tuple[int, int, int, FeedId | None]] = []
         for feed, stretches in changed.items():
@@ -307,8 +307,8 @@ class LogWriter:
             if feed not in known:
                 self._db.execute("INSERT INTO feeds(feed, format) VALUES(?,?)", (feed, name))
                 number = added[feed] = self._db.last_insert_rowid()
-                # Readers may see the new rows from the moment they are committed. If they never
-                # are, the number goes to the next new feed, and this entry with it.
+                # Readers may see the new rows as soon as they are committed. After a rollback, the
+                # next new feed reuses the number and overwrites this entry.
                 self._log._feeds[number] = (feed, name)
         return added
 
@@ -322,10 +322,10 @@ class LogWriter:
 
 
 def is_possible(last_no: int, messages: int, cut_no: int = 0) -> bool:
-    """Tell whether the last number of so many messages is one: numbers are given one by one.
+    """Return whether the last ``received_no`` is plausible for so many messages.
 
-    Only a cut leaves gaps, and it notes the last number, ``cut_no``: below that, any number of
-    messages may have been removed. Whoever folds goes through gaps, so there is a limit.
+    Numbers are consecutive, except that a truncation leaves gaps and records the last number,
+    ``cut_no``. Folding walks through the gaps, so their size is limited.
     """
     return 0 <= cut_no <= CUT_NO_MAX and 0 <= last_no <= cut_no + 10 * messages + NUMBERS_FREE
 

@@ -18,9 +18,9 @@ from lichen.store.views.queries import Views
 from lichen.store.views.rows import decode_value
 
 BATCH_MESSAGES = 500
-"""Messages of a long stretch whose revisions are looked up at once."""
+"""Messages of a long range whose revisions are looked up at once."""
 
-# An edit is looked up by its original, because its text is deleted with that.
+# An edit is looked up by its original, because deleting that deletes its text too.
 _LAST = """
 SELECT n.key, r.received_no FROM json_each(?) n CROSS JOIN revisions r ON r.received_no = (
     SELECT received_no FROM revisions
@@ -30,7 +30,7 @@ SELECT n.key, r.received_no FROM json_each(?) n CROSS JOIN revisions r ON r.rece
 
 
 class CurrentLog(Log):
-    """Gives a ``Revised`` in the place of each message that its author edited or deleted."""
+    """Returns a ``Revised`` for each message that its author edited or deleted."""
 
     __slots__ = ("_signed", "_views")
 
@@ -39,7 +39,7 @@ class CurrentLog(Log):
         self._views = views
 
     def __getattr__(self, name: str) -> object:
-        # The inherited slots stay empty: clock and connections are those of the log itself.
+        # The inherited slots stay empty, so clock and connections come from the wrapped log.
         return getattr(self._signed, name)
 
     def feed_of(self, mark: int) -> FeedId | None:

@@ -1,4 +1,4 @@
-"""Which messages were edited or deleted by their authors."""
+"""The view of edits and deletions."""
 
 from collections.abc import Sequence
 
@@ -10,7 +10,7 @@ from lichen.words import N_
 
 
 class RevisionsView:
-    """Each valid revision with its original. Numbers of receipt follow the order of a feed."""
+    """Each valid revision with its original. ``received_no`` follows the order of a feed."""
 
     name = "revisions"
     title = N_("Edits and deletions")

@@ -1,4 +1,4 @@
-"""Views: tables folded from the log, thrown away and made again whenever that is simpler."""
+"""Views: tables folded from the log, which can be dropped and rebuilt at any time."""
 
 from lichen.store.views.base import base_views
 from lichen.store.views.rows import EarlyView, FoldRow, TypedView, View

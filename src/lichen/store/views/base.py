@@ -1,4 +1,4 @@
-"""The views every peer has: which messages there are, what links to what, who follows whom."""
+"""The views of every peer: messages by type, links, and contacts."""
 
 from collections.abc import Callable, Iterator, Sequence
 
@@ -13,11 +13,11 @@ from lichen.store.views.rows import FoldRow, View
 from lichen.words import N_
 
 PRIVATE = ""
-"""Stands for the type of a private message, which nobody knows; no content has it."""
+"""The type recorded for private messages; no content can have it."""
 REL_CHARACTERS_MAX = 200
-"""Longest path of keys kept with a link; real ones have a dozen characters."""
+"""The longest key path stored with a link; real ones have a dozen characters."""
 PATHS = ("vote.link", "root", "branch", "mentions.link", "contact", "about", "fork", "image.link")
-"""Paths that nearly all links have: a number is kept for them, the place here. Only added to."""
+"""The most common paths, stored as their index here. Only append to this."""
 _NUMBERS = {path: number for number, path in enumerate(PATHS)}
 _IS_REF: dict[str, Callable[[object], bool]] = {"%": is_msg_id, "@": is_feed_id, "&": is_blob_id}
 
@@ -25,7 +25,9 @@ _IS_REF: dict[str, Callable[[object], bool]] = {"%": is_msg_id, "@": is_feed_id,
 class IndexView:
     """Every message by type (``PRIVATE``: a box), and every link in its content.
 
-    All else that is asked of a message stands in the log, where its number finds it.
+    Everything else about a message is read from the log by its number. A link is a string that is
+    exactly the id of a feed, message or blob, and is stored as its mark (``store/log/marks.py``).
+    ``rel`` is the path of keys to it, without list indexes: ``root``, ``branch``, ``vote.link``.
 
     A link is a text that is wholly the id of a feed, message or blob; ``rel`` is the path of keys
     that leads to it, without the places in lists: ``root``, ``branch``, ``vote.link``. Of the id
@@ -45,7 +47,7 @@ class IndexView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Note each message and what it links to."""
+        """Index each message and its links."""
         db.executemany(
             "INSERT OR IGNORE INTO messages VALUES(?,?)",
             [(row.type or PRIVATE, row.received_no) for row in rows],
@@ -61,7 +63,7 @@ class IndexView:
         )
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Forget messages and their links, which are found by going through all."""
+        """Remove messages and their links, by a full scan."""
         marks = (orjson.dumps(list(numbers)).decode(),)
         gone = "WHERE received_no IN (SELECT value FROM json_each(?))"
         db.execute(f"DELETE FROM messages {gone}", marks)  # noqa: S608 (fixed text)
@@ -71,8 +73,8 @@ class IndexView:
 class ContactsView:
     """Who follows and blocks whom: the latest contact message of each source about each target.
 
-    With its number of receipt, so that whom somebody follows, and who follows somebody, are pages
-    of an order: what was said last comes first. A source stands by its mark; it has messages here.
+    ``received_no`` orders the pages of follows and followers, latest first. A source has messages
+    in the log, so it is stored as its mark.
     """
 
     name = "contacts"
@@ -90,7 +92,7 @@ class ContactsView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Keep what the later message says."""
+        """Store the contacts that are newer than the stored ones."""
         contacts = [
             (contact_of(row.feed, row.sequence, row.content), row.received_no)
             for row in rows
@@ -116,12 +118,12 @@ class ContactsView:
 
 
 def base_views() -> list[View]:
-    """Return the views that the store itself asks questions of."""
+    """Return the views that the store itself queries."""
     return [ContactsView(), IndexView()]
 
 
 def kept_path(path: str) -> int | str:
-    """Return what is kept of a path of keys."""
+    """Return the stored form of a key path."""
     return _NUMBERS.get(path, path)
 
 

@@ -1,8 +1,7 @@
-"""How far each view is: what of the log it holds, what it has folded and not yet written, its pace.
+"""View cursors: the committed and uncommitted progress of each view, and its rate.
 
-A view's notes in views.db are its intervals, each end with the key found there, so that a log that
-was shortened or replaced is noticed. Where no message has a number (it was cut out of the log), the
-key is empty.
+views.db records each view's intervals with the message key at both ends, which reveals a log that
+was shortened or replaced. The key is empty for a number whose message was deleted.
 """
 
 import time
@@ -17,22 +16,22 @@ from lichen.store.views.intervals import Interval, count, with_interval, without
 from lichen.store.views.rows import View
 
 PACE_S = 10.0
-"""Over how long the pace of folding is measured: short enough to follow what else is going on."""
+"""The window for measuring the folding rate: short enough to follow changes in load."""
 SAMPLE_S = 0.2
-"""How far apart the samples of a pace are."""
+"""The interval between rate samples."""
 
 GROWTH_PARTS = 10
-"""The time left is told while the log grows by less than this part of what is left to fold."""
+"""The time left is estimated only while the log grows by less than this part of the backlog."""
 
 Keys = Mapping[int, bytes]
-"""Number to the key found there; empty for a number that no message has."""
+"""Maps a ``received_no`` to its message's key; empty if there is no such message."""
 
 
 class ViewProgress(msgspec.Struct, frozen=True):
-    """How much of the log a view shows: ``folded`` of ``total`` messages.
+    """The progress of a view: ``folded`` of ``total`` messages.
 
-    ``rate``: messages folded a second, 0.0 while nothing is folded; ``left_s``: seconds left at
-    that pace, None if it is not known, as while many messages come in.
+    ``rate`` is in messages a second, 0.0 while idle. ``left_s`` is the estimated time left; None if
+    unknown, as while many messages arrive.
     """
 
     name: str
@@ -41,19 +40,19 @@ class ViewProgress(msgspec.Struct, frozen=True):
     rate: float = 0.0
     left_s: float | None = None
     title: str = ""
-    """The view's name for people; the technical one where it has none."""
+    """The view's display name; its technical name if it has none."""
 
     @property
     def behind(self) -> int:
-        """Return how many messages are not in yet."""
+        """The number of messages still to be folded."""
         return self.total - self.folded
 
 
 class Cursor:
-    """A view, and what of the log it holds.
+    """A view and the parts of the log that it covers.
 
-    ``folded`` is what readers see; ``reached`` also holds what is folded and not written yet.
-    ``changes`` counts up whenever readers may see other rows than before.
+    ``folded`` is what readers see; ``reached`` also includes uncommitted intervals. ``changes``
+    grows whenever the visible rows may have changed.
     """
 
     __slots__ = (
@@ -71,7 +70,7 @@ class Cursor:
         self.reached: tuple[Interval, ...] = ()
         self.changes = 0
         self._has_new = False
-        self._loose: tuple[Interval, ...] = ()  # let go, with rows that are still there
+        self._loose: tuple[Interval, ...] = ()  # invalidated, but their rows still exist
         self._keys: dict[int, bytes] = {}
         self._samples: tuple[tuple[float, int, int], ...] = ()
 
@@ -91,17 +90,17 @@ class Cursor:
         self._loose = without_interval(self._loose, interval)
 
     def let_go(self, interval: Interval, keys: Keys) -> None:
-        """Note that an interval is to be folded again; ``keys`` are those beside its ends."""
+        """Mark an interval to be folded again; ``keys`` are those just outside its ends."""
         self._keys.update(keys)
         self.reached = without_interval(self.reached, interval)
         self._loose = with_interval(self._loose, interval)
 
     def fall_back(self) -> None:
-        """Forget what was folded and will not be written."""
+        """Forget the uncommitted intervals after a rollback."""
         self.reached = self.folded
 
     def write(self, db: apsw.Connection) -> None:
-        """Write down what is folded, in the transaction that holds the rows."""
+        """Record the folded intervals, in the transaction that holds their rows."""
         name = self.view.name
         gone, come = set(self.folded) - set(self.reached), set(self.reached) - set(self.folded)
         db.executemany(
@@ -114,7 +113,7 @@ class Cursor:
         )
 
     def written(self, total: int) -> None:
-        """Let readers know what was written, while the log has ``total`` messages."""
+        """Expose the committed progress to readers; the log has ``total`` messages."""
         self.folded = self.reached
         self.changes += self._has_new
         self._has_new = False
@@ -126,12 +125,12 @@ class Cursor:
             self._samples = (*recent, (now, count(self.folded), total))
 
     def holds_any(self, numbers: Sequence[int]) -> bool:
-        """Tell whether any of these messages may have rows here."""
+        """Return whether any of these messages may have rows here."""
         held = (*self.folded, *self._loose)
         return any(first <= number <= last for first, last in held for number in numbers)
 
     def forget(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Note that an interval may end where no message is any more."""
+        """Clear the keys of interval ends whose messages are being deleted."""
         self.changes += 1
         self._keys.update({number: b"" for number in numbers if number in self._keys})
         pairs = [(self.view.name, number) for number in numbers]
@@ -144,17 +143,17 @@ class Cursor:
         db.executemany("DELETE FROM view_faults WHERE view = ? AND received_no = ?", pairs)
 
     def progress(self, total: int) -> ViewProgress:
-        """Return how far the view is. From any thread."""
+        """Return the view's progress. Thread-safe."""
         folded, samples = min(count(self.folded), total), self._samples
         if folded == total or not samples:
             return ViewProgress(self.view.name, folded, total, title=self.title)
         since, had, was_total = samples[0]
         now = time.monotonic()
-        # A pace needs two samples; and a view that has stood still for long has none.
+        # A rate needs two samples, and a recent one.
         is_moving = len(samples) > 1 and now - samples[-1][0] < PACE_S
         rate = (folded - had) / (now - since) if is_moving else 0.0
         left = total - folded
-        # While more comes in than is soon folded nobody knows how long it takes.
+        # No estimate is possible while the log grows quickly.
         is_known = rate > 0 and (total - was_total) * GROWTH_PARTS <= left
         left_s = left / rate if is_known else None
         rate = round(max(rate, 0.0), 1)
@@ -162,7 +161,7 @@ class Cursor:
 
 
 def agreed(db: apsw.Connection, name: str, log: Log) -> tuple[tuple[Interval, ...], Keys] | None:
-    """Return what a view has folded and the keys of the ends; None if the log has other ones."""
+    """Return a view's folded intervals and end keys; None if they disagree with the log."""
     intervals: tuple[Interval, ...] = ()
     keys: dict[int, bytes] = {}
     for first, first_key, last, last_key in db.execute(
@@ -177,10 +176,10 @@ def agreed(db: apsw.Connection, name: str, log: Log) -> tuple[tuple[Interval, ..
 
 
 def _are_held(log: Log, keys: Keys) -> bool:
-    """Tell whether the log has these keys, or soon will have.
+    """Return whether the log has these keys, or soon will have.
 
-    Views drop messages before the log does: if that was interrupted, it still has messages for
-    which an empty key is noted, and the audit comes to them again.
+    Views drop messages before the log does. If that was interrupted, the log still has messages
+    whose recorded key is empty, and the audit will reach them again.
     """
     held = {stored.received_no: stored for stored in log.at_numbers(list(keys))}
     for number, key in keys.items():

@@ -1,11 +1,11 @@
-"""The fold engine of one file: brings the log into its views, slice by slice, as the writer.
+"""The fold engine of one file: folds the log into its views in slices, in the writer thread.
 
-Rows and the note of what is folded are one transaction, so a crash costs nothing but that. It
-spans several slices: each is short, so that nobody who writes waits long, and pages that many
-slices touch are written once. A view whose notes disagree with the log (a power cut shortened it,
-another log lies there), whose version changed, or whose file is damaged is thrown away and folded
-anew. A message that makes a fold fail is set aside with the kind of fault, and folding goes on.
-Its traceback is told without the text of the fault, which may quote a private message.
+Rows and progress are committed together, so a crash loses only that transaction. It spans several
+slices: each is short, so that other writes wait little, and pages touched by many slices are
+written once. A view is rebuilt if its version changed, its file is damaged, or its progress
+disagrees with the log (after a power cut or a replacement). A message that makes a fold fail is set
+aside with the error's class, and folding continues. The traceback is reported without the error's
+text, which may quote a private message.
 """
 
 import time
@@ -34,12 +34,14 @@ from lichen.store.views.tables import VIEWS_SCHEMA, create_tables, drop_tables, 
 COMMIT_ROWS = 20_000
 """Messages folded in one transaction at most: some 0.5 s of work that a crash would cost."""
 COMMIT_S = 1.0
-"""How long what is folded may be hidden from readers."""
+"""How long folded rows may stay uncommitted, and so invisible to readers."""
 CACHE_KIB = 65_536
-"""Pages kept in memory while folding, which touches pages everywhere; given back afterwards."""
+"""Page cache while folding, which touches pages everywhere; released afterwards."""
 CHECKPOINT_PAGES = 16_384
-"""Pages of the write-ahead log (64 MiB) at which it is moved to the file: most of them are written
-several times while much is folded, and only the last time counts."""
+"""Pages of the write-ahead log (64 MiB) that trigger a checkpoint.
+
+Heavy folding rewrites most pages several times, and only the last version is copied.
+"""
 _FAULTS_OF_A_FOLD = (
     apsw.SQLError,
     apsw.ConstraintError,
@@ -52,11 +54,11 @@ RETRY_S = 5.0
 """How long to wait after a slice could not be read or written."""
 _FORGET_FAULTS = "DELETE FROM view_faults WHERE view = ? AND received_no BETWEEN ? AND ?"
 Note = Callable[[apsw.Connection], None]
-"""Writes down why messages are folded again, in the transaction that lets them go."""
+"""Records why messages are folded again, in the transaction that invalidates them."""
 
 
 class SetAside(msgspec.Struct, frozen=True):
-    """How many messages a view lacks because its fold failed, and the class of one fault."""
+    """How many messages a view lacks because its fold failed, and the class of one error."""
 
     view: str
     count: int
@@ -64,17 +66,16 @@ class SetAside(msgspec.Struct, frozen=True):
 
 
 class _FoldError(Exception):
-    """A message made a fold fail where it could not be undone alone."""
+    """A fold failed outside a savepoint, so the whole transaction must be rolled back."""
 
 
 class FoldEngine:
-    """Owns one file of views. All but ``changes``, ``progress`` and ``shows`` is for the writer.
+    """Owns one file of views. Only ``changes``, ``progress`` and ``shows`` are thread-safe.
 
-    ``own`` tells whose peer this is, ``near`` who is near if another file has the contacts.
-    ``source`` gives the rows; ``on_rows`` is told, from any thread, that some came later, and
-    ``on_written``, from the writer thread, that readers may see other rows.
-    ``damage``: what a reader met and the writer has not come to yet, noted from any thread.
-    ``rests_until``: when to try again what could not be read or written.
+    ``own`` returns the owner; ``near`` returns the nearby feeds if another file has the contacts.
+    ``source`` supplies the rows. ``on_rows`` is called from any thread when delayed rows arrive,
+    and ``on_written`` from the writer thread after a commit. Any thread may set ``damage``, which
+    the writer then handles. ``rests_until`` is when to retry after a read or write error.
     """
 
     def __init__(
@@ -115,7 +116,7 @@ class FoldEngine:
         self.readers = ViewReaders(path)
 
     def add(self, view: View) -> None:
-        """Fold a late view too from now on, beginning where an earlier run left it."""
+        """Add a late view, resuming where an earlier run left it."""
         while view.name not in self._cursors:  # again if the file was damaged
             with self._mending():
                 try:
@@ -128,11 +129,11 @@ class FoldEngine:
                 self._cursors = {**self._cursors, view.name: cursor}  # other threads read the old
 
     def shows(self, wanted: Wanted) -> bool:
-        """Tell whether readers see what somebody waits for, as far as it is in this file."""
+        """Return whether readers can see what is awaited, as far as this file is concerned."""
         return not self.damage and self._has(wanted, lambda cursor: cursor.folded)
 
     def progress(self) -> list[ViewProgress]:
-        """Return how far each view is, and at what pace."""
+        """Return the progress of each view."""
         total = self._log.last_no
         if self.damage:
             return [
@@ -161,9 +162,9 @@ class FoldEngine:
         return [] if own is None or "contacts" not in self._cursors else near_feeds(self._db, own)
 
     def fold_slice(self, waiting: Sequence[Wanted], *, is_held: bool) -> float | None:
-        """Fold a little; return after how many seconds to go on, None if all is done or asked for.
+        """Fold one slice; return the seconds until the next, None if done or awaiting rows.
 
-        ``is_held``: only what somebody waits for.
+        With ``is_held``, only awaited intervals are folded.
         """
         rest_s = self.rests_until - time.monotonic()
         if rest_s > 0:
@@ -182,13 +183,13 @@ class FoldEngine:
                     self._is_cache_full = False
                 return 0.0 if is_folded else None
         except _FoldError:
-            # From now on, so that a message that makes a fold fail slows nothing down twice.
+            # Use savepoints from now on, so that a failing message costs only one rollback.
             self._fall_back()
             self._is_careful = True
         except apsw.Error as error:
             return self._rest(f"{reason_of(error)}.")
         except StoreError as error:
-            # What is to be folded cannot be read: nobody shall wait for what may never come.
+            # The log cannot be read: fail the waiters, or they might wait forever.
             if self._on_fault is not None:
                 self._on_fault(error)
             for wanted in waiting:
@@ -198,7 +199,7 @@ class FoldEngine:
         return 0.0
 
     def rebuild(self, names: Collection[str]) -> None:
-        """Empty those of these views that are here; they are folded anew from the whole log."""
+        """Empty those of these views that are in this file, so that they are rebuilt."""
         self._drop_asked()
         with self._mending():
             self._write()
@@ -209,7 +210,7 @@ class FoldEngine:
                     make_view(self._db, cursor)
 
     def fold_again(self, *intervals: Interval, note: Note | None = None) -> None:
-        """Fold messages once more: what the log or the source says of them will be other."""
+        """Fold intervals again, because their rows in the log or the source will change."""
         self._drop_asked()
         try:
             with self._mending():
@@ -232,14 +233,14 @@ class FoldEngine:
             raise
 
     def forget(self, numbers: Sequence[int]) -> None:
-        """Take messages out of the views, durably, before they leave the log for good.
+        """Remove messages from the views, durably, before they are deleted from the log.
 
-        Their numbers count as folded: nothing will ever have them again.
+        Their numbers count as folded, since they are never reused.
         """
         self._drop_asked()
         with self._mending():
             self._write()
-            # Messages that were let go before a crash may have rows, though they count as missing.
+            # Messages invalidated before a crash may have rows, though they count as missing.
             cursors = self._cursors.values()
             gone = [c for c in cursors if isinstance(c.view, UnfoldingView) or c.holds_any(numbers)]
             with durable(self._db):
@@ -267,14 +268,14 @@ class FoldEngine:
 
     @contextmanager
     def _mending(self) -> Iterator[None]:
-        """Make the file anew if it turns out to be damaged."""
+        """Recreate the file if it turns out to be damaged."""
         try:
             yield
         except (apsw.CorruptError, apsw.NotADBError) as error:
             self._start_again(reason_of(error))
 
     def _start_again(self, reason: str) -> None:
-        """Throw the file away in the middle of a run. What fails here is tried again."""
+        """Recreate the file during a run. If this fails, it is retried."""
         self.damage = reason
         self._drop_asked()
         self._db.close(True)
@@ -284,7 +285,7 @@ class FoldEngine:
         self.damage = ""
 
     def _rest(self, words: str) -> float:
-        """Give up for a while what could not be folded, and say why."""
+        """Roll back, report why, and pause before the next attempt."""
         self._fall_back()
         self._on_notice(f"Views cannot be brought up to date: {words}")
         self.rests_until = time.monotonic() + RETRY_S
@@ -303,13 +304,13 @@ class FoldEngine:
             rows.add_done_callback(self._on_rows)
 
     def _drop_asked(self) -> None:
-        """Take no rows that were asked for before something changed."""
+        """Cancel the pending request for rows, which would be stale."""
         if self._asked is not None:
             self._asked[1].cancel()
             self._asked = None
 
     def _fold_asked(self) -> bool:
-        """Fold the rows that were asked for; False: there are none, or not yet."""
+        """Fold the requested rows; return False if none were requested or have arrived."""
         if self._asked is None or not self._asked[1].done():
             return False
         (chosen, answer), self._asked = self._asked, None
@@ -346,7 +347,7 @@ class FoldEngine:
         )
 
     def _write(self) -> None:
-        """Write what is folded, and let everybody see it."""
+        """Commit the folded rows, which makes them visible."""
         if not self._db.in_transaction:
             return
         for cursor in self._cursors.values():
@@ -360,8 +361,8 @@ class FoldEngine:
             self._on_written()
 
     def _fall_back(self) -> None:
-        """Give up what is folded and could not be written."""
-        # A full disk may have ended the transaction already; a damaged file is thrown away whole.
+        """Roll back the uncommitted rows."""
+        # A full disk may have ended the transaction already; a damaged file is deleted anyway.
         if not self.damage and self._db.in_transaction:
             self._db.execute("ROLLBACK")
         self._unwritten = 0
@@ -376,7 +377,7 @@ class FoldEngine:
             with savepoint(self._db) if self._is_careful else nullcontext():
                 view.fold(self._db, rows)
         except Exception as fault:
-            # A fold is an app's and meets any content; but the disk's faults are nobody's message.
+            # An app's fold may fail on any content, but a disk error is not caused by a message.
             if isinstance(fault, apsw.Error) and not isinstance(fault, _FAULTS_OF_A_FOLD):
                 raise
             if not self._is_careful:
@@ -386,12 +387,12 @@ class FoldEngine:
                 return
         else:
             return
-        # Outside the handler, or the fault of the batch would count as the cause of each one.
+        # Outside the handler, or the batch's error would become the context of each row's.
         for row in rows:
             self._fold_view(view, (row,))
 
     def _set_aside(self, view: View, row: FoldRow, fault: Exception) -> None:
-        """Note that a message makes a fold fail; what the fault says may quote the message."""
+        """Record that a message makes a fold fail, without the error's text, which may quote it."""
         self._db.execute(
             "INSERT OR REPLACE INTO view_faults VALUES(?,?,?)",
             (view.name, row.received_no, type(fault).__name__),

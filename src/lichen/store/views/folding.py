@@ -1,4 +1,4 @@
-"""All files of views as one: folded by the one writer thread in turns, and waited for together."""
+"""Coordination of all view files: the writer folds them in turn, and callers wait for all."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import Future
@@ -18,10 +18,10 @@ from lichen.store.views.sources import ViewsFile
 
 
 class Folding:
-    """The engines of a store: ``first`` returns that of views.db, once it is open.
+    """The engines of a store; ``first`` returns that of views.db, once it is open.
 
-    ``submit`` has a job done by the writer. ``wait_for``, ``fold_soon``, ``is_behind`` are for any
-    thread, all else is for the writer.
+    ``submit`` runs a job in the writer thread. ``wait_for``, ``fold_soon`` and ``is_behind`` are
+    thread-safe; all other methods are for the writer.
     """
 
     __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "further")
@@ -44,7 +44,7 @@ class Folding:
         on_notice: Callable[[str], None],
         on_fault: Callable[[StoreError], None],
     ) -> FoldEngine:
-        """Open a further file, before the writer begins."""
+        """Open an extra file, before the writer starts."""
         engine = self.further[file.name] = FoldEngine(
             directory / file.name,
             log,
@@ -60,13 +60,13 @@ class Folding:
         return engine
 
     def add(self, view: View, file: str | None) -> None:
-        """Add a late view to a further file, or (None) to views.db."""
+        """Add a late view to an extra file, or to views.db if ``file`` is None."""
         (self._first() if file is None else self.further[file]).add(view)
 
     def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
-        """Return a future for when these views, or all of views.db, show an interval of the log.
+        """Return a future for when these views, or all of views.db, cover an interval.
 
-        Further files and late views can take long: nobody waits for them who does not name them.
+        Extra files and late views can take long, so they are awaited only by name.
         """
         if self._names is None:
             self._names = [
@@ -83,26 +83,26 @@ class Folding:
         return wanted.future
 
     def fold_soon(self, _news: object) -> None:
-        """Have the writer look what there is to fold: something came, or was found damaged."""
+        """Wake the writer to fold, because rows arrived or damage was found."""
         with suppress(StoreClosed):
             self._submit(lambda: None)
 
     def is_behind(self) -> bool:
-        """Tell whether there is something to fold now."""
+        """Return whether there is something to fold now."""
         if self._is_held and not self._waiting:
             return False
         return any(each.behind for engine in self._engines() for each in engine.progress())
 
     def hold(self, is_held: bool) -> None:
-        """Fold only what somebody waits for, or (False) everything again."""
+        """Fold only what is awaited or, with False, everything again."""
         self._is_held = is_held
 
     def fold(self) -> float | None:
-        """Fold a slice into each file; return after how many seconds to go on, None if all is done.
+        """Fold a slice into each file; return the seconds until the next, None if done.
 
-        Rows that were asked for and have not come are no reason to go on.
+        Requested rows that have not arrived do not count as work.
         """
-        # Whoever has given up waiting decides no longer what comes first.
+        # Cancelled waiters must not influence the order.
         self._waiting = [wanted for wanted in self._waiting if not wanted.future.done()]
         pauses = [
             engine.fold_slice(self._waiting, is_held=self._is_held) for engine in self._engines()
@@ -111,31 +111,31 @@ class Folding:
         return min((pause_s for pause_s in pauses if pause_s is not None), default=None)
 
     def rebuild(self, names: Collection[str]) -> None:
-        """Empty these views; they are folded anew from the whole log."""
+        """Empty these views, so that they are rebuilt from the whole log."""
         for engine in self._engines():
             engine.rebuild(names)
 
     def fold_again(self, interval: Interval) -> None:
-        """Fold messages once more, for the log will say otherwise when they were received."""
+        """Fold messages again, because their receive times will change."""
         for engine in self._engines():
             engine.fold_again(interval)
 
     def read_again(self, file: str, numbers: Iterable[int], note: Note | None = None) -> None:
-        """Fold messages, and what lies near them, again into a further file."""
+        """Fold the ranges around these messages into an extra file again."""
         self.further[file].fold_again(*stretches_of(numbers), note=note)
 
     def forget(self, numbers: Sequence[int]) -> None:
-        """Take messages out of all views, durably, before they leave the log for good."""
+        """Remove messages from all views, durably, before they are deleted from the log."""
         for engine in self._engines():
             engine.forget(numbers)
 
     def close(self) -> None:
-        """Tell whoever still waits that nothing more is folded."""
+        """Fail all remaining waiters with ``StoreClosed``."""
         for wanted in self._waiting:
             wanted.answer(StoreClosed())
 
     def _near_feeds(self) -> list[list[FeedId]]:
-        """Return who is near, for further files; if views.db is damaged, its engine sees to it."""
+        """Return the nearby feeds for extra files. Damage in views.db is left to its engine."""
         with suppress(apsw.Error):
             return self._first().near_feeds()
         return []

@@ -1,7 +1,7 @@
-"""Private groups, as far as opened messages tell: who is in them, and which messages are newest.
+"""The view of private groups: members, tangles, and the messages that hold keys.
 
-Nothing secret is copied. The keys of groups stand in messages that the owner can open at any time;
-``group_notes`` tells which these are. What counts for a group is only what its own key opened.
+No secret is copied. Group keys stay in messages that the owner can decrypt at any time, and
+``group_notes`` lists those. Only messages that a group's own key opened count for that group.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -21,7 +21,7 @@ from lichen.store.views.rows import FoldRow
 from lichen.words import N_
 
 TANGLE_ROWS = 500
-"""Newest messages of a group among which its tips are looked for: some 2 ms of work."""
+"""Newest messages of a group that are searched for its tips: about 2 ms of work."""
 _KEY_BYTES = 32
 TangleName = Literal["group", "members"]
 
@@ -29,9 +29,10 @@ TangleName = Literal["group", "members"]
 class GroupsView:
     """Members and tangles of groups, and the messages that may hold a key of one.
 
-    ``group_notes``: ``is_answer`` if the author says something of itself, ``is_offer`` if somebody
-    is given the key of a group that the owner is not in. ``group_keys_used``: groups for which the
-    whole log was looked through; it is no fold's.
+    In ``group_notes``, ``is_answer`` marks a message about its author's own membership, and
+    ``is_offer`` one that gives away the key of a group that the owner is not in.
+    ``group_keys_used`` lists the groups whose key was tried on the whole log; the fold does not
+    write it.
     """
 
     name = "groups"
@@ -56,7 +57,7 @@ class GroupsView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take in what messages say about groups."""
+        """Index the group messages."""
         for row in rows:
             if isinstance(row.content, dict):
                 self._note(db, row)
@@ -65,7 +66,7 @@ class GroupsView:
                     _add_to_tangles(db, row)
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Forget messages, which are found by going through all."""
+        """Remove messages, by a full scan."""
         marks = (orjson.dumps(list(numbers)).decode(),)
         for table in ("group_notes", "group_members", "group_tangles"):
             gone = "WHERE received_no IN (SELECT value FROM json_each(?))"
@@ -113,7 +114,7 @@ def _add_to_tangles(db: apsw.Connection, row: FoldRow) -> None:
 
 
 def answers_of(views: Views, feed: FeedId) -> list[int]:
-    """Return the ``received_no`` of what a feed said of itself and groups, oldest first."""
+    """Return the ``received_no`` of a feed's messages about its memberships, oldest first."""
     rows = views.read(
         "SELECT received_no FROM group_notes WHERE feed = ? AND is_answer = 1 ORDER BY received_no",
         (feed_mark(feed),),
@@ -132,7 +133,7 @@ def offers(views: Views, limit: int) -> list[int]:
 
 
 def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
-    """Return who is in a group, in the order in which they were added, as far as it is known."""
+    """Return the known members of a group, in the order in which they were added."""
     rows = views.read(
         "SELECT feed FROM group_members WHERE group_id = ? GROUP BY feed"
         " HAVING max(is_excluded) = 0 ORDER BY min(received_no) LIMIT ?",
@@ -142,7 +143,7 @@ def members_of(views: Views, group: str, limit: int) -> list[FeedId]:
 
 
 def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
-    """Tell whether somebody has left a group, or was taken out of it."""
+    """Return whether somebody has left a group, or was taken out of it."""
     return bool(
         views.read(
             "SELECT 1 FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 1"
@@ -153,9 +154,9 @@ def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
 
 
 def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
-    """Return the messages of a group that no other follows; ``root`` is the one that began it.
+    """Return the tips of a group's tangle; ``root`` is the group's first message.
 
-    What follows messages that are not here does not count, as with JavaScript peers.
+    Messages whose predecessors are missing do not count, as with JavaScript peers.
     """
     rows = views.read(
         "SELECT key, previous FROM group_tangles WHERE root = ? AND name = ?"
@@ -175,12 +176,12 @@ def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
 
 
 def groups_read(views: Views) -> set[str]:
-    """Return the groups for which the whole log was looked through."""
+    """Return the groups whose key was tried on the whole log."""
     return {str(group) for (group,) in views.read("SELECT group_id FROM group_keys_used")}
 
 
 def note_read(db: apsw.Connection, groups: Iterable[str]) -> None:
-    """Note that the log is being looked through for groups, in the transaction that begins it."""
+    """Record that these groups' keys are tried, in the transaction that starts the refold."""
     db.executemany("INSERT OR IGNORE INTO group_keys_used VALUES(?)", [(each,) for each in groups])
 
 

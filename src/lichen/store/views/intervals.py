@@ -1,11 +1,11 @@
-"""Which messages a view has folded: intervals of ``received_no``, joined where they meet."""
+"""Sorted, merged intervals of ``received_no``, which record what a view has folded."""
 
 Interval = tuple[int, int]
-"""First and last number, both folded, and all between."""
+"""The first and the last number, inclusive."""
 
 
 def with_interval(intervals: tuple[Interval, ...], added: Interval) -> tuple[Interval, ...]:
-    """Return intervals with one more, in order, joined with those it meets."""
+    """Add an interval, merging it with those that it overlaps or touches."""
     first, last = added
     apart: list[Interval] = []
     for other_first, other_last in intervals:

@@ -1,7 +1,3 @@
-"""Questions of one app: it may read its own tables, and those that all apps build on.
-
-An app that reads another one's tables breaks when these change; so it is refused at once.
-"""
 
 from collections.abc import Collection, Mapping, Sequence
 
@@ -13,12 +9,15 @@ from lichen.store.views.queries import SqlValue, Views
 
 
 class LimitedViews(Views):
-    """The views as an app gets them; it may read the tables of those that are ``allowed``."""
+    """The views as an app gets them: only the tables of the ``allowed`` views are readable.
+
+    An app that read another app's tables would break when those change, so it is refused at once.
+    """
 
     __slots__ = ("_allowed", "_looked_at")
 
     def __init__(self, views: Views, allowed: Collection[str], log: Log | None = None) -> None:
-        """``log``: where the messages that are found are read, if not where ``views`` does."""
+        """``log`` replaces the log from which the found messages are read."""
         for name in Views.__slots__:
             setattr(self, name, getattr(views, name))
         self._log = log or self._log
@@ -28,7 +27,7 @@ class LimitedViews(Views):
     def read(
         self, sql: str, bindings: Sequence[SqlValue] | Mapping[str, SqlValue] = ()
     ) -> list[tuple[SqlValue, ...]]:
-        """Ask the tables anything; nothing can be changed. Raises ``ForeignTable``."""
+        """Run a read-only SQL query. Raises ``ForeignTable`` for another app's tables."""
         if sql not in self._looked_at:
             self._refuse_foreign(sql, bindings)
             self._looked_at.add(sql)
@@ -37,7 +36,7 @@ class LimitedViews(Views):
     def _refuse_foreign(
         self, sql: str, bindings: Sequence[SqlValue] | Mapping[str, SqlValue]
     ) -> None:
-        """Look at a question once: the texts of questions are fixed, so there are few."""
+        """Check the tables of a query. Query texts are fixed, so each is checked once."""
         tables: set[str | None] = set()
 
         def note(action: int, table: str | None, *_rest: str | None) -> int:

@@ -1,4 +1,3 @@
-"""Opening a file of views: as it is if it agrees with the log, else made anew, whole or in part."""
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -14,7 +13,7 @@ from lichen.store.views.tables import create_tables, drop_tables
 
 
 class Opener:
-    """Opens one file, by ``connect``, and sets the cursors to what it holds."""
+    """Opens one file and positions the cursors; rebuilds what disagrees with the log."""
 
     __slots__ = ("_connect", "_cursors", "_log", "_on_notice", "_path")
 
@@ -33,7 +32,7 @@ class Opener:
         self._on_notice = on_notice
 
     def open(self) -> apsw.Connection:
-        """Open the file; one that cannot be read is thrown away."""
+        """Open the file, recreating it if it cannot be read."""
         try:
             db = self._connect(self._path)
         except (Unreadable, NewerFormat) as error:
@@ -46,7 +45,7 @@ class Opener:
         return db
 
     def make_anew(self, words: str) -> apsw.Connection:
-        """Throw the file away, say why, and begin with an empty one."""
+        """Report the reason, delete the file, and start an empty one."""
         self._on_notice(f"{words} The views are made anew from the log.")
         delete_database(self._path)
         db = self._connect(self._path)
@@ -54,7 +53,7 @@ class Opener:
         return db
 
     def add(self, db: apsw.Connection, view: View) -> Cursor:
-        """Return the cursor of a late view, at what the file holds of it."""
+        """Return the cursor of a late view, positioned at its stored progress."""
         assert view.name.startswith(LATE), "the next start would drop it"
         cursor = Cursor(view)
         self._resume(db, cursor)
@@ -62,12 +61,12 @@ class Opener:
         return cursor
 
     def drop_unused(self, db: apsw.Connection) -> None:
-        """Drop the late views that this run has not added: they would miss a change of old rows."""
+        """Drop the late views not added in this run, which would miss changes to old rows."""
         for name in self._unused(db):
             drop_tables(db, name)
 
     def _prepare(self, db: apsw.Connection) -> None:
-        """Make each view's tables unless they are there in its version and agree with the log.
+        """Create each view's tables, unless they have its version and agree with the log.
 
         Tables of a view that no app brings any more are dropped.
         """
@@ -95,7 +94,7 @@ class Opener:
 
 
 class ViewReaders(Readers):
-    """Connections for questions; what these sort stays out of temporary files, too."""
+    """Read connections that sort in memory, so that no rows reach temporary files."""
 
     __slots__ = ()
 
@@ -106,7 +105,7 @@ class ViewReaders(Readers):
 
 
 def make_view(db: apsw.Connection, cursor: Cursor) -> None:
-    """Make a view's tables, empty, in place of those it has."""
+    """Replace a view's tables with empty ones."""
     shown, cursor.folded = cursor.folded, ()  # before a reader can see the empty tables
     try:
         with immediate(db):

@@ -1,10 +1,9 @@
-"""Which stretch of the log is folded next: what somebody waits for, then whoever is near, then new.
+"""The folding order: awaited intervals first, then nearby feeds, then the newest messages.
 
-A log that was just fetched, or whose views are made anew, is long, and a person wants to read at
-once. So views that every page needs (``EarlyView``: who follows whom, what people are called) look
-through it from its beginning, where whole feeds of the nearest people lie after a first sync; in
-turn with them all views are given the stretches that hold the newest messages of the own feed, of
-those it follows, and of those whom these follow; and then the rest, newest first.
+After a first sync or a rebuild much is unfolded, but the owner wants to read at once. So the views
+that every page needs (``EarlyView``: contacts and names) scan the log from its start, where a first
+sync puts the closest feeds. In turn with them, all views fold the ranges with the newest messages
+of the own feed, its follows and their follows, and then the rest, newest first.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -20,19 +19,21 @@ from lichen.store.views.intervals import Interval, first_gap, last_gap
 from lichen.store.views.rows import LATE
 
 STRETCH_ROWS = 2_000
-"""Messages that are folded one after the other before another place is looked for."""
+"""Messages folded in order before another range is chosen."""
 SLICE_ROWS = 400
 """Messages folded at once: some 10 ms in which the writer does nothing else."""
 SCAN_ROWS = 8_000
-"""Messages looked through at once for the few types that an early view asks for."""
+"""Messages scanned at once for the few types that an early view wants."""
 NEAR_FEEDS_MAX = 600
-"""Feeds whose newest messages are looked for; a question to the log for each."""
+"""Nearby feeds whose newest messages are looked up, with one query each."""
 NEAR_MESSAGES = 100
-"""Newest messages of a near feed that are folded first: what a first look at somebody shows."""
+"""Newest messages of a nearby feed that are folded first: the first page of a profile."""
 PLAN_SLICES_MIN = 4
 PLAN_SLICES_MAX = 64
-"""After so many slices it is looked anew who is near; twice as many each time, for the first
-contacts tell most."""
+"""Slices after which the nearby feeds are recomputed.
+
+The interval doubles each time, because the first contacts matter most.
+"""
 
 _FOLLOWED = """
 SELECT DISTINCT target FROM json_each(?) f CROSS JOIN contacts ON source = f.value
@@ -41,14 +42,14 @@ WHERE contacts.value = 1 LIMIT ?
 
 
 class Wanted(msgspec.Struct, frozen=True, eq=False):
-    """What somebody waits for: that these views, of any file, show this interval of the log."""
+    """A wait for these views, of any file, to cover an interval of the log."""
 
     names: frozenset[str]
     interval: Interval
     future: Future[None]
 
     def answer(self, fault: Exception | None = None) -> None:
-        """Tell whoever waits, unless that was done, or nobody waits any more."""
+        """Resolve the future, unless it is done or cancelled."""
         if self.future.done() or not self.future.set_running_or_notify_cancel():
             return
         if fault is None:
@@ -65,7 +66,7 @@ class Slice(msgspec.Struct, frozen=True):
 
 
 class Order:
-    """Chooses slices. ``near`` tells who is near: feeds by their distance."""
+    """Chooses slices. ``near`` returns the nearby feeds, grouped by hops."""
 
     __slots__ = (
         "_cursors", "_is_early_turn", "_log", "_near_feeds", "_plan", "_slices", "_slices_max",
@@ -90,7 +91,7 @@ class Order:
         for wanted in sorted(waiting, key=_is_late):
             cursors = [each for each in self._cursors if each.view.name in wanted.names]
             if wanted.interval[0] == 1 and len(cursors) == len(self._cursors) and not is_held:
-                continue  # whoever waits for everything is served by any order
+                continue  # any order serves a wait for everything
             if found := _oldest(cursors, *wanted.interval):
                 return found
         last_no = self._log.last_no
@@ -103,17 +104,17 @@ class Order:
         return self._near(last_no) or _newest(self._cursors, 1, last_no)
 
     def _early(self, early: Sequence[Cursor], last_no: int) -> Slice | None:
-        """Return what early views lack, as long as it is so much that they would keep others up."""
+        """Return a slice for the early views, while the backlog is large enough to matter."""
         found = _oldest(early, 1, last_no)
         return None if found is None or self._missing(last_no) <= STRETCH_ROWS else found
 
     def _missing(self, last_no: int) -> int:
-        """Return how long the part of the log is that some view lacks a piece of."""
+        """Return the length of the log from the first gap in any view to its end."""
         gaps = [first_gap(each.reached, last_no) for each in self._cursors]
         return last_no + 1 - min((gap[0] for gap in gaps if gap), default=last_no + 1)
 
     def _near(self, last_no: int) -> Slice | None:
-        """Return what is lacking of the stretches in which the nearest people wrote last."""
+        """Return a missing slice of the ranges with the newest messages of nearby feeds."""
         if self._missing(last_no) <= STRETCH_ROWS:
             self._plan, self._slices, self._slices_max = [], 0, 0
             return None
@@ -143,7 +144,7 @@ class Order:
 
 
 def _is_late(wanted: Wanted) -> bool:
-    """Tell whether only late views are awaited: building one must keep no page waiting."""
+    """Return whether only late views are awaited; building one must not delay pages."""
     return all(name.startswith(LATE) for name in wanted.names)
 
 
@@ -163,13 +164,13 @@ def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:
 
 
 def stretches_of(numbers: Iterable[int]) -> list[Interval]:
-    """Return the stretches in which messages are: few, however many and scattered these are."""
+    """Return the fixed-size ranges that contain these messages, to keep their number small."""
     stretches = sorted({(number - 1) // STRETCH_ROWS for number in numbers})
     return [(each * STRETCH_ROWS + 1, (each + 1) * STRETCH_ROWS) for each in stretches]
 
 
 def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
-    """Return the oldest slice that is lacking, for all views that have it in common."""
+    """Return the oldest missing slice, for all views that lack it."""
     gaps = [(each, first_gap(each.reached, last_no, first_no)) for each in cursors]
     found = [(each, gap) for each, gap in gaps if gap is not None]
     if not found:
@@ -180,7 +181,7 @@ def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | N
 
 
 def _newest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:
-    """Return a slice of the newest stretch that is lacking, its oldest part first."""
+    """Return a slice of the newest incomplete range, its oldest part first."""
     gaps = [(each, last_gap(each.reached, last_no, first_no)) for each in cursors]
     found = [(each, gap) for each, gap in gaps if gap is not None]
     if not found:

@@ -1,7 +1,8 @@
-"""The rows of private.db: private messages that the owner can read, opened beside the writer.
+"""The rows and basic views of private.db: the private messages that the owner can decrypt.
 
-The file is the only place where their text lies. The store has no keys: whoever has them gives the
-function that opens messages, after the store was opened. Rows that are asked for earlier wait.
+No other database holds their plaintext. Decryption runs outside the writer thread. The store has no
+keys: their holder supplies the decrypting function after the store is opened, and earlier requests
+for rows wait for it.
 """
 
 import time
@@ -22,24 +23,26 @@ from lichen.words import N_
 
 PRIVATE_FILE: Final = "private.db"
 BOXED_MARK: Final = b',"content":"'
-"""Stands in every message whose content is private text; in few others."""
+"""Occurs in every message with encrypted content, and in few others."""
 ENVELOPE_MARK: Final = b'.box2"'
 
 PAUSE_SHARE: Final = 3
-"""While messages come in, this thread rests so much longer than it works: both need the one lock of
-Python, and trying a message with the keys of 100 groups holds it for a millisecond or two."""
+"""While messages arrive, this thread sleeps so many times as long as it works.
+
+Trying a message with the keys of 100 groups holds the GIL for a millisecond or two.
+"""
 
 SHARED_FROM: Final = 20
-"""Messages from which on a second thread is worth its start: some milliseconds of work."""
+"""Messages from which a second thread pays off: a few milliseconds of work."""
 
 Open = Callable[[Stored], Unsealed | None]
-"""Opens a message; None for what is for others."""
+"""Decrypts a message; returns None if it is for others."""
 
 
 class PrivateView:
-    """Which messages of the log are private and can be read here, and which of them are contacts.
+    """Which private messages can be decrypted here, and which of them are contacts.
 
-    What these say is kept in no table: somebody is blocked there in secret.
+    The content of those contacts is in no table, because it holds secret blocks.
     """
 
     name = "private"
@@ -53,7 +56,7 @@ class PrivateView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Note each message."""
+        """Index each message."""
         db.executemany(
             "INSERT OR IGNORE INTO private_messages VALUES(?)", [(row.received_no,) for row in rows]
         )
@@ -70,10 +73,10 @@ class PrivateView:
 
 
 class PrivateRows:
-    """Opens messages for the views of private.db, in threads of its own.
+    """Decrypts messages for the views of private.db, in its own threads.
 
-    Most of the work on a ``.box`` is one long call of libsodium, so two threads share those when
-    nothing comes in. A ``.box2`` takes many short calls: two threads need three times as long.
+    A ``.box`` is mostly one long call to libsodium, so two threads share those while nothing
+    arrives. A ``.box2`` takes many short calls, for which two threads need three times as long.
     """
 
     __slots__ = ("_is_busy", "_open", "_second", "_thread")
@@ -87,11 +90,11 @@ class PrivateRows:
     def __call__(
         self, log: Log, interval: Interval, types: Sequence[str] | None
     ) -> Future[list[FoldRow]]:
-        """Return the rows of an interval, once they are opened."""
+        """Return a future of the decrypted rows of an interval."""
         return self._thread.submit(self._rows, log, interval)
 
     def open_with(self, open_message: Open, is_busy: Callable[[], bool] = bool) -> None:
-        """Say how messages are opened, and what tells that messages come in. Once."""
+        """Set, once, how to decrypt and how to detect that messages are arriving."""
         self._is_busy = is_busy
         self._open.set_result(open_message)
 

@@ -1,4 +1,3 @@
-"""Which files private messages link, for deciding which of them are kept."""
 
 import re
 from collections.abc import Sequence
@@ -17,7 +16,7 @@ _BLOB = re.compile(rf"&{KEY_PATTERN}\.sha256")
 
 
 class PrivateFilesView:
-    """The marks of files that the owner's private messages name, in their text or elsewhere."""
+    """The marks of the blobs that private messages mention, which decides their retention."""
 
     name = "private_files"
     title = N_("Files in private messages")
@@ -29,7 +28,7 @@ class PrivateFilesView:
         """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Note what each message names."""
+        """Index the blobs that each message mentions."""
         db.executemany(
             "INSERT OR IGNORE INTO private_files VALUES(?,?)",
             [
@@ -40,13 +39,13 @@ class PrivateFilesView:
         )
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Forget what messages name; they are few."""
+        """Remove the rows of these messages; the table is small."""
         db.executemany(
             "DELETE FROM private_files WHERE received_no = ?", [(number,) for number in numbers]
         )
 
 
 def is_private_file(views: Views, blob: BlobId) -> bool:
-    """Tell whether some private message links a blob."""
+    """Return whether some private message links a blob."""
     ask = "SELECT 1 FROM private_files WHERE target = ? LIMIT 1"
     return bool(views.read(ask, (link_mark(blob),)))

@@ -1,7 +1,7 @@
-"""Questions to log and views that every peer can answer: by author, by type, by link, contacts.
+"""Queries on the views: by author, type and link, contacts, and SQL.
 
-A page is part of an order by receipt. It goes on after (or, newest first, before) the
-``received_no`` of the last message seen, so that what arrives in between shifts nothing.
+Results are paged in order of receipt. A page continues after (or, newest first, before) the
+``received_no`` of the last message seen, so new arrivals shift nothing.
 """
 
 # ruff: noqa: S608 (only fixed texts and question marks are put into SQL)
@@ -24,16 +24,16 @@ from lichen.store.views.intervals import Interval, first_gap
 
 Found = TypeVar("Found")
 SqlValue = None | int | float | str | bytes
-"""What a column may hold."""
+"""A value in an SQLite column."""
 EVERYTHING = 2**62
 """Above every ``received_no``."""
 AUTHOR_NUMBERS_FIRST = 200
 AUTHOR_NUMBERS_MAX = 3_200
-"""Messages of an author that are looked up at once when asked for one type: each time more."""
+"""Messages of an author read at once when filtering by type; the batch doubles up to this."""
 
 
 class Page(msgspec.Struct, frozen=True):
-    """Which part of an order: numbers between ``after`` and ``before``, both left out."""
+    """A page of up to ``limit`` messages with ``after < received_no < before``."""
 
     limit: int = 100
     after: int = 0
@@ -49,7 +49,7 @@ class Link(msgspec.Struct, frozen=True):
 
 
 class Behind(msgspec.Struct, frozen=True):
-    """What is not in the views yet: ``messages`` of ``total``, by the view that lags most."""
+    """The backlog of the view that lags most: ``messages`` of ``total``."""
 
     messages: int
     total: int
@@ -58,7 +58,11 @@ class Behind(msgspec.Struct, frozen=True):
 
 
 class Views:
-    """The read side of the views. Everything may be called from any thread."""
+    """Read access to the views: SQL with ``read``, or messages by type, author and link.
+
+    Views may lag behind the log, for example during a first sync; ``behind`` says by how much.
+    Every method may be called from any thread.
+    """
 
     __slots__ = ("_engine", "_log", "_on_damage", "_others", "_readers")
 
@@ -69,7 +73,7 @@ class Views:
         on_damage: Callable[[str], None],
         others: Collection[FoldEngine] = (),
     ) -> None:
-        """``others``: the engines of further files, of which progress is told as well."""
+        """``others`` are the engines of extra files, whose progress is reported too."""
         self._readers = engine.readers
         self._log = log
         self._engine = engine
@@ -79,15 +83,15 @@ class Views:
     def read(
         self, sql: str, bindings: Sequence[SqlValue] | Mapping[str, SqlValue] = ()
     ) -> list[tuple[SqlValue, ...]]:
-        """Ask the tables of the file anything; nothing can be changed.
+        """Run a read-only SQL query on the views' tables, and return all rows.
 
-        If the file turns out to be damaged this fails, and the views are made anew.
+        Raises ``StoreReadFailed``. If the file turns out to be damaged, the views are then rebuilt.
         """
         try:
             with self._readers.lend() as db:
                 return db.execute(sql, bindings).fetchall()
         except UnicodeEncodeError:
-            return []  # asked for a text with half a character, which no table holds
+            return []  # a binding has a lone surrogate, which no table holds
         except StoreReadFailed as error:
             if isinstance(error.__cause__, apsw.CorruptError | apsw.NotADBError):
                 self._engine.damage = error.reason
@@ -95,7 +99,7 @@ class Views:
             raise
 
     def progress(self) -> list[ViewProgress]:
-        """Return how far each view is."""
+        """Return the folding progress of each view."""
         return [each for engine in (self._engine, *self._others) for each in engine.progress()]
 
     def set_aside(self) -> list[SetAside]:
@@ -103,7 +107,7 @@ class Views:
         return [each for engine in (self._engine, *self._others) for each in engine.set_aside()]
 
     def behind(self, *names: str) -> Behind | None:
-        """Return what is not in these views yet, or in any of this file; None for nothing."""
+        """Return the backlog of the named views, or all in this file; None if up to date."""
         wanted = names or {each.name for each in self._engine.progress()}
         lagging = [each for each in self.progress() if each.behind and each.name in wanted]
         if not lagging:
@@ -114,26 +118,30 @@ class Views:
     def changes(self, name: str) -> int:
         """Return a number that grows whenever a view's rows may have changed.
 
-        Take it before reading, and what was read may be kept as long as it stays the same.
+        To cache a result, take this number before reading; the result is valid while it is
+        unchanged.
         """
         return self._engine.changes(name)
 
     def folded(self, name: str) -> tuple[Interval, ...]:
-        """Return which parts of the log a view of this file shows."""
+        """Return the intervals of ``received_no`` that a view covers."""
         return self._engine.folded(name)
 
     def shows(self, name: str, last_no: int) -> bool:
-        """Tell whether a view of this file shows the whole log up to a number."""
+        """Return whether a view covers the whole log up to ``last_no``."""
         return not self._engine.damage and first_gap(self.folded(name), last_no) is None
 
     def if_shown(self, name: str, last_no: int, read: Callable[[], Found]) -> Found | None:
-        """Return what is read from a view; None if rows may be missing, as during a rebuild."""
+        """Return ``read()`` if the view covered the log up to ``last_no`` throughout.
+
+        Returns None if rows may be missing, as during a rebuild.
+        """
         changes = self.changes(name)
         found = read() if self.shows(name, last_no) else None
         return found if self.shows(name, last_no) and changes == self.changes(name) else None
 
     def contacts(self) -> list[Contact]:
-        """Return the contacts as folded so far; ``Store.contacts`` waits for all of them."""
+        """Return the latest follow or block state of each pair of feeds, as folded so far."""
         return [
             Contact(source, FeedId(str(target)), _int(value), _int(sequence))
             for mark, target, value, sequence in self.read(
@@ -143,7 +151,7 @@ class Views:
         ]
 
     def contacts_with_prefix(self, prefix: str, limit: int) -> list[FeedId]:
-        """Return up to ``limit`` feeds whose ids begin so that somebody follows or blocks."""
+        """Return up to ``limit`` targets of contact messages whose ids start with ``prefix``."""
         rows = self.read(
             "SELECT DISTINCT target FROM contacts INDEXED BY contacts_by_target"
             " WHERE target >= ? AND target < ? ORDER BY target LIMIT ?",
@@ -152,7 +160,7 @@ class Views:
         return [FeedId(str(target)) for (target,) in rows]
 
     def by_type(self, kind: str, page: Page) -> list[Stored]:
-        """Return messages of one content type."""
+        """Return a page of the public messages with the content type ``kind``."""
         return self._stored(
             self.read(
                 "SELECT received_no FROM messages WHERE type = ?"
@@ -163,7 +171,7 @@ class Views:
         )
 
     def by_author(self, feed: FeedId, page: Page, *, kind: str | None = None) -> list[Stored]:
-        """Return messages of one author, of one type if ``kind`` is given."""
+        """Return a page of one author's messages, only of the type ``kind`` if given."""
         if kind is None:
             return self._log.at_numbers(self._numbers_of(feed, page, page.limit))
         found: list[int] = []
@@ -182,7 +190,11 @@ class Views:
         return self._log.at_numbers(found[: page.limit])
 
     def by_link(self, target: str, page: Page, *, rel: str | None = None) -> list[Stored]:
-        """Return messages that link to an id, each once, by the path ``rel`` if given."""
+        """Return a page of the messages that link to an id, each once.
+
+        ``rel`` restricts the link to one key path in the content, such as ``root`` or
+        ``vote.link``.
+        """
         kept = None if rel is None else kept_path(rel)
         found = self._stored(
             self.read(
@@ -195,9 +207,9 @@ class Views:
         return [each for each in found if _names(each, target)]
 
     def links_to(self, target: str, page: Page) -> list[Link]:
-        """Return the links to an id; a message that links twice by different paths comes twice.
+        """Return a page of the links to an id, one for each message and key path.
 
-        All links of one message are on the same page, which may be a little longer for that.
+        All links of one message are on the same page, which may therefore exceed its limit.
         """
         mark = link_mark(target)
         rows = self.read(
@@ -222,7 +234,7 @@ class Views:
         return [
             Link(source, rel)
             for number, rel in found
-            # It may have been cut off the log since.
+            # It may have been deleted from the log since.
             if (source := sources.get(number)) is not None and _names(source, target)
         ]
 
@@ -254,7 +266,7 @@ def _direction(page: Page) -> str:
 
 
 def _names(stored: Stored, target: str) -> bool:
-    """Tell whether an id is in a message, and not another one with the same mark."""
+    """Return whether an id is in a message, and not another one with the same mark."""
     return target.encode() in stored.data
 
 

@@ -1,8 +1,8 @@
-"""What a view is, and what it is given: messages decoded once for all views.
+"""The view protocols, the rows that views fold, and the sources of those rows.
 
-A view is a handful of tables and a fold that brings messages into them. Folds are commutative and
-idempotent: any order, and any message twice, give the same rows. That lets the engine fold the
-newest first, start again after a crash, and change a view without asking anyone.
+A view is a few tables and a fold that writes messages into them. Folds are commutative and
+idempotent: any order and any repetition give the same rows. That lets the engine fold the newest
+messages first, resume after a crash, and rebuild a view at any time.
 """
 
 import re
@@ -19,20 +19,25 @@ from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Stored
 
 LATE = "late_"
-"""Begins the name of a late view: one that is added to an open store when it is first needed.
+"""The name prefix of a late view: one that is added to an open store when first needed.
 
 A run that does not add it keeps its tables and folds nothing into them.
 """
-# In canonical text the only escapes with these digits are surrogates that stand alone.
+# In canonical text, the only escapes with these digits are lone surrogates.
 _LONE_SURROGATE = re.compile(rb"(?<!\\)((?:\\\\)*)\\ud[89a-f][0-9a-f]{2}")
 
 
 class FoldRow(msgspec.Struct, frozen=True, gc=False):
-    """One message as views see it. ``content``: an object, or the text of a private message.
+    """One decoded message, as ``View.fold`` gets it.
 
-    ``type`` is None for private messages that are not opened. ``group``: the group whose key opened
-    it; that may be known only later, and then the message is folded again. Surrogates that stand
-    alone, which SQLite cannot keep, are replaced by U+FFFD.
+    ``received_no``, ``key``, ``author``, ``sequence`` and ``received_ms`` are as in ``Stored``;
+    ``feed`` is the same as ``author``. ``timestamp`` is the time that the author claims, in
+    milliseconds.
+
+    ``content`` is untrusted: an object that can hold anything or, for a message that was not
+    decrypted, a string, in which case ``type`` is None. Lone surrogates, which SQLite cannot store,
+    are replaced with U+FFFD. ``group`` is the private group whose key decrypted the message; if
+    that key arrives later, the message is folded again.
     """
 
     received_no: int
@@ -45,78 +50,88 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     type: str | None
     group: str | None = None
     original: "FoldRow | None" = None
-    """Of a valid edit or deletion: the message of the same author that it revises, as signed."""
+    """For a valid edit or deletion, the same author's message that it revises, as signed."""
     is_envelope: bool = False
-    """Whether the content was opened from a ``.box2``."""
+    """Whether the content was decrypted from a ``.box2``."""
 
     def __repr__(self) -> str:
-        return f"FoldRow({self.key})"  # the content may be that of an opened private message
+        return f"FoldRow({self.key})"  # the content may be decrypted private text
 
 
 class View(Protocol):
-    """Tables folded from the log. A new ``version`` drops them and folds the log again."""
+    """SQLite tables that are derived from the log, and the fold that fills them.
+
+    Any object with these members is a view. It may also have ``types``, a frozenset of the content
+    types that it wants; ``title``, a name for people; ``is_early``, to be folded before other
+    views; and ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
+    rebuild.
+    """
 
     @property
     def name(self) -> str:
-        """The view's name; no two views of a store share one."""
+        """The view's name, unique among all views of a peer."""
         ...
 
     @property
     def version(self) -> int:
-        """Counts up whenever the schema or the fold changes."""
+        """Increase this when the schema or the fold changes; the view is then rebuilt."""
         ...
 
     @property
     def schema(self) -> str:
-        """The SQL that creates the view's tables and indexes; no other view has such tables."""
+        """The SQL that creates the view's tables and indexes, under names that are unique."""
         ...
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Bring rows into the tables. The engine has opened a transaction and will end it."""
+        """Write messages into the tables, inside a transaction that the engine manages.
+
+        Messages arrive in any order and may be repeated; the resulting rows must be the same. If
+        this raises, the offending message is set aside and folding continues.
+        """
         ...
 
 
 @runtime_checkable
 class TypedView(View, Protocol):
-    """A view that looks only at some types of message, and is given no others."""
+    """A view that gets only messages of certain types."""
 
     @property
     def types(self) -> frozenset[str]:
-        """The content types that the view looks at."""
+        """The content types that the view wants."""
         ...
 
 
 @runtime_checkable
 class TitledView(View, Protocol):
-    """A view that people are told of by more than its technical name."""
+    """A view with a display name."""
 
     @property
     def title(self) -> str:
-        """What it holds, in a few plain words: a phrase."""
+        """A short translatable description of what the view holds."""
         ...
 
 
 @runtime_checkable
 class UnfoldingView(View, Protocol):
-    """A view that can take messages out of its tables again; others are made anew for that."""
+    """A view that can remove messages; other views are rebuilt when messages are deleted."""
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
-        """Take out what messages with these ``received_no`` brought, as if they had never been."""
+        """Remove everything that the messages with these ``received_no`` contributed."""
         ...
 
 
 @runtime_checkable
 class EarlyView(TypedView, Protocol):
-    """A typed view that is brought up to date before the others, for every page needs it."""
+    """A typed view that is folded before the others, because every page needs it."""
 
     @property
     def is_early(self) -> bool:
-        """Tell whether the whole log is looked through for it first."""
+        """Whether the whole log is scanned for this view first."""
         ...
 
 
 def decode_row(stored: Stored) -> FoldRow:
-    """Read a message of the log for the views. Raises ``StoreReadFailed``: it is none any more."""
+    """Decode a stored message for the views. Raises ``StoreReadFailed`` if it is corrupt."""
     value: dict[str, Any] = decode_value(stored.data)
     try:
         content = value["content"]
@@ -135,9 +150,9 @@ def decode_row(stored: Stored) -> FoldRow:
 
 
 def decode_value(data: bytes) -> dict[str, JsonValue]:
-    """Read a message of the log whole, with the same care for surrogates.
+    """Decode the ``data`` of a stored message, replacing lone surrogates.
 
-    Raises ``StoreReadFailed``: only valid messages come into the log, so the disk has changed it.
+    Raises ``StoreReadFailed`` for invalid JSON, which can only mean disk corruption.
     """
     try:
         value: dict[str, JsonValue] = orjson.loads(data)

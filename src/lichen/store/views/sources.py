@@ -1,4 +1,3 @@
-"""Where the rows of a file of views come from: for views.db the messages of the log as they are."""
 
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
@@ -13,11 +12,11 @@ from lichen.store.views.rows import FoldRow, View, decode_row
 
 
 class Source(Protocol):
-    """Gives the rows of an interval of the log: none for messages that it has no content of.
+    """Supplies the rows for an interval of the log, omitting messages that it cannot read.
 
-    It is asked in the writer thread, and answers at once, or later from another thread. What it has
-    answered counts as folded. An answer that is not wanted any more is cancelled, and asked for
-    again. It fails only with a ``StoreError``, whose words quote no message.
+    It is called in the writer thread, and answers at once or later from another thread. An answered
+    interval counts as folded. A stale request is cancelled and repeated. It fails only with a
+    ``StoreError`` that quotes no message.
     """
 
     def __call__(
@@ -28,10 +27,10 @@ class Source(Protocol):
 
 
 class ViewsFile(msgspec.Struct, frozen=True):
-    """A further file of views in a data directory, folded from rows of its own.
+    """An extra file of views in a data directory, with its own source of rows.
 
-    Its views have names that no view of another file has. ``on_written`` is told, from the writer
-    thread, that readers may see other rows than before.
+    View names are unique across files. ``on_written`` is called in the writer thread after each
+    commit.
     """
 
     name: str
@@ -41,16 +40,16 @@ class ViewsFile(msgspec.Struct, frozen=True):
 
 
 def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
-    """Give messages as they are in the log, at once."""
+    """The source of views.db: the messages as stored, without delay."""
     rows: Future[list[FoldRow]] = Future()
-    # Read first: a fault in decoding would keep the connection for as long as its traceback lives.
+    # Read first: the traceback of a decoding error would keep the connection borrowed.
     read = [decode_row(stored) for stored in list(log.between(*interval, types))]
     rows.set_result([_with_original(log, row) if row.type in REVISES else row for row in read])
     return rows
 
 
 def _with_original(log: Log, row: FoldRow) -> FoldRow:
-    """Add to a revision its original. That is earlier in the same feed, so it is in the log."""
+    """Attach its original to a revision. That is earlier in the same feed, so it is stored."""
     key = original_of(row.content) if isinstance(row.content, dict) else None
     stored = None if key is None else log.get(key)
     if stored is None or stored.feed != row.feed:

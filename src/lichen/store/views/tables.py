@@ -1,4 +1,4 @@
-"""The tables of views in views.db: whose they are, and making and dropping them."""
+"""A file of views: opening it, and creating and dropping the tables of each view."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -27,7 +27,7 @@ VIEWS_SCHEMA = Schema(
 
 
 def create_tables(db: apsw.Connection, view: View) -> None:
-    """Create a view's tables and note that they are its."""
+    """Create a view's tables and record that they belong to it."""
     before = _tables(db)
     db.execute(view.schema)
     db.executemany(
@@ -38,7 +38,7 @@ def create_tables(db: apsw.Connection, view: View) -> None:
 
 
 def drop_tables(db: apsw.Connection, name: str) -> None:
-    """Drop a view's tables; a virtual table takes the ones behind it along."""
+    """Drop a view's tables; a virtual table drops its shadow tables with it."""
     kinds = db.execute(
         "SELECT s.name, s.type FROM sqlite_schema s JOIN view_tables t ON t.name = s.name"
         " WHERE t.view = ? ORDER BY s.sql LIKE 'CREATE VIRTUAL%' DESC",
@@ -53,7 +53,7 @@ def drop_tables(db: apsw.Connection, name: str) -> None:
 
 @contextmanager
 def savepoint(db: apsw.Connection) -> Iterator[None]:
-    """Undo what is written inside if it fails; the transaction goes on."""
+    """Roll back the block if it fails, without ending the transaction."""
     db.execute("SAVEPOINT fold")
     try:
         yield
