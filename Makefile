@@ -74,8 +74,8 @@ $(LOWEST)/ready: requirements-lowest.lock pyproject.toml
 # msgspec, orjson, pynacl
 NEAREST := feed wire/test_boxstream.py wire/test_discovery.py wire/test_handshake.py
 # apsw
-NEAREST += $(patsubst %,store/test_%.py,beside disk failures local log migrations opening released views) \
-	$(patsubst %,store/keeping/test_%.py,backup heal) apps/test_plans.py apps/social/test_search.py
+NEAREST += $(patsubst %,store/test_%.py,disk failures local log migrations opening readonly released views) \
+	$(patsubst %,store/maintenance/test_%.py,backup repair) apps/test_plans.py apps/social/test_search.py
 # jinja2, markdown-it-py, nh3, python-multipart, starlette, uvicorn
 NEAREST += text apps/social/test_pages_files.py \
 	$(patsubst %,web/test_%.py,access faults files forms guard languages live markdown rendered safety server templates)
@@ -201,7 +201,7 @@ campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEE
 
 .PHONY: campaign-damage
 campaign-damage: setup ## 400 randomly damaged data folders, checked or healed
-	LICHEN_KEEPING_SEEDS=100 $(BIN)/pytest tests/store/keeping/test_random_damage.py
+	LICHEN_DAMAGE_SEEDS=100 $(BIN)/pytest tests/store/maintenance/test_random_damage.py
 
 campaign-fuzz: setup ## the fuzz targets for long: every parser, any bytes
 	LICHEN_FUZZ_EXAMPLES=200000 $(BIN)/pytest --timeout 0 tests/fuzz

@@ -16,8 +16,8 @@ import pytest
 
 from lichen.cli.exits import Exit
 from lichen.node.running import LOCK_POLL_S
-from lichen.store.keeping.heal import DAMAGED_FOLDER
-from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
+from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
+from lichen.store.maintenance.repair import DAMAGED_FOLDER
 
 Lichen = Callable[..., Any]
 WAIT_S_MAX = 60.0
@@ -184,7 +184,7 @@ def test_a_peer_comes_back_when_its_healer_dies(peer: Peer, lichen: Lichen) -> N
     healer = step_aside(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
-            DirectoryLock(peer.home, HEALER_FILE)
+            DirectoryLock(peer.home, REPAIR_LOCK_FILE)
         time.sleep(10 * LOCK_POLL_S)
         assert not is_locked(peer.home), "it stays away although the folder is free"
         assert peer.process.poll() is None

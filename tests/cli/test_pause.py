@@ -9,7 +9,7 @@ import pytest
 
 from lichen.cli.commands.identity import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
-from lichen.store.keeping.restore import Restore
+from lichen.store.maintenance.restore import Restore
 
 Lichen = Callable[..., Any]
 

@@ -24,7 +24,7 @@ from lichen.store.lock import DirectoryLock
 from lichen.store.log import LogWriter
 from lichen.store.log import writer as log_writer
 from lichen.store.schema import immediate
-from lichen.store.views import engine, opening
+from lichen.store.views import engine, tables
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.intervals import with_interval
 
@@ -111,7 +111,7 @@ def names_of_blobs_are_not_flushed(patch: Patch) -> None:
 # Ordering
 
 
-def own_messages_are_told_before_they_are_written(patch: Patch) -> None:
+def own_messages_are_acknowledged_unwritten(patch: Patch) -> None:
     def publish_all(
         tasks: Sequence[Any],
         feed_format: Any,
@@ -199,7 +199,7 @@ def views_are_not_compared_with_the_log(patch: Patch) -> None:
             keys |= {first: first_key, last: last_key}
         return intervals, keys
 
-    patch.setattr(opening, "agreed", agreed)
+    patch.setattr(tables, "agreed", agreed)
 
 
 def notes_are_written_in_any_order(patch: Patch) -> None:
@@ -250,7 +250,7 @@ def clocks_are_kept_when_a_feed_is_cut(patch: Patch) -> None:
     patch.setattr(Local, "note_cut", _nothing)
 
 
-def the_log_is_cut_before_the_views_let_go(patch: Patch) -> None:
+def the_log_is_cut_before_the_views(patch: Patch) -> None:
     cut = LogWriter.cut
 
     def cut_first(self: AuditRegister, piece: Any, sequence: int) -> None:

@@ -71,7 +71,7 @@ class AuditByTurns(Auditor):
 
     def check_some(self, pieces: int = 10**6) -> None:
         """Check some pieces of feeds, or all that waits, and write down what was found."""
-        for piece in [each for errand in self._errands() for each in errand][:pieces]:
+        for piece in [each for job in self._jobs() for each in job][:pieces]:
             self._settle(self._check([piece]))
         self._write()
 

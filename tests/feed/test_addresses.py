@@ -39,7 +39,7 @@ def net_address(text: str) -> NetAddress | None:
         return None
 
 
-def test_addresses_are_told_as_by_multiserver_address(vectors: Vectors) -> None:
+def test_addresses_are_recognized_as_by_multiserver_address(vectors: Vectors) -> None:
     for case in vectors("ids/addresses.json"):
         text = case["input"]
         if not case["check"]:

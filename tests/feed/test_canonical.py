@@ -140,7 +140,7 @@ def test_a_written_number_reads_back(number: float) -> None:
 @example(b'{"a":[[[[[[[[[[1]]]]]]]]]]}')
 @example(b'{"a":"\\u007f\\u2028\\/"}')
 @example(b'"\x7f"')
-def test_the_quick_way_writes_what_the_exact_way_writes(data: bytes) -> None:
+def test_the_fast_path_writes_what_the_exact_path_writes(data: bytes) -> None:
     assert outcome(canonicalize, data) == outcome(canonicalize_exactly, data)
 
 
@@ -168,7 +168,7 @@ def test_canonical_text_is_its_own_canonical_text(data: bytes) -> None:
     assert outcome(canonicalize_exactly, text.indented) == (text.compact, text.indented)
 
 
-def test_every_character_is_written_alike_on_both_ways() -> None:
+def test_every_character_is_written_alike_on_both_paths() -> None:
     for start in range(0, 0x11000, 256):
         block = [chr(c) for c in range(start, start + 256) if not 0xD800 <= c < 0xE000]
         for spelt in (json.dumps(block), json.dumps(block, ensure_ascii=False)):
@@ -205,7 +205,7 @@ def test_an_unclosed_string_is_read_once() -> None:
         canonicalize_exactly(b'"' + b'[\\"' * 1_000)
 
 
-def test_deep_nesting_is_a_json_error_on_both_ways() -> None:
+def test_deep_nesting_is_a_json_error_on_both_paths() -> None:
     for opening, closing in ((b"[", b"]"), (b'{"a":', b"}")):
         deepest = opening * NESTING_MAX + b"0" + closing * NESTING_MAX
         assert canonicalize(deepest) == canonicalize_exactly(deepest)

@@ -59,7 +59,7 @@ def sign(unsigned: dict[str, JsonValue]) -> str:
     return b2a_base64(ME.sign(text), newline=False).decode() + ".sig.ed25519"
 
 
-def judge(
+def validate(
     data: bytes, state: FeedState | None = STATE, feed_format: FeedFormat = FORMAT
 ) -> Message | Rejected:
     raw = feed_format.parse(data)
@@ -70,7 +70,7 @@ def judge(
 
 
 def reason(data: bytes, state: FeedState | None = STATE) -> Reason | None:
-    verdict = judge(data, state)
+    verdict = validate(data, state)
     return verdict.reason if isinstance(verdict, Rejected) else None
 
 
@@ -84,7 +84,7 @@ def test_recorded_feeds_hold_and_are_made_again_alike(vectors: Vectors) -> None:
         state = None
         for recorded in case["messages"]:
             data = recorded["value_text"].encode()
-            message = judge(data, state, feed_format)
+            message = validate(data, state, feed_format)
             assert isinstance(message, Message), (case["name"], message)
             assert message.key == recorded["key"]
             if data.index(b'"sequence"') < data.index(b'"author"'):
@@ -114,7 +114,7 @@ def test_verdicts_are_those_of_both_javascript_validators(vectors: Vectors) -> N
         author = json.loads(case["message_text"])["author"]
         of_this_feed = json.loads(case["previous_text"])["author"] == author
         state = case["state"] if of_this_feed or not is_feed_id(author) else None
-        verdict = judge(
+        verdict = validate(
             case["message_text"].encode(),
             None if state is None else FeedState(state["sequence"], MsgId(state["id"])),
             feed_format,
@@ -123,7 +123,7 @@ def test_verdicts_are_those_of_both_javascript_validators(vectors: Vectors) -> N
 
 
 def test_the_plain_message_is_taken_in_both_member_orders() -> None:
-    modern = judge(write())
+    modern = validate(write())
     assert isinstance(modern, Message)
     assert modern.content == b'{"type":"post","text":"hello"}'
     assert (modern.previous, modern.sequence, modern.author) == (PREVIOUS, 2, ME.id)
@@ -137,7 +137,7 @@ def test_the_plain_message_is_taken_in_both_member_orders() -> None:
     }
     legacy_value["signature"] = sign(legacy_value)
     data = encode_compact(legacy_value).encode()
-    legacy = judge(data)
+    legacy = validate(data)
     assert isinstance(legacy, Message)
     assert legacy.data == data
     assert legacy.key != modern.key
@@ -194,7 +194,7 @@ def test_the_plain_message_is_taken_in_both_member_orders() -> None:
         ({"signature": "A" * 86 + "==.sig.ed25519"}, Reason.SIGNATURE),
     ],
 )
-def test_each_fault_has_its_reason(changed: dict[str, Any], expected: Reason) -> None:
+def test_each_error_has_its_reason(changed: dict[str, Any], expected: Reason) -> None:
     assert reason(write(**changed)) is expected
 
 
@@ -219,7 +219,7 @@ def test_each_fault_has_its_reason(changed: dict[str, Any], expected: Reason) ->
 )
 def test_odd_but_valid_messages_are_taken(changed: dict[str, Any]) -> None:
     data = write(**changed)
-    message = judge(data)
+    message = validate(data)
     assert isinstance(message, Message), message
     assert message.data == data
     assert json.loads(message.content) == json.loads(data)["content"]
@@ -241,7 +241,7 @@ def test_the_length_is_counted_in_utf16_units_with_the_signature(text: str) -> N
     empty = canonicalize_exactly(write(content={"type": "post", "text": ""})).indented
     room = TEXT_UNITS_MAX - len(empty)
     fitting = text * (room // written) + "x" * (room % written)
-    message = judge(write(content={"type": "post", "text": fitting}))
+    message = validate(write(content={"type": "post", "text": fitting}))
     assert isinstance(message, Message)
     longer = write(content={"type": "post", "text": fitting + "x"})
     assert reason(longer) is Reason.TOO_LONG
@@ -249,7 +249,7 @@ def test_the_length_is_counted_in_utf16_units_with_the_signature(text: str) -> N
 
 def test_spelling_and_space_do_not_matter_and_are_not_kept() -> None:
     data = write(content={"type": "post", "text": "é/\n", "n": 100})
-    expected = judge(data)
+    expected = validate(data)
     assert isinstance(expected, Message)
     value = json.loads(data)
     spelt = json.dumps(value, indent=1).replace("/", "\\/").replace(" 100", " 1E2").encode()
@@ -257,10 +257,10 @@ def test_spelling_and_space_do_not_matter_and_are_not_kept() -> None:
     twice = data[:-1] + data[data.index(b',"signature"') :]
     slower = data.replace(b'"sequence":2', b'"sequence":2.0')
     for other in (spelt, twice, slower):
-        assert judge(other) == expected
+        assert validate(other) == expected
 
 
-def test_a_fault_that_json_parse_finds_is_one() -> None:
+def test_an_error_that_json_parse_finds_is_one() -> None:
     data = write()
     for bad in (
         data[:-1],
@@ -305,7 +305,7 @@ def test_alone_a_message_needs_no_state_but_a_previous_that_can_be() -> None:
 
 def test_an_id_does_not_authenticate_a_text() -> None:
     data = write(content={"type": "post", "text": 'say "hi"'})
-    genuine = judge(data)
+    genuine = validate(data)
     assert isinstance(genuine, Message)
     # The low byte of U+0168 is that of the letter h, so the id stays; the signature does not fit.
     forged = FORMAT.chain_alone(RawMessage(ME.id, 2, data.replace(b"hi", "\u0168i".encode())))
@@ -323,7 +323,7 @@ def test_an_id_does_not_authenticate_a_text() -> None:
     ],
 )
 def test_the_id_of_a_text_alone(content: dict[str, JsonValue]) -> None:
-    message = judge(write(content=content))
+    message = validate(write(content=content))
     assert isinstance(message, Message)
     key = msg_key_bytes(message.key)
     assert FORMAT.has_key(message.data, key)
@@ -343,7 +343,7 @@ def test_the_id_of_a_text_alone(content: dict[str, JsonValue]) -> None:
     ],
 )
 def test_the_signature_of_a_text_alone(content: dict[str, JsonValue]) -> None:
-    message = judge(write(content=content))
+    message = validate(write(content=content))
     assert isinstance(message, Message)
     assert FORMAT.is_signed(ME.id, message.data)
     assert not FORMAT.is_signed(OTHER.id, message.data)
@@ -361,12 +361,12 @@ def test_the_signature_of_a_text_alone(content: dict[str, JsonValue]) -> None:
 def test_a_message_of_another_network_does_not_verify() -> None:
     keyed = ClassicFormat(b"\x01" * 32)
     message = keyed.create(b'{"type":"post"}', ME, None, 1.0)
-    assert judge(message.data, None, keyed) == message
+    assert validate(message.data, None, keyed) == message
     for other in (ClassicFormat(b"\x02" * 32), FORMAT):
-        verdict = judge(message.data, None, other)
+        verdict = validate(message.data, None, other)
         assert verdict == Rejected(Reason.SIGNATURE, ME.id, 1)
     plain = FORMAT.create(b'{"type":"post"}', ME, None, 1.0)
-    assert judge(plain.data, None, keyed) == Rejected(Reason.SIGNATURE, ME.id, 1)
+    assert validate(plain.data, None, keyed) == Rejected(Reason.SIGNATURE, ME.id, 1)
     # The id does not depend on the key, only on what is signed.
     assert bytes_to_sign(b"x", b"\x01" * 32) != bytes_to_sign(b"x", b"\x02" * 32)
     with pytest.raises(ValueError, match="32 bytes"):
@@ -427,14 +427,14 @@ timestamps = st.floats(allow_nan=False, allow_infinity=False) | st.integers(0, 2
 
 
 @given(st.lists(st.tuples(contents, timestamps), min_size=1, max_size=4), st.booleans())
-def test_what_is_made_is_believed(made: list[tuple[bytes, float]], is_keyed: bool) -> None:
+def test_what_is_made_is_accepted(made: list[tuple[bytes, float]], is_keyed: bool) -> None:
     feed_format = ClassicFormat(b"\x09" * 32 if is_keyed else None)
     state = None
     for content, timestamp in made:
         message = feed_format.sign(content, ME, state, timestamp)
         raw = feed_format.parse(message.data)
         assert raw == RawMessage(ME.id, 1 if state is None else state.sequence + 1, message.data)
-        assert judge(message.data, state, feed_format) == message
+        assert validate(message.data, state, feed_format) == message
         assert message.content == canonicalize_exactly(content).compact
         assert message.timestamp == timestamp
         state = FeedState(message.sequence, message.key)
@@ -468,7 +468,7 @@ foreign_timestamps = st.builds(
 @example(b'{"type":"post","text":"Infinity"}', b"1", False)
 @example(b'{"type":"post","text":-Infinity}', b"1", False)
 @example(b'{"type":"post","text":"\\ud800"}', b"-0.0001", True)
-def test_the_quick_way_and_the_exact_way_agree(
+def test_the_fast_path_and_the_exact_path_agree(
     content: bytes, timestamp: bytes, is_legacy: bool
 ) -> None:
     author, sequence = b'"author":"%b"' % ME.id.encode(), b'"sequence":2'
@@ -507,7 +507,7 @@ def read_as_any_peer_would(data: bytes) -> RawMessage | Rejected:
 
 @settings(max_examples=sized(100, 300))
 @given(st.data())
-def test_a_changed_message_is_never_believed_nor_raises(draw: st.DataObject) -> None:
+def test_a_changed_message_is_never_accepted_nor_raises(draw: st.DataObject) -> None:
     data = write(content={"type": "post", "text": "héllo", "n": [1, 2.5, {"0": None}]})
     place = draw.draw(st.integers(0, len(data) - 1))
     patch = draw.draw(
@@ -517,9 +517,9 @@ def test_a_changed_message_is_never_believed_nor_raises(draw: st.DataObject) -> 
     changed = data[:place] + patch + data[end:]
     raw = read_as_any_peer_would(changed)
     if isinstance(raw, RawMessage):
-        verdict = judge(changed)
+        verdict = validate(changed)
         if isinstance(verdict, Message):
-            genuine = judge(data)
+            genuine = validate(data)
             assert isinstance(genuine, Message)
             assert verdict == genuine
 

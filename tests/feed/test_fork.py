@@ -25,7 +25,7 @@ def test_two_messages_of_one_place_are_a_fork() -> None:
     assert prove_fork(post(b"a", FIRST), post(b"a", RIVAL)) is not None
 
 
-def test_a_message_after_a_rival_is_a_fork() -> None:
+def test_a_message_after_a_conflicting_one_is_a_fork() -> None:
     after_rival = post(b"second", RIVAL)
     assert prove_fork(FIRST, after_rival) == ForkProof(FIRST, after_rival)
 

@@ -101,7 +101,7 @@ def test_a_mark_that_was_decoded_is_left_out() -> None:
     assert parse_secret_file("\ufeff" + encode_secret_file(ME)) == ME
 
 
-def test_bytes_that_are_no_text_are_refused_in_words() -> None:
+def test_bytes_that_are_no_text_are_refused_with_a_message() -> None:
     with pytest.raises(SecretError, match="save it as UTF-8"):
         parse_secret_file(b"\xff\xff")
 
@@ -140,7 +140,7 @@ def test_a_very_old_secret_file_is_refused_with_a_next_step() -> None:
         (b2a_base64(ME.secret, newline=False).decode(), "!"),
     ],
 )
-def test_a_damaged_secret_file_is_refused_in_words(old: str, new: str) -> None:
+def test_a_damaged_secret_file_is_refused_with_a_message(old: str, new: str) -> None:
     text = encode_secret_file(ME)
     assert old in text
     with pytest.raises(SecretError) as caught:

@@ -12,8 +12,13 @@ import pytest
 from lichen.feed import invites
 from lichen.feed.identity import generate_identity
 from lichen.feed.invites import Flaw, PeerAddress, parse_invite
-from lichen.feed.room_claims import alias_claim, encode_signature, is_signed, sign_in_claim
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import (
+    alias_claim,
+    encode_signature,
+    is_signed,
+    sign_in_claim,
+    tunnel_address,
+)
 
 MEMBER, HOST = generate_identity(b"m" * 32), generate_identity(b"r" * 32).id
 SEED = bytes(range(200, 232))

@@ -23,7 +23,7 @@ OLDER = f"a.example:8008:{FEED}"
     "dress",
     ["{}", " {}\n", "<{}>", '"{}",', "'{}'", "\u201e{}\u201c.", "({})", "`{}`", "See {}, please"],
 )
-def test_a_whole_one_is_found_in_any_dress(thing: str, dress: str) -> None:
+def test_a_whole_one_is_found_in_any_wrapping(thing: str, dress: str) -> None:
     assert clean_pasted(dress.format(thing)) == thing
 
 

@@ -69,7 +69,7 @@ def test_what_the_format_does_not_allow_is_refused_in_its_words() -> None:
     assert refusal({"text": "no type"}) == Reason.TYPE.value
 
 
-def test_what_others_may_have_signed_is_believed() -> None:
+def test_what_others_may_have_signed_is_accepted() -> None:
     content = json.dumps({"type": "post", "text": "\ud83d", "recps": [ME.id]}).encode()
     form = ClassicFormat()
     message = form.sign(content, ME, None, 1.0)

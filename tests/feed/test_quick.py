@@ -75,7 +75,7 @@ def indent_as_bytes(data: bytes) -> bytes | None:
 
 
 @pytest.mark.timeout(0)
-def test_the_quick_way_never_says_otherwise_than_the_exact_one() -> None:
+def test_the_fast_path_always_agrees_with_the_exact_one() -> None:
     rng = random.Random(20_201)
     quick_count = taken_count = 0
     for _ in range(COUNT):
@@ -99,7 +99,7 @@ def test_the_quick_way_never_says_otherwise_than_the_exact_one() -> None:
     assert taken_count > quick_count + COUNT / 50
 
 
-def test_plain_messages_go_the_quick_way() -> None:
+def test_plain_messages_take_the_fast_path() -> None:
     for head in HEADS:
         for time in TIMES[:2]:
             for content in CONTENTS:

@@ -44,7 +44,7 @@ def is_odd_feed(text: object) -> bool:
     return isinstance(text, str) and text.startswith("@") and text.endswith(".sha256")
 
 
-def test_ids_are_told_as_by_ssb_ref(vectors: Vectors) -> None:
+def test_ids_are_recognized_as_by_ssb_ref(vectors: Vectors) -> None:
     for case in vectors("ids/refs.json"):
         text, verdict = case["input"], case["is"]
         assert is_feed_id(text) is (verdict["isFeed"] and not is_odd_feed(text)), text

@@ -10,8 +10,7 @@ from lichen.feed.boxes.opener import Opener
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import ClassicFormat, draft_units
-from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.formats.recipients import group_of, recipients_of
+from lichen.feed.formats.publishable import check_publishable, group_of, recipients_of
 from lichen.feed.formats.sealing import SEAL_BYTES, Letter, seal_content, seal_letter
 from lichen.feed.identity import generate_identity
 from lichen.feed.refs import msg_id_from_bytes

@@ -41,13 +41,13 @@ def test_a_code_page_is_named_and_not_guessed() -> None:
     ],
     ids=["cyrillic", "utf-16 without a sign", "japanese", "picture", "zero", "half"],
 )
-def test_what_cannot_be_told_is_refused_without_a_name(data: bytes) -> None:
+def test_what_cannot_be_identified_is_refused_without_a_name(data: bytes) -> None:
     with pytest.raises(TextError) as refused:
         decode_text(data)
     assert refused.value.looks_like == ""
 
 
-def test_a_mark_knows_better_than_a_person() -> None:
+def test_a_byte_order_mark_overrides_a_named_encoding() -> None:
     assert decode_text(LETTER.encode("utf-8-sig"), "windows-1252") == LETTER
     assert decode_text("Привет".encode("koi8-r"), "koi8-r") == "Привет"
     with pytest.raises(TextError):

@@ -28,7 +28,7 @@ def read(text: str) -> KeyUri | AddressUri | ActionUri | None:
         return None
 
 
-def test_uris_are_told_as_by_ssb_uri2(vectors: Vectors) -> None:
+def test_uris_are_recognized_as_by_ssb_uri2(vectors: Vectors) -> None:
     for case in vectors("ids/uris.json"):
         uri = read(case["input"])
         assert (uri is not None) is ("isSSBURI" in case["is"]), case["input"]

@@ -77,7 +77,7 @@ def test_an_object_that_was_cut_off_takes_only_itself() -> None:
     assert cut.numbers[0] == 1
 
 
-def test_what_stands_between_objects_is_not_passed_over() -> None:
+def test_what_stands_between_objects_is_not_ignored() -> None:
     cut = cut_values(b'{\n"a":1}\nnonsense\n"text {"\n{"a":2}}\n')
     assert cut.lines == [b'{"a":1}', b'nonsense "text {"', b'{"a":2}', b"}"]
     assert cut.numbers == [1, 3, 5, 5]

@@ -73,15 +73,15 @@ def speak(data: bytes) -> None:
     """Bytes as arguments, items and answers of every call, from a friend, on both sides."""
     node, opened = _connect()
     for number, (name, method) in enumerate(node._calls.methods.items(), start=1):
-        opened += _tell(node, CallReceived(-number, name, data, method.kind))
+        opened += _handle(node, CallReceived(-number, name, data, method.kind))
         for body_type in BodyType:
-            opened += _tell(node, ItemsReceived(-number, body_type, [data]))
+            opened += _handle(node, ItemsReceived(-number, body_type, [data]))
     for call in range(1, 12):
         for body_type in BodyType:
-            opened += _tell(node, ItemsReceived(call, body_type, [data]))
-    _tell(node, CallEnded(3, data.decode("utf-8", "replace")))
+            opened += _handle(node, ItemsReceived(call, body_type, [data]))
+    _handle(node, CallEnded(3, data.decode("utf-8", "replace")))
     for call in range(12):
-        opened += _tell(node, AnswerReceived(call, BodyType.JSON, data))
+        opened += _handle(node, AnswerReceived(call, BodyType.JSON, data))
     assert [call.call for call in opened] == list(range(1, len(opened) + 1))
     node.handle(events.Disconnected(CONNECTION, "gone"), 3.0)
     status = node.snapshot()
@@ -100,7 +100,7 @@ def _connect() -> tuple[Node, list[OpenCall]]:
     return node, _opened(found)
 
 
-def _tell(node: Node, event: object) -> list[OpenCall]:
+def _handle(node: Node, event: object) -> list[OpenCall]:
     found = node.handle(events.FromPeer(CONNECTION, event), 2.0)  # type: ignore[arg-type]
     return _opened(found)
 

@@ -36,7 +36,7 @@ def open_boxes(data: bytes) -> None:
     """Bytes instead of boxes: nothing of them may be taken for plaintext."""
     unboxer = Unboxer(KEY, NONCE)
     assert unboxer.receive_data(data) == b""
-    assert unboxer.fault is not None or len(data) < 34
+    assert unboxer.error is not None or len(data) < 34
 
 
 def read_frames(data: bytes) -> None:
@@ -64,7 +64,7 @@ def hold_session(data: bytes) -> None:
                 _react(session, event)
     reader = FrameReader()
     reader.receive_data(session.data_to_send())
-    assert reader.fault is None
+    assert reader.error is None
     assert not reader.is_ended
     assert reader.is_between_frames
 
@@ -120,7 +120,7 @@ def be_called(data: bytes) -> None:
     assert server.close_reason is not None
 
 
-def hear_announcements(data: bytes) -> None:
+def parse_announcements(data: bytes) -> None:
     """Bytes instead of announcements, also in the box of somebody who knows the network key."""
     parse_plain(data)
     parse_signed(data, NETWORK_KEY)
@@ -151,5 +151,5 @@ TARGETS = (
     be_dialled,
     dial,
     be_called,
-    hear_announcements,
+    parse_announcements,
 )

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.content import Contact
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.gossip import effects, events
 from lichen.gossip.limits import ATTENDANTS_MAX, CONNECTIONS_MAX
 from lichen.lab.world.peers import lab_feed_id

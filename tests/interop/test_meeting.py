@@ -13,7 +13,7 @@ from peers import PeerError, wait_until
 from sizes import sized
 
 from lichen.feed.invites import ROOM_SEED
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 
 POST = {"type": "post", "text": "through the room " * 20}
 

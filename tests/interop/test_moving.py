@@ -21,7 +21,7 @@ from lichen.feed.message import FeedState
 from lichen.node.home import Home, write_secret
 from lichen.node.moving.folder import LOGS
 from lichen.node.moving.logs import LogReader
-from lichen.store.checking.bipf import message_text
+from lichen.store.verification.bipf import message_text
 
 SURE = "this key publishes only here and I have its newest message"
 CONTENTS = [

@@ -12,7 +12,7 @@ from peers import CALL_S_MAX, PeerError
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId
-from lichen.feed.room_claims import encode_signature
+from lichen.feed.rooms import encode_signature
 from lichen.node.home import network_key_default
 from lichen.node.keyring import Keyring
 from lichen.node.net.links import Link

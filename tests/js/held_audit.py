@@ -16,13 +16,13 @@ from lichen.store.audit.auditor import Auditor, Piece
 
 AUDITED_SEQUENCE_MAX = 1000
 """Errands are not counted: they are small when the audit keeps up with a slow sender."""
-ERRAND_MESSAGES = 100
+JOB_MESSAGES = 100
 PAUSE_S = 0.02
 
 
 def hold(file: Path) -> None:
     """Let audits stop at a place in the feed, and go on slowly once the file is there."""
-    auditor.ERRAND_MESSAGES = ERRAND_MESSAGES
+    auditor.JOB_MESSAGES = JOB_MESSAGES
     auditor.MARK_MESSAGES = 1
     check = Auditor._check
 

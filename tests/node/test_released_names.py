@@ -14,7 +14,7 @@ from lichen.apps.social.view import NamesView
 from lichen.node.home import sync_directory
 from lichen.node.net.doors import dial_reason
 from lichen.node.service import run_service
-from lichen.store.keeping.manifest import sync
+from lichen.store.maintenance.manifest import sync
 from lichen.store.log import Log
 from lichen.words.words import Words
 

@@ -8,7 +8,7 @@ import pytest
 from callers import Caller
 from peers import PeerError
 
-from lichen.feed.room_claims import alias_claim
+from lichen.feed.rooms import alias_claim
 from lichen.rooms import limits
 from lichen.rooms.relay.calls import METHODS
 from lichen.wire.events import EndCall

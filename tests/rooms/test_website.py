@@ -7,7 +7,7 @@ from urllib.parse import unquote
 
 from callers import Caller
 
-from lichen.feed.room_claims import sign_in_claim
+from lichen.feed.rooms import sign_in_claim
 from lichen.rooms import limits
 
 

@@ -13,8 +13,8 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.store.checking import chainer
 from lichen.store.store import Binding, Store
+from lichen.store.verification import chainer
 from lichen.store.views import View, base_views
 
 FORMAT = ClassicFormat()

@@ -174,7 +174,7 @@ def test_whole_checks_leave_nothing(open_store: OpenStore, author: MakeAuthor) -
 
 
 @pytest.mark.usefixtures("paused")
-def test_an_earlier_file_is_brought_forward(
+def test_an_earlier_file_is_migrated(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ada = author(1)
@@ -386,7 +386,7 @@ def test_who_sent_it_is_remembered_whenever_the_peer_dies(
 
 @pytest.mark.usefixtures("paused", "hurried")
 @pytest.mark.parametrize("step", ["mark_audited", "cut"])
-def test_an_audit_that_cannot_be_written_down_is_told(
+def test_an_audit_that_cannot_be_written_down_is_reported(
     store: Store, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
     chain_first(store, author(1).posts(5) if step == "mark_audited" else liars_feed(author, 5, 9))
@@ -407,7 +407,7 @@ def fail_with(fault: type[Exception]) -> Callable[..., None]:
 
 
 @pytest.mark.usefixtures("paused")
-def test_views_that_cannot_let_go_are_made_anew(
+def test_views_that_cannot_unfold_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(IndexView, "unfold")

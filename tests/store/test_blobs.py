@@ -131,7 +131,7 @@ def test_what_a_crash_left_is_removed_at_opening(tmp_path: Path) -> None:
     draft.discard()
 
 
-def test_full_disk_is_told_in_words_and_leaves_nothing(
+def test_full_disk_is_reported_and_leaves_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     blobs = Blobs.open(tmp_path)

@@ -11,7 +11,7 @@ import apsw
 import pytest
 
 from lichen.store.disk import copy_file, flush_file, flush_folder, link_or_copy, make_folder
-from lichen.store.errors import NO_LOCKS, NotWritable, opening_fault
+from lichen.store.errors import NO_LOCKS, NotWritable, opening_error
 from lichen.store.store import Store
 
 F_FULLFSYNC = 51
@@ -65,7 +65,7 @@ def test_a_flush_reaches_the_disk_itself(
 
 
 @pytest.mark.parametrize("is_mac", [False, True])
-def test_a_disk_that_fails_is_believed(
+def test_a_failing_flush_is_raised(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_mac: bool
 ) -> None:
     Flushes(monkeypatch, is_mac=is_mac, fsync=errno.EIO, fullfsync=errno.EIO)
@@ -73,7 +73,7 @@ def test_a_disk_that_fails_is_believed(
         flush_folder(tmp_path)
 
 
-def test_folders_that_cannot_be_flushed_are_passed_over(
+def test_folders_that_cannot_be_flushed_are_ignored(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Some network file systems answer so."""
@@ -119,7 +119,7 @@ def test_without_hard_links_there_is_a_copy(
             link_or_copy(path, new)
 
 
-class HearingFile(apsw.VFSFile):
+class RecordingFile(apsw.VFSFile):
     """Records how SQLite flushes a file."""
 
     heard: list[tuple[str, int]]
@@ -134,22 +134,22 @@ class HearingFile(apsw.VFSFile):
         super().xSync(flags)
 
 
-class HearingVfs(apsw.VFS):
+class RecordingVfs(apsw.VFS):
     """Opens files that record their flushes."""
 
     def __init__(self) -> None:
         super().__init__("hearing", "unix", makedefault=True)
 
     def xOpen(self, name: Any, flags: list[int]) -> apsw.VFSFile:  # noqa: N802
-        return HearingFile(name, flags)
+        return RecordingFile(name, flags)
 
 
 def test_sqlite_flushes_own_messages_and_the_guard_wholly(
     open_store: Callable[..., Store], author: Callable[[int], Any]
 ) -> None:
     """SQLite's "unix" files heed that on macOS alone."""
-    HearingFile.heard = heard = []
-    vfs = HearingVfs()
+    RecordingFile.heard = heard = []
+    vfs = RecordingVfs()
     try:
         store = open_store()
         store.bind_own(author(1).id)
@@ -178,7 +178,7 @@ def test_sqlite_flushes_own_messages_and_the_guard_wholly(
     ],
 )
 def test_a_disk_without_locks_is_named_and_not_called_damaged(error: Exception) -> None:
-    fault = opening_fault(Path("/net/log.db"), error)
+    fault = opening_error(Path("/net/log.db"), error)
     assert isinstance(fault, NotWritable)
     assert NO_LOCKS in str(fault)
     assert "--home" in fault.hint

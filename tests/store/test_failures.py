@@ -67,7 +67,7 @@ def test_failed_batch_leaves_nothing_and_later_ones_work(
     assert store.log.damage() == ""
 
 
-def test_full_disk_of_the_views_is_told_and_waited_for(
+def test_full_disk_of_the_views_is_reported_and_waited_for(
     open_store: Callable[..., Store], author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.views.engine.RETRY_S", 0.01)
@@ -87,7 +87,7 @@ def test_full_disk_of_the_views_is_told_and_waited_for(
     assert {p.folded for p in store.views.progress()} == {500}
 
 
-def test_drafts_wait_in_order_for_room(open_store: Callable[..., Store]) -> None:
+def test_drafts_wait_in_order_for_disk_space(open_store: Callable[..., Store]) -> None:
     troubles: list[object] = []
     store = open_store(on_trouble=troubles.append)
     local = store.local
@@ -119,7 +119,7 @@ def test_drafts_wait_in_order_for_room(open_store: Callable[..., Store]) -> None
 
 
 @pytest.mark.parametrize("text", [b"garbage", b"[]", b'{"content":{}}', b'{"a":\xff}'])
-def test_a_message_that_is_none_any_more_is_damage_and_stops_nothing_else(
+def test_a_message_that_is_corrupt_is_damage_and_stops_nothing_else(
     open_store: OpenStore, author: MakeAuthor, text: bytes
 ) -> None:
     ada, bob = author(1), author(2)

@@ -105,7 +105,7 @@ def test_views_that_every_page_needs_take_every_other_turn(
 
 
 @pytest.mark.usefixtures("short_stretches")
-def test_whoever_waits_for_the_newest_waits_for_no_more(
+def test_waiting_for_the_newest_waits_for_nothing_else(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.store.NEWEST_ROWS", 3)
@@ -125,7 +125,7 @@ def test_whoever_waits_for_the_newest_waits_for_no_more(
 
 
 @pytest.mark.usefixtures("short_stretches")
-def test_whoever_has_given_up_waiting_changes_no_order(
+def test_a_cancelled_wait_does_not_change_the_order(
     open_store: OpenStore, author: MakeAuthor
 ) -> None:
     diary = Diary()
@@ -171,7 +171,7 @@ def test_readers_see_rows_and_note_of_them_together(
     assert [shown for shown, _ in seen] == [0] * 4 + [20] * 4 + [40] * 4
 
 
-def test_fault_costs_what_was_not_written_and_nothing_else(
+def test_error_costs_what_was_not_written_and_nothing_else(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(order_module, "SLICE_ROWS", 5)
@@ -186,7 +186,7 @@ def test_fault_costs_what_was_not_written_and_nothing_else(
     assert store.views.read("SELECT count(*) FROM messages") == [(60,)]
 
 
-def test_pace_is_told_while_there_is_something_to_fold(
+def test_rate_is_reported_while_there_is_something_to_fold(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     now = [1000.0]
@@ -212,7 +212,7 @@ def test_pace_is_told_while_there_is_something_to_fold(
     assert (done.folded, done.rate, done.left_s) == (40, 0.0, None)
 
 
-def test_no_time_is_told_while_the_log_grows(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_time_is_reported_while_the_log_grows(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [1000.0]
     monkeypatch.setattr("lichen.store.views.cursors.time.monotonic", lambda: now[0])
     cursor = Cursor(Diary())

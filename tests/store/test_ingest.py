@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, Message, RawMessage, Reason
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.ingest import Claimed, Grown, IngestResult, decide
 from lichen.store.ingest.settlement import Answer
 from lichen.store.store import Store
+from lichen.store.verification.signatures import SignatureThreads
 
 MakeAuthor = Callable[[int], Any]
 OpenStoreIn = Callable[[], AbstractContextManager[Store]]
@@ -113,7 +113,7 @@ def test_text_with_the_same_id_does_not_take_the_place_of_the_real_one(
     assert [stored.data for stored in store.log.since(0, 9)] == [real.data]
 
 
-def test_duplicates_are_told(store: Store, author: MakeAuthor) -> None:
+def test_duplicates_are_reported(store: Store, author: MakeAuthor) -> None:
     ada = author(1)
     messages = ada.posts(2)
     spaced = RawMessage(ada.id, 2, b" " + messages[1].data)
@@ -177,7 +177,7 @@ def test_unsigned_text_proves_no_fork(store: Store, author: MakeAuthor) -> None:
     assert store.log.received(ada.id) == 3
 
 
-def test_contacts_are_told_only_of_what_was_taken(store: Store, author: MakeAuthor) -> None:
+def test_contacts_are_reported_only_of_what_was_taken(store: Store, author: MakeAuthor) -> None:
     ada, bob = author(1), author(2)
     follow = {"type": "contact", "contact": bob.id, "following": True}
     block = {"type": "contact", "contact": bob.id, "blocking": True}
@@ -215,7 +215,7 @@ def test_nothing_keeps_what_was_decided(store: Store, author: MakeAuthor) -> Non
         threads.close()
 
 
-def test_fault_of_a_format_reaches_the_caller_and_the_writer_lives(
+def test_error_of_a_format_reaches_the_caller_and_the_writer_lives(
     store: Store, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def break_down(form: ClassicFormat, message: ChainedMessage) -> Message:

@@ -8,7 +8,7 @@ import pytest
 
 from lichen.store.errors import ForeignTable
 from lichen.store.views import FoldRow, base_views
-from lichen.store.views.limited import LimitedViews
+from lichen.store.views.queries import LimitedViews
 
 
 class Diary:

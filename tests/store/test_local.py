@@ -202,7 +202,7 @@ def test_read_marks_last_and_only_move_forward(open_store: OpenStore) -> None:
     assert [local.read_to(thread) for thread in THREADS[:3]] == [7, 2, 0]
 
 
-def test_marks_of_threads_read_longest_ago_make_room(
+def test_marks_of_threads_read_longest_ago_are_evicted(
     open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.desk.READ_MARKS_MAX", 10)
@@ -253,7 +253,7 @@ def test_drafts_last_until_dropped(open_store: OpenStore) -> None:
     }
 
 
-def test_drafts_are_bounded_and_the_oldest_makes_room(
+def test_drafts_are_bounded_and_the_oldest_is_evicted(
     open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.desk.DRAFTS_MAX", 3)
@@ -268,7 +268,7 @@ def test_drafts_are_bounded_and_the_oldest_makes_room(
     assert set(open_store().local.drafts()) == {"3", "4", "5"}
 
 
-def test_drafts_of_a_clock_that_was_ahead_make_room_too(
+def test_drafts_of_a_clock_that_was_ahead_are_evicted_too(
     open_store: OpenStore, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("lichen.store.desk.DRAFTS_MAX", 2)
@@ -281,9 +281,7 @@ def test_drafts_of_a_clock_that_was_ahead_make_room_too(
     assert list(open_store().local.drafts()) == ["3", "2"]
 
 
-def test_local_db_of_the_first_format_is_brought_forward(
-    open_store: OpenStore, tmp_path: Path
-) -> None:
+def test_local_db_of_the_first_format_is_migrated(open_store: OpenStore, tmp_path: Path) -> None:
     db = apsw.Connection(str(tmp_path / "local.db"))
     db.execute(LOCAL_SCHEMA.steps[0])
     db.execute("INSERT INTO settings VALUES('hops', '3')")

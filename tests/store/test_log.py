@@ -86,7 +86,7 @@ def test_receive_times_strictly_increase_whatever_the_clock_does(
     assert store.log.before(99, 1)[0].received_ms == 2000.003
 
 
-def test_keys_that_begin_alike_are_told_apart(tmp_path: Path, author: MakeAuthor) -> None:
+def test_keys_that_begin_alike_are_distinguished(tmp_path: Path, author: MakeAuthor) -> None:
     ada = author(1)
     keys = [msg_id_from_bytes(b"the same" + bytes([n]) * 24) for n in range(4)]
     path = tmp_path / "log.db"

@@ -11,7 +11,7 @@ import apsw
 import pytest
 
 from lichen.store.errors import NewerFormat, Unreadable
-from lichen.store.keeping.files import SCHEMAS
+from lichen.store.maintenance.files import SCHEMAS
 from lichen.store.schema import Schema, open_for_writing
 from lichen.store.store import Store
 
@@ -40,7 +40,7 @@ DIE_IN_LAST_STEP = """
 import os, signal, sys
 from pathlib import Path
 import apsw, msgspec
-from lichen.store.keeping.files import SCHEMAS
+from lichen.store.maintenance.files import SCHEMAS
 from lichen.store.schema import open_for_writing
 
 def die():
@@ -98,9 +98,7 @@ def columns(path: Path) -> set[tuple[str, str, str]]:
 
 
 @pytest.mark.parametrize(("name", "version"), OLDER)
-def test_old_file_is_brought_forward_with_all_its_rows(
-    tmp_path: Path, name: str, version: int
-) -> None:
+def test_old_file_is_migrated_with_all_its_rows(tmp_path: Path, name: str, version: int) -> None:
     path, schema = tmp_path / name, SCHEMAS[name]
     make_old(path, schema, version)
     before = contents(path)
@@ -142,7 +140,7 @@ def test_refused_step_leaves_the_old_format(tmp_path: Path) -> None:
     assert contents(path) == before
 
 
-def test_nothing_is_brought_forward_beside_a_newer_file(
+def test_nothing_is_migrated_next_to_a_newer_file(
     open_store: Callable[..., Store], tmp_path: Path
 ) -> None:
     """The version that wrote the newer file must still find what it knows."""

@@ -72,7 +72,9 @@ def test_one_process_per_directory(open_store: OpenStore, tmp_path: Path) -> Non
     open_store(directory=tmp_path)
 
 
-def test_closed_store_lets_go_and_refuses(open_store: OpenStore, author: MakeAuthor) -> None:
+def test_closed_store_releases_its_lock_and_refuses(
+    open_store: OpenStore, author: MakeAuthor
+) -> None:
     store = open_store()
     waiting = store.ingest(author(1).posts(5))
     store.close()

@@ -15,9 +15,6 @@ from hypothesis import strategies as st
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, Message, as_verified
-from lichen.store.checking.chainer import Chainer
-from lichen.store.checking.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     ContentRefused,
     OwnFeedForked,
@@ -29,6 +26,9 @@ from lichen.store.errors import (
 )
 from lichen.store.publish import next_timestamp
 from lichen.store.store import Store
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
+from lichen.store.verification.signatures import SignatureThreads
 
 MakeAuthor = Callable[[int], Any]
 NOW_MS = 1.6e12
@@ -191,7 +191,9 @@ def test_one_bad_signature_anywhere_fails_a_large_batch(
             assert not holds(spoiled), place
 
 
-def test_own_messages_are_flushed_before_anyone_hears(store: Store, author: MakeAuthor) -> None:
+def test_own_messages_are_flushed_before_they_are_acknowledged(
+    store: Store, author: MakeAuthor
+) -> None:
     """NORMAL would lose acknowledged messages in a power cut, and the next one would fork."""
     ada, bob = author(1), author(2)
     publish(store, ada, "one")

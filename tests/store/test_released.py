@@ -15,11 +15,11 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage
 from lichen.store import origin
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import PublishGuarded
-from lichen.store.keeping.check import Check
-from lichen.store.keeping.report import Depth, Report
-from lichen.store.keeping.restore import Restore
+from lichen.store.maintenance.check import Check
+from lichen.store.maintenance.report import Depth, Report
+from lichen.store.maintenance.restore import Restore
+from lichen.store.verification.signatures import SignatureThreads
 
 RELEASED = Path(__file__).parent / "released"
 MAKE = runpy.run_path(str(RELEASED / "make.py"))

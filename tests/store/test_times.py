@@ -166,7 +166,7 @@ def test_notes_stay_apart_where_the_clock_went_back_again() -> None:
         ([-HOUR_MS, -HOUR_MS, 0, 0], 0, False),
     ],
 )
-def test_clock_beside_those_of_others(
+def test_clock_skew_is_detected(
     open_store: Callable[..., Store],
     author: MakeAuthor,
     clock: Clock,

@@ -98,7 +98,7 @@ def test_views_follow_the_log(store: Store, author: MakeAuthor) -> None:
     assert store.views.read("SELECT type FROM messages WHERE received_no = 702") == [("post",)]
 
 
-def test_views_thrown_away_come_back_the_same(
+def test_views_deleted_come_back_the_same(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
     store = open_store(directory=tmp_path)
@@ -240,7 +240,7 @@ def test_message_that_breaks_a_fold_is_set_aside(open_store: OpenStore, author: 
 
 
 @pytest.mark.parametrize("damage", [b"nonsense" * 2000, b"SQLite format 3\x00" + b"\xff" * 20000])
-def test_damaged_views_are_made_anew(
+def test_damaged_views_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path, damage: bytes
 ) -> None:
     store = open_store(directory=tmp_path)
@@ -254,7 +254,7 @@ def test_damaged_views_are_made_anew(
     assert "made anew" in notices[0]
 
 
-def test_views_damaged_while_in_use_are_made_anew(
+def test_views_damaged_while_in_use_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
     notices: list[str] = []
@@ -284,7 +284,7 @@ def test_views_damaged_while_in_use_are_made_anew(
     assert "made anew" in "".join(notices)
 
 
-def test_views_of_another_log_are_made_anew(
+def test_views_of_another_log_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path
 ) -> None:
     here, there = tmp_path / "here", tmp_path / "there"

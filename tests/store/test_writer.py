@@ -11,7 +11,7 @@ from lichen.store.errors import StoreClosed
 from lichen.store.writer import Lane, Task, Writer
 
 
-class Desk:
+class Harness:
     """A writer with two lanes that notes what was done, in which groups."""
 
     def __init__(self, fold: Callable[[], float | None] = lambda: None) -> None:
@@ -30,15 +30,15 @@ class Desk:
 
 
 def test_urgent_work_goes_first_and_together() -> None:
-    desk = Desk()
+    harness = Harness()
     for number in range(2):
-        desk.writer.submit(desk.other, f"other {number}")
+        harness.writer.submit(harness.other, f"other {number}")
     for number in range(5):
-        desk.writer.submit(desk.urgent, f"urgent {number}")
-    heavy = desk.writer.submit(desk.urgent, "heavy", weight=50)
-    desk.writer.start()
-    desk.writer.close()
-    assert desk.done == [
+        harness.writer.submit(harness.urgent, f"urgent {number}")
+    heavy = harness.writer.submit(harness.urgent, "heavy", weight=50)
+    harness.writer.start()
+    harness.writer.close()
+    assert harness.done == [
         ("urgent 0", "urgent 1", "urgent 2"),
         ("urgent 3", "urgent 4"),
         ("heavy",),
@@ -51,46 +51,46 @@ def test_folding_waits_little_after_little_work(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(writer_module, "FOLD_CALM_S", 1e6)
     monkeypatch.setattr(writer_module, "FOLD_WAIT_S_MAX", 1e6)
     folded: SimpleQueue[None] = SimpleQueue()
-    desk = Desk(lambda: folded.put(None))
-    desk.writer.start()
+    harness = Harness(lambda: folded.put(None))
+    harness.writer.start()
     folded.get(timeout=10)
     for _ in range(3):
-        desk.writer.submit(desk.urgent, "a message").result(10)
+        harness.writer.submit(harness.urgent, "a message").result(10)
         folded.get(timeout=10)
-    desk.writer.close()
+    harness.writer.close()
 
 
 def test_what_waited_too_long_goes_before_more_urgent_work(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(writer_module, "WAIT_S_MAX", -1.0)
-    desk = Desk()
-    desk.writer.submit(desk.urgent, "urgent")
-    desk.writer.submit(desk.other, "old")
-    desk.writer.start()
-    desk.writer.close()
-    assert desk.done == [("old",), ("urgent",)]
+    harness = Harness()
+    harness.writer.submit(harness.urgent, "urgent")
+    harness.writer.submit(harness.other, "old")
+    harness.writer.start()
+    harness.writer.close()
+    assert harness.done == [("old",), ("urgent",)]
 
 
 def test_folding_is_not_starved_by_endless_work(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writer_module, "FOLD_WAIT_S_MAX", 0.0)
     folds: list[int] = []
-    desk = Desk(lambda: folds.append(len(desk.done)))
-    perform = desk._perform
+    harness = Harness(lambda: folds.append(len(harness.done)))
+    perform = harness._perform
     is_over = threading.Event()
 
     def go_on(tasks: Sequence[Task[str, str]]) -> None:
         perform(tasks)
-        if len(folds) < 3 and len(desk.done) < 5000:
-            desk.writer.submit(desk.urgent, "more")
+        if len(folds) < 3 and len(harness.done) < 5000:
+            harness.writer.submit(harness.urgent, "more")
         else:
             is_over.set()
 
-    desk.urgent._perform = go_on
-    desk.writer.submit(desk.urgent, "first")
-    desk.writer.start()
+    harness.urgent._perform = go_on
+    harness.writer.submit(harness.urgent, "first")
+    harness.writer.start()
     assert is_over.wait(10)
-    desk.writer.close()
+    harness.writer.close()
     assert len(folds) >= 3
 
 
@@ -102,41 +102,41 @@ def test_work_wakes_folding_up_again() -> None:
         folds.append(1)
         again.release()
 
-    desk = Desk(fold)
-    desk.writer.start()
+    harness = Harness(fold)
+    harness.writer.start()
     assert again.acquire(timeout=10)
-    desk.writer.submit(desk.urgent, "work").result(10)
+    harness.writer.submit(harness.urgent, "work").result(10)
     assert again.acquire(timeout=10)
-    desk.writer.close()
+    harness.writer.close()
 
 
-def test_fault_reaches_those_who_wait_and_the_thread_lives() -> None:
-    desk = Desk()
-    fine = desk.writer.submit(desk.urgent, "fine")
-    fault = desk.writer.submit(desk.urgent, "fault")
-    after = desk.writer.submit(desk.urgent, "after")
-    desk.writer.start()
+def test_error_reaches_those_who_wait_and_the_thread_lives() -> None:
+    harness = Harness()
+    fine = harness.writer.submit(harness.urgent, "fine")
+    fault = harness.writer.submit(harness.urgent, "fault")
+    after = harness.writer.submit(harness.urgent, "after")
+    harness.writer.start()
     assert fine.result(10) == "fine"
     for future in (fault, after):
         with pytest.raises(ValueError, match="fault"):
             future.result(10)
-    assert desk.writer.submit(desk.urgent, "next").result(10) == "next"
-    desk.writer.close()
+    assert harness.writer.submit(harness.urgent, "next").result(10) == "next"
+    harness.writer.close()
 
 
 def test_cancelled_work_is_not_done() -> None:
-    desk = Desk()
-    assert desk.writer.submit(desk.urgent, "regretted").cancel()
-    kept = desk.writer.submit(desk.urgent, "kept")
-    desk.writer.start()
+    harness = Harness()
+    assert harness.writer.submit(harness.urgent, "regretted").cancel()
+    kept = harness.writer.submit(harness.urgent, "kept")
+    harness.writer.start()
     assert kept.result(10) == "kept"
-    desk.writer.close()
-    assert desk.done == [("kept",)]
+    harness.writer.close()
+    assert harness.done == [("kept",)]
 
 
 def test_closed_writer_takes_no_work() -> None:
-    desk = Desk()
-    desk.writer.start()
-    desk.writer.close()
+    harness = Harness()
+    harness.writer.start()
+    harness.writer.close()
     with pytest.raises(StoreClosed):
-        desk.writer.submit(desk.urgent, "late")
+        harness.writer.submit(harness.urgent, "late")

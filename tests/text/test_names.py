@@ -57,7 +57,7 @@ def test_a_name_can_end_where_its_word_does(text: str, name: str) -> None:
         "@Anna".ljust(9000),
     ],
 )
-def test_an_at_that_calls_nobody(text: str) -> None:
+def test_an_at_that_is_no_mention(text: str) -> None:
     assert names_in(text) == []
 
 

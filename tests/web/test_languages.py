@@ -12,7 +12,7 @@ from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.paths import segment_of
 from lichen.web.rendering import ngettext
 from lichen.words import LANGUAGES, words_for
-from lichen.words.pseudo import disguise
+from lichen.words.pseudo import pseudolocalize
 
 Visit = Callable[[Any], None]
 KEPT = re.compile(
@@ -188,7 +188,7 @@ def test_numbers_have_the_marks_of_the_language(
 
 def test_english_is_found_out() -> None:
     assert list(english_in("<p>plain</p><img alt='words'>")) == ["plain", "words"]
-    assert list(english_in(f"<p>{disguise('plain')}</p><code>lichen open</code>")) == []
+    assert list(english_in(f"<p>{pseudolocalize('plain')}</p><code>lichen open</code>")) == []
     assert list(english_in("<p title='plain'>7</p><b>Lichen</b>")) == ["plain"]
 
 

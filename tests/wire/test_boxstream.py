@@ -29,7 +29,7 @@ def test_boxing_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> 
         unboxer = Unboxer(key, nonce)
         assert unboxer.receive_data(cipher) == plain
         assert unboxer.is_ended
-        assert unboxer.fault is None
+        assert unboxer.error is None
 
 
 def test_unboxing_vectors(load_vectors: Callable[[str], list[dict[str, Any]]]) -> None:
@@ -63,8 +63,8 @@ def test_every_flipped_bit_is_found_before_plaintext() -> None:
         tampered[bit // 8] ^= 1 << bit % 8
         unboxer = Unboxer(KEY, NONCE)
         assert unboxer.receive_data(first + tampered) == b"first"
-        assert unboxer.fault is not None
-        assert unboxer.fault.reason == "box-tampered"
+        assert unboxer.error is not None
+        assert unboxer.error.reason == "box-tampered"
         assert unboxer.receive_data(second) == b""
 
 
@@ -74,10 +74,10 @@ def test_a_goodbye_cannot_be_forged_replayed_or_moved() -> None:
     goodbye = boxer.goodbye()
     early = Unboxer(KEY, NONCE)
     assert early.receive_data(goodbye + first) == b""
-    assert early.fault is not None
+    assert early.error is not None
     zeros = Unboxer(KEY, NONCE)
     assert zeros.receive_data(bytes(HEADER_BYTES)) == b""
-    assert zeros.fault is not None
+    assert zeros.error is not None
     assert not zeros.is_ended
 
 
@@ -86,8 +86,8 @@ def test_lengths_that_do_not_occur_are_refused(length: int) -> None:
     header = length.to_bytes(2, "big") + b"t" * 16
     unboxer = Unboxer(KEY, NONCE)
     assert unboxer.receive_data(crypto_secretbox_easy(header, NONCE, KEY) + bytes(70_000)) == b""
-    assert unboxer.fault is not None
-    assert unboxer.fault.reason == "box-length"
+    assert unboxer.error is not None
+    assert unboxer.error.reason == "box-length"
     assert not unboxer._buffer
 
 

@@ -41,7 +41,7 @@ def open_stream(pair: Pair) -> Pair:
     return pair
 
 
-def fault_of(connection: Connection, data: bytes) -> RemoteProtocolError:
+def error_of(connection: Connection, data: bytes) -> RemoteProtocolError:
     with pytest.raises(RemoteProtocolError) as caught:
         connection.receive_data(data)
     assert connection.close_reason == caught.value.reason
@@ -107,7 +107,7 @@ class TestHandshake:
             ephemeral_seed=b"2" * 32,
             remote=None,
         )
-        assert fault_of(other, client.data_to_send()).reason == "handshake-challenge"
+        assert error_of(other, client.data_to_send()).reason == "handshake-challenge"
         with pytest.raises(RemoteProtocolError, match="handshake-unanswered"):
             client.receive_eof()
 
@@ -123,7 +123,7 @@ class TestHandshake:
         )
         server.receive_data(client.data_to_send())
         client.receive_data(server.data_to_send())
-        assert fault_of(server, client.data_to_send()).reason == "handshake-hello"
+        assert error_of(server, client.data_to_send()).reason == "handshake-hello"
 
     def test_boxes_may_follow_the_acceptance_at_once(self, make_strangers: MakePair) -> None:
         client, server = make_strangers()
@@ -265,7 +265,7 @@ class TestTalk:
         assert client.data_to_send() == GOODBYE
 
 
-class TestFaults:
+class TestErrors:
     def test_a_flipped_bit_is_found_and_what_came_before_is_kept(self, make_pair: MakePair) -> None:
         for position in range(HEADER_BYTES + 10):
             client, server = open_stream(make_pair())
@@ -275,18 +275,18 @@ class TestFaults:
             bad = bytearray(client.data_to_send())
             assert len(bad) == HEADER_BYTES + 10
             bad[position] ^= 1 << position % 8
-            fault = fault_of(server, good + bad)
-            assert fault.reason == "box-tampered"
-            assert fault.events == [ItemsReceived(-1, BodyType.JSON, [b"1"])]
+            error = error_of(server, good + bad)
+            assert error.reason == "box-tampered"
+            assert error.events == [ItemsReceived(-1, BodyType.JSON, [b"1"])]
 
     def test_a_frame_of_4_gib_is_refused_at_its_header(self, make_pair: MakePair) -> None:
         client, server = open_stream(make_pair())
         server.perform(SendItems(-1, BodyType.JSON, [b"never sent"]))
         client.perform(SendItems(1, BodyType.JSON, [b"1"]))
         client._session._outgoing.append(pack_header(10, 2**32 - 1, 1))
-        fault = fault_of(server, client.data_to_send())
-        assert fault.reason == "frame-too-long"
-        assert fault.events == [ItemsReceived(-1, BodyType.JSON, [b"1"])]
+        error = error_of(server, client.data_to_send())
+        assert error.reason == "frame-too-long"
+        assert error.events == [ItemsReceived(-1, BodyType.JSON, [b"1"])]
 
     def test_what_is_kept_of_a_long_frame_is_what_came(self, make_pair: MakePair) -> None:
         client, server = open_stream(make_pair())
@@ -316,7 +316,7 @@ class TestFaults:
         client, server = open_stream(make_pair())
         assert client._boxer is not None
         data = client._boxer.box(pack_header(10, 50, 1)) + client._boxer.goodbye()
-        assert fault_of(server, data).reason == "frame-cut-short"
+        assert error_of(server, data).reason == "frame-cut-short"
 
     def test_reading_after_the_goodbye_is_over(self, make_pair: MakePair) -> None:
         client, server = open_stream(make_pair())
@@ -329,7 +329,7 @@ class TestFaults:
         assert server.receive_eof() == []
         assert server.close_reason == "goodbye"
 
-    def test_a_fault_of_a_call_ends_the_connection(self, make_pair: MakePair) -> None:
+    def test_an_error_of_a_call_ends_the_connection(self, make_pair: MakePair) -> None:
         client, server = open_stream(make_pair())
         client._session._outgoing += [pack_header(2, 2, 1), b"{}"]
-        assert fault_of(server, client.data_to_send()).reason == "call-number-reused"
+        assert error_of(server, client.data_to_send()).reason == "call-number-reused"

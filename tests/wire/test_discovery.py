@@ -57,7 +57,7 @@ def test_the_oldest_form_of_an_address_is_read() -> None:
     assert found == Announcement(ANNA.id, (NetAddress("10.0.0.7", 9000, ANNA.id),), False)
 
 
-def test_only_addresses_of_one_peer_over_tcp_are_told() -> None:
+def test_only_addresses_of_one_peer_over_tcp_are_reported() -> None:
     text = ";".join(
         [
             f"ws://10.0.0.7:9~shs:{ANNA.id[1:45]}",
@@ -85,7 +85,7 @@ def test_who_did_not_sign_is_not_verified() -> None:
         assert not found.is_verified
 
 
-def test_another_network_is_not_heard() -> None:
+def test_another_network_is_ignored() -> None:
     assert parse_signed(encode_signed(address_of(ANNA), ANNA, KEY), b"k" * 32) is None
 
 
@@ -101,7 +101,7 @@ def test_what_is_no_address_is_nothing(text: bytes) -> None:
     assert parse_plain(text) is None
 
 
-def test_what_is_too_long_is_not_looked_at() -> None:
+def test_what_is_too_long_is_not_parsed() -> None:
     address = address_of(ANNA)
     longest = ";".join([address] * 40)
     assert len(longest) > ANNOUNCEMENT_BYTES_MAX
@@ -122,7 +122,7 @@ def test_texts_that_are_no_address_do_no_harm(text: str) -> None:
     st.integers(0, 65535),
     st.binary(min_size=32, max_size=32),
 )
-def test_what_is_announced_is_what_is_heard(host: str, port: int, key: bytes) -> None:
+def test_what_is_announced_is_what_is_parsed(host: str, port: int, key: bytes) -> None:
     address = address_of(ANNA, host, port)
     expected = (NetAddress(host, port, ANNA.id),)
     assert parse_signed(encode_signed(address, ANNA, key), key) == Announcement(

@@ -319,7 +319,7 @@ def test_no_secret_is_shown_or_kept(client_identity: Identity, server_identity: 
         assert side._accept_key == b""
 
 
-def test_misuse_is_our_fault(server_identity: Identity) -> None:
+def test_misuse_is_a_local_error(server_identity: Identity) -> None:
     server = server_of(server_identity)
     with pytest.raises(LocalProtocolError):
         server.accept()

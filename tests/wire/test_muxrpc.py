@@ -338,7 +338,7 @@ class TestLimits:
         with pytest.raises(RemoteProtocolError, match="call-number-reused"):
             session.receive_data(second)
 
-    def test_events_before_a_fault_are_kept(self) -> None:
+    def test_events_before_an_error_are_kept(self) -> None:
         session = session_with(request(1))
         data = frame(STREAM | JSON, 1, b"1") + pack_header(STREAM, 2**32 - 1, 1)
         with pytest.raises(RemoteProtocolError, match="frame-too-long") as caught:

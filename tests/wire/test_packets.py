@@ -81,7 +81,7 @@ def test_any_cutting_gives_the_same_frames(sent: list[Frame], sizes: list[int]) 
     received += reader.receive_data(data[offset:] + GOODBYE + b"ignored")
     assert received == sent
     assert reader.is_ended
-    assert reader.fault is None
+    assert reader.error is None
 
 
 @pytest.mark.parametrize("length", [FRAME_BYTES_MAX + 1, 2**32 - 1])
@@ -89,8 +89,8 @@ def test_a_frame_too_long_fails_before_it_is_kept(length: int) -> None:
     good = pack_header(STREAM, 1, 1) + b"x"
     reader = FrameReader()
     assert reader.receive_data(good + pack_header(STREAM, length, 1)) == [Frame(STREAM, 1, b"x")]
-    assert reader.fault is not None
-    assert reader.fault.reason == "frame-too-long"
+    assert reader.error is not None
+    assert reader.error.reason == "frame-too-long"
     assert reader.receive_data(bytes(100_000)) == []
     assert not reader._buffer
 
@@ -106,8 +106,8 @@ def test_the_longest_frame_is_read() -> None:
 def test_the_fourth_body_type_is_refused() -> None:
     reader = FrameReader()
     assert reader.receive_data(pack_header(STREAM | 3, 1, 1) + b"x") == []
-    assert reader.fault is not None
-    assert reader.fault.reason == "frame-body-type"
+    assert reader.error is not None
+    assert reader.error.reason == "frame-body-type"
 
 
 def test_an_empty_item_is_skipped() -> None:

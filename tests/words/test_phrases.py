@@ -22,18 +22,18 @@ def test_a_phrase_is_its_english_text() -> None:
     assert N_("{{x}}") == "{x}"
 
 
-def test_a_phrase_is_told_in_the_readers_language() -> None:
-    assert GERMAN.tell(KIND) == "Die Nachricht %x ist hier nicht vorhanden."
-    assert words_for("en").tell(KIND) == KIND
-    assert words_for("pseudo").tell(KIND).count("%x") == 1
-    assert GERMAN.tell("The peer has stopped.") == "The peer has stopped.", "told already"
-    assert GERMAN.tell("") == ""
+def test_a_phrase_is_translated_to_the_readers_language() -> None:
+    assert GERMAN.translate(KIND) == "Die Nachricht %x ist hier nicht vorhanden."
+    assert words_for("en").translate(KIND) == KIND
+    assert words_for("pseudo").translate(KIND).count("%x") == 1
+    assert GERMAN.translate("The peer has stopped.") == "The peer has stopped.", "told already"
+    assert GERMAN.translate("") == ""
 
 
-def test_phrases_in_a_phrase_are_told_too() -> None:
+def test_phrases_in_a_phrase_are_translated_too() -> None:
     whole = N_("Nothing was written: {reason}.", reason=N_("disk full"))
     assert whole == "Nothing was written: disk full."
-    assert GERMAN.tell(whole) == "Nichts wurde geschrieben: die Festplatte ist voll."
+    assert GERMAN.translate(whole) == "Nichts wurde geschrieben: die Festplatte ist voll."
 
 
 @pytest.mark.parametrize(
@@ -47,7 +47,7 @@ def test_the_form_fits_the_number(n: int, english: str, german: str) -> None:
         addresses="here",
     )
     assert f"{n} {english} connected" in phrase
-    assert GERMAN.tell(phrase).startswith(german)
+    assert GERMAN.translate(phrase).startswith(german)
 
 
 def test_amounts_have_the_marks_of_the_language() -> None:
@@ -55,18 +55,18 @@ def test_amounts_have_the_marks_of_the_language() -> None:
     assert words == "Messages 20008, feeds 3.", "for programs"
     for phrase in (words, parse_phrase(words.to_json())):
         assert phrase is not None
-        assert GERMAN.tell(phrase) == "Nachrichten 20.008, Feeds 3."
-        assert words_for("en").tell(phrase) == "Messages 20,008, feeds 3."
-    assert "8008" in GERMAN.tell(N_("Port {port} is in use by another program.", port="8008"))
-    assert GERMAN.tell(N_many("a {n}", "some {n}", 20_008)) == "some 20.008"
+        assert GERMAN.translate(phrase) == "Nachrichten 20.008, Feeds 3."
+        assert words_for("en").translate(phrase) == "Messages 20,008, feeds 3."
+    assert "8008" in GERMAN.translate(N_("Port {port} is in use by another program.", port="8008"))
+    assert GERMAN.translate(N_many("a {n}", "some {n}", 20_008)) == "some 20.008"
     assert parse_phrase({"template": "{x:d}", "values": {"x": 7}}) is None
     assert parse_phrase({"template": "{x}", "values": {"x": True}}) is None
 
 
-def test_texts_of_other_rooms_may_hold_braces() -> None:
+def test_texts_of_other_packages_may_hold_braces() -> None:
     assert phrase_of("{x} {") == "{x} {"
-    assert GERMAN.tell(phrase_of("{x} {")) == "{x} {"
-    assert GERMAN.tell(phrase_of("the text is not JSON")) == "der Text ist kein JSON"
+    assert GERMAN.translate(phrase_of("{x} {")) == "{x} {"
+    assert GERMAN.translate(phrase_of("the text is not JSON")) == "der Text ist kein JSON"
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_a_phrase_crosses_as_json(phrase: Phrase) -> None:
     read = parse_phrase(phrase.to_json())
     assert read == phrase
     assert isinstance(read, Phrase)
-    assert GERMAN.tell(read) == GERMAN.tell(phrase)
+    assert GERMAN.translate(read) == GERMAN.translate(phrase)
 
 
 @pytest.mark.parametrize("template", ["{absent}", "{", "{x.y}", "{x[0]}", "{0}", "{x:d}", "}"])
@@ -101,10 +101,10 @@ ANYTHING = st.recursive(
 )
 def test_any_json_is_a_phrase_or_none(plain: object) -> None:
     read = parse_phrase(plain)
-    assert read is None or isinstance(GERMAN.tell(read), str)
+    assert read is None or isinstance(GERMAN.translate(read), str)
 
 
-def test_no_fault_is_english_only() -> None:
+def test_no_error_is_english_only() -> None:
     """Error messages for people are marked where they are raised, or come from gettext."""
     bare = [
         f"{path.relative_to(SOURCE)}:{text.lineno}"

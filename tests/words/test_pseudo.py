@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.words.pseudo import disguise
+from lichen.words.pseudo import pseudolocalize
 
 
 @pytest.mark.parametrize(
@@ -16,24 +16,24 @@ from lichen.words.pseudo import disguise
     ],
 )
 def test_what_programs_read_stays(kept: str) -> None:
-    disguised = disguise(f"before {kept} after")
+    disguised = pseudolocalize(f"before {kept} after")
     assert f" {kept} " in disguised
     assert disguised.startswith("[ƀḗḗƒǿǿřḗḗ ")
 
 
-def test_every_letter_wears_an_accent_and_texts_grow() -> None:
+def test_every_letter_gets_an_accent_and_texts_grow() -> None:
     text = "The Quick Brown Fox Jumps Over the lazy dog, PACK my box with five dozen liquor jugs."
-    disguised = disguise(text)
+    disguised = pseudolocalize(text)
     assert not any(char.isascii() and char.isalpha() for char in disguised)
     assert 1.3 * len(text) <= len(disguised) <= 1.45 * len(text)
 
 
 def test_nothing_stays_nothing() -> None:
-    assert disguise("") == ""
-    assert disguise("\n ") == "\n "
+    assert pseudolocalize("") == ""
+    assert pseudolocalize("\n ") == "\n "
 
 
 @given(st.text(max_size=80))
 def test_any_text(text: str) -> None:
-    disguised = disguise(text)
+    disguised = pseudolocalize(text)
     assert disguised == text or (disguised[0], disguised[-1]) == ("[", "]")

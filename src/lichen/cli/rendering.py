@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.logs import log
 from lichen.people.rules import believable_ms
-from lichen.text.reading import blocks_of
+from lichen.text.markdown import blocks_of
 
 INDENT = "    "
 FIRST_WORDS_CELLS = 60

@@ -34,10 +34,10 @@ class Pub(msgspec.Struct, frozen=True):
     sequence: int
 
 
-WEIGHTY_TYPES: Final = ("contact", "group", "metafeed", "invite", "peer-invite")
+CRITICAL_TYPES: Final = ("contact", "group", "metafeed", "invite", "peer-invite")
 """Prefixes of the types that decide who receives what. Their signatures are verified at once."""
 _TYPE_FIRST = b'{"type":"'
-_WEIGHTY_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in WEIGHTY_TYPES)
+_CRITICAL_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in CRITICAL_TYPES)
 
 
 class _TypeOnly(msgspec.Struct):
@@ -58,21 +58,21 @@ def content_type(content: bytes) -> str | None:
         return kind if isinstance(kind, str) else None
 
 
-def is_weighty(content: bytes) -> bool:
+def is_critical(content: bytes) -> bool:
     """Return whether a content has one of the ``CRITICAL_TYPES``."""
     if content.startswith(_TYPE_FIRST):
-        return content.startswith(_WEIGHTY_FIRST)
+        return content.startswith(_CRITICAL_FIRST)
     kind = content_type(content)
-    return kind is not None and kind.startswith(WEIGHTY_TYPES)
+    return kind is not None and kind.startswith(CRITICAL_TYPES)
 
 
-def is_due(message: ChainedMessage) -> bool:
+def needs_immediate_check(message: ChainedMessage) -> bool:
     """Return whether a signature must be verified on receipt rather than by the audit.
 
     That holds for critical types, and for text beyond ASCII: an id hashes only the low byte of each
     UTF-16 unit, so the chain does not authenticate such text.
     """
-    return not message.data.isascii() or is_weighty(message.content)
+    return not message.data.isascii() or is_critical(message.content)
 
 
 def parse_contact(message: Message | ChainedMessage) -> Contact | None:

@@ -15,11 +15,10 @@ import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
 from lichen.feed.message import FeedId
-from lichen.feed.pasted import PASTED_CHARACTERS_MAX, undress
+from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
 from lichen.feed.refs import RefError, is_feed_id
-from lichen.feed.room_claims import alias_claim, is_alias, is_challenge, is_signed
+from lichen.feed.rooms import alias_claim, is_alias, is_challenge, is_signed, room_of
 from lichen.feed.texts import find_encoding
-from lichen.feed.tunnels import room_of
 from lichen.feed.uris import ActionUri, AddressUri, encode_uri, parse_uri
 
 ROOM_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
@@ -183,7 +182,9 @@ def _readings(words: Sequence[str]) -> Iterator[str]:
     # Any prefix of a web link is valid, so a longer candidate would leak the other words to its
     # host.
     for end in (likely,) if first.startswith(("https://", "http://")) else (likely, *ends):
-        yield undress(re.split(r'["<>]', undress("".join((first, *words[1:end]))))[0])
+        yield strip_punctuation(
+            re.split(r'["<>]', strip_punctuation("".join((first, *words[1:end]))))[0]
+        )
 
 
 def _is_apart(before: str, word: str) -> bool:

@@ -12,7 +12,7 @@ from lichen.feed.addresses import (
     NetAddress,
     parse_addresses,
 )
-from lichen.feed.refs import RefError, extract_ref, is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import RefError, extract_ref, is_link
 from lichen.feed.uris import AddressUri, from_uri, parse_uri
 
 PASTED_CHARACTERS_MAX: Final = 16_384
@@ -36,21 +36,21 @@ def clean_pasted(text: str) -> str:
     if len(plain) > PASTED_CHARACTERS_MAX:
         return plain
     words = plain.split()
-    for found in map(undress, (plain, "".join(words), *words)):
+    for found in map(strip_punctuation, (plain, "".join(words), *words)):
         if found.startswith("ssb:"):
             return _inside_uri(found)
-        if _is_id(found) or _is_address(found):
+        if is_link(found) or _is_address(found):
             return found
     if (named := _match_named(plain)) is not None:
         return named[1]
     inside = extract_ref(plain)
-    if inside is not None and _is_id(inside):
+    if inside is not None and is_link(inside):
         return inside
     beginning = plain.strip(_WRAPPING).replace("...", ELLIPSIS).removesuffix(ELLIPSIS)
     return beginning if _match_beginning(beginning) is not None else plain
 
 
-def undress(text: str) -> str:
+def strip_punctuation(text: str) -> str:
     """Return a word without the quotes, brackets and punctuation around it."""
     return text.lstrip(f"({_WRAPPING}").rstrip(f"{_SENTENCE_ENDS}{_WRAPPING}")
 
@@ -70,10 +70,6 @@ def _inside_uri(text: str) -> str:
         return uri.address if isinstance(uri, AddressUri) else from_uri(text)
     except RefError:
         return text
-
-
-def _is_id(text: str) -> bool:
-    return is_feed_id(text) or is_msg_id(text) or is_blob_id(text)
 
 
 def _is_address(text: str) -> bool:

@@ -20,6 +20,7 @@ KEY_PATTERN: Final = r"[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]="
 _match_feed_id = re.compile(rf"@{KEY_PATTERN}\.ed25519").fullmatch
 _match_msg_id = re.compile(rf"%{KEY_PATTERN}\.sha256").fullmatch
 _match_blob_id = re.compile(rf"&{KEY_PATTERN}\.sha256").fullmatch
+_MATCH_BY_SIGIL = {"@": _match_feed_id, "%": _match_msg_id, "&": _match_blob_id}
 _match_cloaked_id = re.compile(rf"%{KEY_PATTERN}\.cloaked").fullmatch
 _match_typed_id = re.compile(
     r"[@%&](?:[A-Za-z0-9+/]{4})*"
@@ -59,6 +60,12 @@ def is_msg_id(text: object) -> TypeGuard[MsgId]:
 def is_blob_id(text: object) -> TypeGuard[BlobId]:
     """Return whether this is the id of a blob."""
     return isinstance(text, str) and _match_blob_id(text) is not None
+
+
+def is_link(text: str) -> bool:
+    """Return whether a text is the id of a classic feed, message or blob."""
+    match = _MATCH_BY_SIGIL.get(text[:1])
+    return match is not None and match(text) is not None
 
 
 def is_cloaked_id(text: object) -> bool:
@@ -125,7 +132,7 @@ def blob_id_from_bytes(key: bytes) -> BlobId:
 def parse_link(text: str) -> Link | None:
     """Read a link to a feed, message or blob, with or without ``?unbox=``; None for other text."""
     target, _, query = text.partition("?")
-    if not (is_feed_id(target) or is_msg_id(target) or is_blob_id(target)):
+    if not is_link(target):
         return None
     unbox = None
     for name, value in parse_qsl(query, keep_blank_values=True):

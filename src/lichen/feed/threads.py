@@ -10,7 +10,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import is_link, is_msg_id
 
 _find_id_values = re.compile(
     rb'"(%[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=\.sha256)"(?!:)(?<=[:,\[].{54})', re.DOTALL
@@ -73,9 +73,7 @@ def parse_mentions(value: JsonValue) -> tuple[Mention, ...]:
     for item in value:
         link = item.get("link") if isinstance(item, dict) else item
         name = item.get("name") if isinstance(item, dict) else ""
-        if isinstance(link, str) and (
-            link.startswith("#") or is_feed_id(link) or is_msg_id(link) or is_blob_id(link)
-        ):
+        if isinstance(link, str) and (link.startswith("#") or is_link(link)):
             mentions.append(Mention(link, name if isinstance(name, str) else ""))
     return tuple(mentions)
 

@@ -17,9 +17,7 @@ from lichen.feed.refs import (
     RefError,
     blob_id_from_bytes,
     feed_id_from_bytes,
-    is_blob_id,
-    is_feed_id,
-    is_msg_id,
+    is_link,
     msg_id_from_bytes,
 )
 
@@ -97,7 +95,7 @@ def from_uri(text: str) -> FeedId | MsgId | BlobId:
 
 def to_uri(sigil: str) -> str:
     """Return the URI of a feed, message or blob id in sigil form."""
-    if not (is_feed_id(sigil) or is_msg_id(sigil) or is_blob_id(sigil)):
+    if not is_link(sigil):
         raise RefError("this is not the id of a classic feed, message or blob")
     return f"ssb:{_SIGIL_TYPES[sigil[0]]}/classic/{_url_safe(sigil[1:45])}"
 

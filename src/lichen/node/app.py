@@ -24,11 +24,10 @@ from lichen.node.private import Opened
 from lichen.node.ties import Tie
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.store.log import Stored
-from lichen.store.revisions.view import RevisionsView
-from lichen.store.saving import saving
+from lichen.store.pending_writes import track_writes
 from lichen.store.views import View, base_views
-from lichen.store.views.private import private_base_views
-from lichen.store.views.private_files import PrivateFilesView
+from lichen.store.views.private import PrivateFilesView, private_base_views
+from lichen.store.views.revisions import RevisionsView
 from lichen.words import Phrase
 
 if TYPE_CHECKING:
@@ -170,10 +169,10 @@ def answer(
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         async with call.peer.lock(lock) if lock else nullcontext():
-            with saving() as writes:
+            with track_writes() as writes:
                 answered = await handler(call)
             with store_faults():
-                await writes.done(with_desk=answered is None)
+                await writes.done(with_drafts=answered is None)
         yield answered
 
     return Method("async", run, reads)

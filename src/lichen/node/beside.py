@@ -1,6 +1,6 @@
 """A peer for questions alone, on a data directory that somebody else holds, or nobody can write.
 
-It has no network, answers as any other does, and changes nothing: see ``store/beside.py``.
+It has no network, answers as any other does, and changes nothing: see ``store/readonly.py``.
 """
 
 import os
@@ -13,10 +13,10 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.service import Service
-from lichen.store.beside import StoreBeside
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.store.errors import WrongIdentity
-from lichen.store.keeping.files import refuse_unfinished_restore
+from lichen.store.maintenance.files import refuse_unfinished_restore
+from lichen.store.readonly import ReadOnlyStore
 from lichen.store.store import Store
 from lichen.words import N_
 
@@ -54,7 +54,7 @@ class ServiceBeside(Service):
         network_key = wanted.network_key or bound.network_key
         refuse_other(directory, bound, Binding(network_key, wanted.hmac_key or bound.hmac_key))
         self.format = ClassicFormat(bound.hmac_key)
-        store = StoreBeside.look(
+        store = ReadOnlyStore.look(
             directory,
             {"classic": self.format},
             views_of(self.apps),

@@ -22,7 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.ties import ties_of
 from lichen.store.errors import StoreError
-from lichen.store.saving import saving
+from lichen.store.pending_writes import track_writes
 from lichen.words import N_
 
 if TYPE_CHECKING:
@@ -176,7 +176,9 @@ class FeedLimit:
         if feeds or before:  # also if it is the same: a failed audit ends a pause
             service.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
-            with saving():  # on a full disk, listing and removing feeds must not fail for this
+            with (
+                track_writes()
+            ):  # on a full disk, listing and removing feeds must not fail for this
                 service.store.local.set_setting(STOPPED, to_json(feeds) or None)
         for feed in feeds.keys() - before.keys():
             service.hub.tell("limited", feed=feed)

@@ -32,8 +32,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.recipients import GROUP_SCHEME, Recipient
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError
-from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.formats.recipients import group_of, recipients_of
+from lichen.feed.formats.publishable import check_publishable, group_of, recipients_of
 from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW

@@ -235,7 +235,7 @@ def _refuse_lost_secret(home: Home, store: "Store") -> None:
 
 def write_secret(home: Home, identity: Identity) -> None:
     """Write the secret file with mode 0400, whole or not at all; never over an existing one."""
-    from lichen.store.keeping.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
+    from lichen.store.maintenance.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
 
     with store_faults():
         refuse_unfinished_restore(home.directory)

@@ -12,7 +12,7 @@ from lichen.feed.boxes.opener import Opener, Unsealed
 from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.room_claims import alias_claim, encode_signature, sign_in_claim
+from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
 

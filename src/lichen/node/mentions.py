@@ -8,7 +8,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
-from lichen.people.mentioning import Choices, Named, Resolved, name_key
+from lichen.people.mentions import Choices, Named, Resolved, name_key
 from lichen.words import N_, Phrase
 
 WHO = "who "

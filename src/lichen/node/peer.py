@@ -26,14 +26,13 @@ from lichen.node.private import PrivateMessages
 from lichen.node.storage import Storage
 from lichen.people.faces import Face, faces
 from lichen.people.view import NamesView
+from lichen.store.current_log import CurrentLog
 from lichen.store.desk import Desk
 from lichen.store.disk import make_folder
 from lichen.store.log import Log, Stored
-from lichen.store.revisions.current import CurrentLog
-from lichen.store.revisions.view import RevisionsView
 from lichen.store.views import base_views
-from lichen.store.views.limited import LimitedViews
-from lichen.store.views.queries import Views
+from lichen.store.views.queries import LimitedViews, Views
+from lichen.store.views.revisions import RevisionsView
 
 if TYPE_CHECKING:
     from lichen.node.net.blobs import PeerBlobs

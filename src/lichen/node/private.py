@@ -27,9 +27,8 @@ from lichen.node.keyring import Keyring
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored, feed_mark
-from lichen.store.views.limited import LimitedViews
 from lichen.store.views.private import BOXED_MARK, PRIVATE_FILE, private_base_views
-from lichen.store.views.queries import Page, Views
+from lichen.store.views.queries import LimitedViews, Page, Views
 from lichen.store.views.rows import decode_value
 from lichen.words import N_
 

@@ -5,22 +5,22 @@ from typing import Self
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said
+from lichen.feed.posts import PostContent
 from lichen.people.rules import believable_ms
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 
 
 class PrivatePost(msgspec.Struct, frozen=True):
     """An opened message. ``claimed_ms`` is its author's clock."""
 
     stored: Stored
-    said: Said
+    said: PostContent
     claimed_ms: float
 
     @classmethod
-    def of(cls, stored: Stored, said: Said) -> Self:
+    def of(cls, stored: Stored, said: PostContent) -> Self:
         """Return a message with the time that it claims."""
         claimed_ms = decode_value(stored.data).get("timestamp")
         return cls(stored, said, claimed_ms if isinstance(claimed_ms, int | float) else 0)

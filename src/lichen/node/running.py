@@ -26,7 +26,7 @@ from lichen.node.service import Service
 from lichen.node.sharing import HOLDER_POLL_S, HOLDER_S_MAX, TOLD_AFTER_S, waiting_words
 from lichen.node.work import at_work
 from lichen.store.errors import DataDirLocked
-from lichen.store.lock import HEALER_FILE, LOCK_FILE, is_locked
+from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, is_locked
 
 LOCK_POLL_S = 0.1
 """How often a peer that stepped aside looks whether it may come back."""
@@ -110,7 +110,7 @@ class Run(msgspec.Struct):
 
     async def _is_free(self) -> bool:
         """Wait until nobody heals the directory, nor holds it; False: asked to end meanwhile."""
-        while any(is_locked(self.home.directory, file) for file in (HEALER_FILE, LOCK_FILE)):
+        while any(is_locked(self.home.directory, file) for file in (REPAIR_LOCK_FILE, LOCK_FILE)):
             with suppress(TimeoutError):
                 await asyncio.wait_for(self._ended.wait(), LOCK_POLL_S)
             if self._ended.is_set():

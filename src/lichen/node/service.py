@@ -59,10 +59,10 @@ from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
-from lichen.store.saving import note_published
+from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
-from lichen.store.views.sources import ViewsFile
+from lichen.store.views.rows import ViewsFile
 from lichen.words import N_
 
 WRITE_RETRY_S = 5.0

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from lichen.store.audit.auditor import AuditNews
 from lichen.store.errors import StoreWriteFailed
-from lichen.store.keeping.trouble import Trouble
+from lichen.store.maintenance.trouble import Trouble
 from lichen.words import phrase_of
 
 if TYPE_CHECKING:

@@ -4,17 +4,15 @@ Parsing is tolerant: a field of the wrong type counts as absent, and content of 
 as None. A link is a reference, or an object whose ``link`` is one.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 
 import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import is_blob_id, is_link
 
 ABOUT_FIELDS = ("name", "description", "image")
-
-_IS_REF: dict[str, Callable[[object], bool]] = {"%": is_msg_id, "@": is_feed_id, "&": is_blob_id}
 
 
 class About(msgspec.Struct, frozen=True):
@@ -78,9 +76,3 @@ def link_of(value: JsonValue) -> str | None:
     """Return the reference of a link, written as a string or as an object."""
     text = value.get("link") if isinstance(value, dict) else value
     return text if isinstance(text, str) and is_link(text) else None
-
-
-def is_link(text: str) -> bool:
-    """Return whether a text is the id of a feed, message or blob."""
-    is_ref = _IS_REF.get(text[:1])
-    return is_ref is not None and is_ref(text)

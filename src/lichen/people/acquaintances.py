@@ -16,7 +16,7 @@ from lichen.people.circle import Circle, as_list, circle_of
 from lichen.people.faces import Face, faces
 from lichen.people.names import answers_to, private_names, ranked_names
 from lichen.people.rules import Name, name_skeleton
-from lichen.people.suggesting import introducers_of
+from lichen.people.suggestions import introducers_of
 from lichen.store.records import Records
 
 NAMESAKES_MAX = 2_000

@@ -14,8 +14,16 @@ import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.hiding.choices import Choices, parse_choices
-from lichen.people.hiding.rules import BLOCK, THREAD, WORD, Cause, has_word, hidden_people
+from lichen.people.mutes import (
+    BLOCK,
+    THREAD,
+    WORD,
+    Cause,
+    Choices,
+    has_word,
+    hidden_people,
+    parse_choices,
+)
 from lichen.store.errors import StoreReadFailed
 from lichen.store.log import feed_mark, message_mark
 from lichen.store.records import Records

@@ -83,24 +83,24 @@ def faces(
 
 def _images(store: Records, viewer: FeedId, feeds: Collection[FeedId]) -> dict[str, list[Claim]]:
     """Return the picture claims for each feed; others' only if it and the viewer have none."""
-    told = introduced(store, "image")
-    said: dict[str, dict[object, object]] = {feed: {feed: told.get(feed)} for feed in feeds}
+    sent = introduced(store, "image")
+    claims: dict[str, dict[object, object]] = {feed: {feed: sent.get(feed)} for feed in feeds}
     for subject, author, value in store.views.read(
         "SELECT subject, author, abouts.value FROM json_each(?) s"
         " CROSS JOIN abouts ON subject = s.value WHERE field = 'image' AND author IN (?, s.value)",
-        (as_list(said), viewer),
+        (as_list(claims), viewer),
     ):
-        said[str(subject)][author] = value
-    if unsettled := [feed for feed, images in said.items() if not any(images.values())]:
+        claims[str(subject)][author] = value
+    if unsettled := [feed for feed, images in claims.items() if not any(images.values())]:
         for subject, author, value in store.views.read(
             "SELECT subject, author, value FROM abouts"
             " WHERE subject IN (SELECT value FROM json_each(?)) AND field = 'image' LIMIT ?",
             (as_list(unsettled), CLAIMS_MAX),
         ):
-            said[str(subject)][author] = value
+            claims[str(subject)][author] = value
     return {
         feed: [claim_of(*each, is_line=False) for each in images.items()]
-        for feed, images in said.items()
+        for feed, images in claims.items()
     }
 
 

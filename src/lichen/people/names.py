@@ -57,7 +57,7 @@ def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
 def introduced(store: Records, field: str) -> dict[str, str]:
     """Return the values that connected strangers have sent for one field."""
     known = store.introductions() if _is_acquainted(store) else {}
-    return {feed: said[field] for feed, said in known.items() if said.get(field)}
+    return {feed: fields[field] for feed, fields in known.items() if fields.get(field)}
 
 
 def claim_of(author: object, value: object, *, is_line: bool) -> Claim:

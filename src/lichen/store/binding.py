@@ -13,8 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.store.errors import Unreadable, WrongNetwork, reason_of
 from lichen.store.local import LogEnd
 from lichen.store.log import Log, LogWriter
-from lichen.store.looking import open_to_read
-from lichen.store.schema import is_absent
+from lichen.store.schema import is_absent, open_to_read
 from lichen.words import N_, phrase_of
 
 LOG_FILE = "log.db"

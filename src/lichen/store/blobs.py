@@ -29,7 +29,7 @@ from lichen.store.errors import BlobMissing, BlobRefused, StoreReadFailed, reaso
 from lichen.words import N_
 
 BLOBS_FOLDER = "blobs"
-BESIDE_FOLDER = "lichen-blobs"
+SEPARATE_FOLDER = "lichen-blobs"
 EMPTY_BLOB = blob_id_from_bytes(hashlib.sha256(b"").digest())
 """The empty blob is always present, without a file."""
 
@@ -247,7 +247,7 @@ class Draft:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, *_fault: object) -> None:
+    def __exit__(self, *_error: object) -> None:
         self.discard()
 
     def write(self, data: bytes) -> None:
@@ -295,7 +295,7 @@ def has_javascript_log(folder: Path) -> bool:
 
 def written_folder(directory: Path) -> Path:
     """Return the folder for new blobs: ``directory``, unless it is another program's."""
-    beside = directory.parent / BESIDE_FOLDER
+    beside = directory.parent / SEPARATE_FOLDER
     return beside if has_javascript_log(directory.parent) or beside.is_dir() else directory
 
 

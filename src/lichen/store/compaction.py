@@ -12,9 +12,9 @@ from pathlib import Path
 import apsw
 
 from lichen.store.binding import LOG_FILE
-from lichen.store.disk import flush_wholly
+from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
-from lichen.store.keeping.files import VIEWS_FILE
+from lichen.store.maintenance.files import VIEWS_FILE
 from lichen.store.schema import connect
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_
@@ -55,7 +55,7 @@ def compact(directory: Path) -> None:
 def _connect(path: Path) -> apsw.Connection:
     db = connect(path, apsw.SQLITE_OPEN_READWRITE)
     db.pragma("page_count")  # a connection sees the write-ahead log after a first read
-    flush_wholly(db)
+    enable_full_fsync(db)
     if path.name == PRIVATE_FILE:
         db.pragma("temp_store", "memory")  # decrypted text goes to no temporary file
     return db

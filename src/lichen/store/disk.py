@@ -64,7 +64,7 @@ def flush_folders(path: Path) -> None:
         flush_folder(Path(folder))
 
 
-def flush_wholly(db: "apsw.Connection") -> None:
+def enable_full_fsync(db: "apsw.Connection") -> None:
     """Make SQLite flush a database as ``flush`` does. This matters only on macOS."""
     db.pragma("fullfsync", 1)
     db.pragma("checkpoint_fullfsync", 1)

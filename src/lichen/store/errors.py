@@ -125,7 +125,7 @@ class StoreWriteFailed(StoreError):
     def given_up(self) -> "StoreWriteFailed":
         """Return this error with the hint for a write that will not be retried."""
         again = N_("Free up disk space, then try again.")
-        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
+        return StoreWriteFailed(self.reason, again if self.hint == FREE_SPACE_HINT else self.hint)
 
 
 class NotSaved(StoreWriteFailed):
@@ -146,7 +146,7 @@ class StoreReadFailed(StoreError):
     def __init__(self, reason: str) -> None:
         super().__init__(
             N_("The data on disk cannot be read: {reason}.", reason=phrase_of(reason)),
-            HEAL if reason in DAMAGES else "",
+            REPAIR_HINT if reason in DAMAGES else "",
         )
         self.reason = reason
 
@@ -308,21 +308,21 @@ NO_DATABASE = N_("it is not a database")
 DISK_FAULT = N_("the disk reports an input or output error")
 DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_FAULT})
 """Reasons that persist until a repair."""
-HEAL = N_(
+REPAIR_HINT = N_(
     "Repair it with: lichen fsck --heal. This keeps all valid data; a running peer pauses "
     "meanwhile, and resumes afterwards."
 )
 READ_ONLY = N_("the disk or the file is read-only")
 NO_LOCKS = N_("this disk has no file locks or no shared memory, and a database needs both")
 """This applies to some network file systems."""
-_LOCK_FAULTS = frozenset({
+_LOCK_ERRORS = frozenset({
     apsw.SQLITE_IOERR_LOCK, apsw.SQLITE_IOERR_SHMLOCK, apsw.SQLITE_IOERR_SHMMAP,
     apsw.SQLITE_IOERR_SHMOPEN,
 })  # fmt: skip
 _FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 _UNWRITABLE_ERRNOS = frozenset({errno.EROFS, errno.EACCES, errno.EPERM})
 _UNWRITABLE = (apsw.ReadOnlyError, apsw.CantOpenError, apsw.PermissionsError)
-MAKE_ROOM = N_("Free up disk space; what is waiting will be tried again.")
+FREE_SPACE_HINT = N_("Free up disk space; what is waiting will be tried again.")
 _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
     (apsw.FullError, DISK_FULL),
     (apsw.ReadOnlyError, READ_ONLY),
@@ -344,7 +344,7 @@ def reason_of(error: Exception) -> str:
     extended = getattr(error, "extendedresult", 0)
     if extended == apsw.SQLITE_IOERR_SHMSIZE:
         return DISK_FULL  # no space for the index of a write-ahead log
-    if extended in _LOCK_FAULTS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
+    if extended in _LOCK_ERRORS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
         return NO_LOCKS
     for kind, words in _REASONS:
         if isinstance(error, kind):
@@ -369,7 +369,7 @@ def reading() -> Iterator[None]:
         raise StoreReadFailed(reason_of(error)) from error
 
 
-def opening_fault(path: Path, error: Exception) -> StoreError:
+def opening_error(path: Path, error: Exception) -> StoreError:
     """Convert an error from opening a file to a ``StoreError``."""
     reason = reason_of(error)
     if reason == DISK_FULL:
@@ -387,7 +387,7 @@ def opening(path: Path) -> Iterator[None]:
     try:
         yield
     except (apsw.Error, OSError, UnicodeDecodeError, msgspec.MsgspecError) as error:
-        raise opening_fault(path, error) from error
+        raise opening_error(path, error) from error
     except StoreReadFailed as error:
         raise Unreadable(path, phrase_of(error.reason)) from error
 
@@ -401,9 +401,9 @@ def writing() -> Iterator[None]:
         reason = reason_of(error)
         hint = ""
         if reason == DISK_FULL:
-            hint = MAKE_ROOM
+            hint = FREE_SPACE_HINT
         elif reason in DAMAGES:
-            hint = HEAL
+            hint = REPAIR_HINT
         raise StoreWriteFailed(reason, hint) from error
     except StoreReadFailed as error:
         raise StoreWriteFailed(error.reason) from error

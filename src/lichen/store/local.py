@@ -17,7 +17,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.store.desk import Desk, Draft, Submit
 from lichen.store.errors import NotSaved, StoreWriteFailed, writing
-from lichen.store.saving import note_write
+from lichen.store.pending_writes import note_write
 from lichen.store.schema import Readers, Schema, durable, immediate, only_row
 
 LOCAL_SCHEMA = Schema(
@@ -61,7 +61,13 @@ LOCAL_SCHEMA = Schema(
 
 UNSAVED_MAX = 1_000
 """Changes held in memory while the disk is full; beyond that, the oldest are never saved."""
-_LASTING = (apsw.FullError, apsw.IOError, apsw.ReadOnlyError, apsw.CantOpenError, apsw.BusyError)
+_TEMPORARY_ERRORS = (
+    apsw.FullError,
+    apsw.IOError,
+    apsw.ReadOnlyError,
+    apsw.CantOpenError,
+    apsw.BusyError,
+)
 """Temporary disk errors, after which a write is retried."""
 
 
@@ -324,7 +330,7 @@ class Local:
 
     def note_published(self, end: LogEnd) -> None:
         """Record, without a flush, that the log ends with an own message. Writer thread only."""
-        with suppress(*_LASTING):
+        with suppress(*_TEMPORARY_ERRORS):
             self._write_log_end(end, is_durable=False)
 
     def note_cut(self, end: LogEnd, sources: Iterable[FeedId]) -> None:
@@ -392,7 +398,7 @@ class Local:
                 with writing():
                     self._put(sql, *bindings, is_durable=is_durable)
             except StoreWriteFailed as error:
-                if isinstance(error.__cause__, _LASTING):
+                if isinstance(error.__cause__, _TEMPORARY_ERRORS):
                     raise NotSaved(error) from error
                 raise
 
@@ -417,7 +423,7 @@ class Local:
             with durable(self._db) if is_durable else immediate(self._db):
                 for (sql, _), bindings in self._unsaved.items():
                     self._db.execute(sql, bindings)
-        except _LASTING:
+        except _TEMPORARY_ERRORS:
             raise
         except apsw.Error:
             self._unsaved.popitem()  # not a disk error: it would block all others forever

@@ -12,7 +12,7 @@ from pathlib import Path
 from lichen.store.errors import NO_LOCKS, DataDirLocked, NotWritable, opening
 
 LOCK_FILE = "lock"
-HEALER_FILE = "lock.healer"
+REPAIR_LOCK_FILE = "lock.healer"
 """Held by a repair for which a running peer pauses; the peer resumes once it is released."""
 
 
@@ -48,7 +48,7 @@ class DirectoryLock:
     def __enter__(self) -> None:
         """Do nothing: it is held already."""
 
-    def __exit__(self, *_fault: object) -> None:
+    def __exit__(self, *_error: object) -> None:
         self.release()
 
     def release(self) -> None:

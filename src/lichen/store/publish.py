@@ -34,9 +34,6 @@ from lichen.feed.message import (
     Rejected,
     check_place,
 )
-from lichen.store.checking.chainer import Chainer
-from lichen.store.checking.readback import ReadBack
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     DAMAGED,
     ContentRefused,
@@ -47,6 +44,9 @@ from lichen.store.errors import (
     writing,
 )
 from lichen.store.log import LogWriter
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.readback import ReadBack
+from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.writer import Task
 from lichen.words import N_, Phrase
 

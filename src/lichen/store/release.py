@@ -12,9 +12,9 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import opening
-from lichen.store.keeping.files import LOCAL_FILE
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.log.writer import LOG_SCHEMA
+from lichen.store.maintenance.files import LOCAL_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.store.views.private import PRIVATE_FILE
 

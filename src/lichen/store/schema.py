@@ -10,17 +10,19 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 import apsw
 import msgspec
 
-from lichen.store.disk import flush_wholly
+from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import (
     DAMAGED,
     NewerFormat,
+    NotWritable,
     StoreReadFailed,
     Unreadable,
     opening,
@@ -46,7 +48,11 @@ CHECKPOINT_BYTES = 16 * 1024 * 1024
 FORMAT_MAX = 1_000
 """A higher format number means damage, not a newer version."""
 
-OnFault = Callable[[StoreReadFailed], None]
+OnError = Callable[[StoreReadFailed], None]
+
+_WAL_UNREADABLE = N_(
+    "its newest part is in the -wal file next to it, which can only be read with write access"
+)
 
 
 class Schema(msgspec.Struct, frozen=True):
@@ -92,7 +98,7 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
         db.pragma("synchronous", "full")
         db.pragma("journal_mode", "wal")
         db.pragma("synchronous", "normal")
-        flush_wholly(db)
+        enable_full_fsync(db)
         db.pragma("cache_size", -WRITE_CACHE_KIB)
         db.wal_autocheckpoint(CHECKPOINT_BYTES // schema.page_bytes)
         opened.pop_all()
@@ -187,12 +193,12 @@ def durable(db: apsw.Connection) -> Iterator[None]:
 class Readers:
     """A thread-safe pool of read-only connections to one file."""
 
-    __slots__ = ("_all", "_generation", "_idle", "_is_closed", "_on_fault", "_opening", "_path")
+    __slots__ = ("_all", "_generation", "_idle", "_is_closed", "_on_error", "_opening", "_path")
 
-    def __init__(self, path: Path, on_fault: OnFault | None = None) -> None:
+    def __init__(self, path: Path, on_error: OnError | None = None) -> None:
         """``on_error`` is called with each read error, in the thread that hit it."""
         self._path = path
-        self._on_fault = on_fault
+        self._on_error = on_error
         self._idle: deque[tuple[int, apsw.Connection]] = deque()
         self._all: set[apsw.Connection] = set()
         """The open connections, idle or lent."""
@@ -205,14 +211,14 @@ class Readers:
         return _Loan(self)
 
     @contextmanager
-    def telling(self) -> Iterator[None]:
+    def reporting_errors(self) -> Iterator[None]:
         """Turn database errors into ``StoreReadFailed``, and report them to ``on_error``."""
         try:
             with reading():
                 yield
-        except StoreReadFailed as fault:
-            if self._on_fault is not None:
-                self._on_fault(fault)
+        except StoreReadFailed as error:
+            if self._on_error is not None:
+                self._on_error(error)
             raise
 
     def renew(self) -> None:
@@ -262,7 +268,7 @@ class _Loan:
         try:
             self._generation, self._db = readers._idle.pop()
         except IndexError:
-            with readers.telling():
+            with readers.reporting_errors():
                 self._generation, self._db = readers._generation, readers._open()
         return self._db
 
@@ -273,5 +279,65 @@ class _Loan:
         else:
             readers._idle.append((self._generation, self._db))
         if isinstance(error, apsw.Error | UnicodeDecodeError):
-            with readers.telling():
+            with readers.reporting_errors():
                 raise error
+
+
+def open_to_read(path: Path) -> apsw.Connection:
+    """Open a database without changing anything. Raises ``NotWritable`` or an apsw error.
+
+    Its writer is not disturbed, and no file is left behind. A file in WAL mode needs two more
+    files. If they are missing, a writable connection creates them and the last one removes them; if
+    they cannot be created, the file is opened as immutable.
+    """
+    is_tidy = not _has_write_ahead_log(path) and os.access(path.parent, os.W_OK)
+    db = connect(path, apsw.SQLITE_OPEN_READWRITE if is_tidy else apsw.SQLITE_OPEN_READONLY)
+    try:
+        db.pragma("query_only", True)
+        db.execute("SELECT count(*) FROM sqlite_schema").fetchall()
+    except apsw.CantOpenError:
+        db.close(True)
+        return open_immutable(path)
+    except BaseException:
+        db.close(True)
+        raise
+    return db
+
+
+def open_immutable(path: Path) -> apsw.Connection:
+    """Open a database in a folder that cannot be written. Raises ``NotWritable``."""
+    if _has_write_ahead_log(path):
+        raise NotWritable(path, _WAL_UNREADABLE)
+    name = f"file:{quote(str(path))}?immutable=1"
+    return connect(name, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
+
+
+def _has_write_ahead_log(path: Path) -> bool:
+    """Return whether a database has a non-empty write-ahead log."""
+    try:
+        return Path(f"{path}-wal").stat().st_size > 0
+    except FileNotFoundError:
+        return False
+
+
+def copy_database(path: Path, copy: Path) -> None:
+    """Copy a snapshot of a database, even while another process writes to it."""
+    with (
+        closing(open_to_read(path)) as source,
+        closing(apsw.Connection(str(copy))) as target,
+        target.backup("main", source, "main") as work,
+    ):
+        work.step(-1)
+
+
+class PassiveReaders(Readers):
+    """A pool of ``open_to_read`` connections, for a file that another process may own."""
+
+    __slots__ = ()
+
+    def _open(self) -> apsw.Connection:
+        if self._is_closed:
+            raise apsw.ConnectionClosedError
+        db = open_to_read(self._path)
+        db.pragma("cache_size", -READ_CACHE_KIB)
+        return db

@@ -31,8 +31,6 @@ from lichen.store.binding import (
     read_binding,
 )
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
-from lichen.store.checking.chainer import Chainer
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.compaction import compact
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
@@ -48,24 +46,25 @@ from lichen.store.errors import (
     writing,
 )
 from lichen.store.ingest import Claimed, IngestResult, decide
-from lichen.store.keeping.files import (
+from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
+from lichen.store.lock import DirectoryLock
+from lichen.store.log import LOG_SCHEMA, Log, LogWriter
+from lichen.store.log.times import wall_clock_ms
+from lichen.store.maintenance.files import (
     LOCAL_FILE,
     VIEWS_FILE,
     refuse_newer_files,
     refuse_unfinished_restore,
 )
-from lichen.store.keeping.trouble import Trouble, TroubleWatch
-from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
-from lichen.store.lock import DirectoryLock
-from lichen.store.log import LOG_SCHEMA, Log, LogWriter
-from lichen.store.log.times import wall_clock_ms
+from lichen.store.maintenance.trouble import Trouble, TroubleWatch
 from lichen.store.publish import Publication, publish_all
 from lichen.store.schema import Readers, is_absent, open_for_writing
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.signatures import SignatureThreads
+from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
-from lichen.store.views.folding import Folding
 from lichen.store.views.queries import Views
-from lichen.store.views.rows import View
-from lichen.store.views.sources import ViewsFile
+from lichen.store.views.rows import View, ViewsFile
 from lichen.store.writer import Job, Lane, Task, Writer, do_jobs
 
 __all__ = ["Binding", "Store", "read_binding"]
@@ -107,7 +106,7 @@ class Store:
         self._verifies_all = self._is_deciding = self._is_copy = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
-        self._folding = Folding(lambda: self._engine, self._submit)
+        self._folding = FoldCoordinator(lambda: self._engine, self._submit)
         self._threads: SignatureThreads
         self._auditor: Auditor
         self._publishing = Lane(self._publish, weight_max=TOGETHER_MAX)
@@ -240,8 +239,8 @@ class Store:
         fork = None if self._own is None else self.log.fork(self._own)
         if fork is None:
             return
-        rival = parse_json(fork.second)
-        signed_ms = rival.get("timestamp") if isinstance(rival, dict) else None
+        other = parse_json(fork.second)
+        signed_ms = other.get("timestamp") if isinstance(other, dict) else None
         times = (self._clock_ms(), signed_ms, self._abandoned_ms())
         until_ms = max(each for each in times if isinstance(each, int | float))
         self.confirm_only_copy()
@@ -355,7 +354,7 @@ class Store:
             self.faults.note(None)
         self._auditor.grew(len(decided.messages), decided.doubted)
         if any(log.is_audited(feed, sequence) for feed, sequence in decided.doubted):
-            self.faults.note_fault(StoreReadFailed(DAMAGED))  # it was valid when audited
+            self.faults.note_error(StoreReadFailed(DAMAGED))  # it was valid when audited
         for task, result in zip(tasks, decided.results, strict=True):
             task.future.set_result(result)
 
@@ -415,7 +414,7 @@ class Store:
         on_notice: Callable[[str], None],
         opened: ExitStack,
     ) -> None:
-        directory, on_fault = self.directory, self.faults.note_fault
+        directory, on_error = self.directory, self.faults.note_error
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
@@ -425,7 +424,7 @@ class Store:
         with opening(directory / LOG_FILE):
             db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
             opened.callback(db.close, True)
-            self.log = Log(directory / LOG_FILE, on_fault)
+            self.log = Log(directory / LOG_FILE, on_error)
             opened.callback(self.log.close)
             self._log_writer = LogWriter(db, self.log)
             check_binding(directory, self._log_writer, binding)
@@ -434,7 +433,7 @@ class Store:
         with opening(directory / LOCAL_FILE):
             db = open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)
             opened.callback(db.close, True)
-            readers = Readers(directory / LOCAL_FILE, on_fault)
+            readers = Readers(directory / LOCAL_FILE, on_error)
             opened.callback(readers.close)
             self.local = Local(db, readers, self._submit_write, self._flush_log)
         with opening(directory / BLOBS_FOLDER):
@@ -445,11 +444,11 @@ class Store:
                 self.local.note_replaced_log()
             # Damage in views.db is repaired automatically, so an error here is the log's.
             self._engine = FoldEngine(
-                directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_fault
+                directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error
             )
             opened.callback(self._engine.close)
             for file in further:
-                engine = self._folding.open(directory, file, self.log, on_notice, on_fault)
+                engine = self._folding.open(directory, file, self.log, on_notice, on_error)
                 opened.callback(engine.close)
                 self.further[file.name] = Views(self.log, engine, self._folding.fold_soon)
             if self.log.last_no:

@@ -101,10 +101,10 @@ class Lane(Generic[Asked, Got]):
             return
         try:
             self._perform(tasks)
-        except Exception as fault:  # noqa: BLE001 (passed to the futures)
+        except Exception as error:  # noqa: BLE001 (passed to the futures)
             for task in tasks:
                 if not task.future.done():
-                    task.future.set_exception(fault)
+                    task.future.set_exception(error)
 
 
 def do_jobs(tasks: Sequence[Task[Job, None]]) -> None:

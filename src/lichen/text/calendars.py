@@ -22,8 +22,8 @@ def encode_text(text: str) -> str:
 def encode_line(line: str) -> str:
     """Return a line with its terminator, folded between characters."""
     pieces, start = [], 0
-    room = LINE_BYTES_MAX - 1  # each continuation starts with a space
+    width = LINE_BYTES_MAX - 1  # each continuation starts with a space
     while start < len(line):
-        pieces.append(line[start : start + room].encode()[:room].decode(errors="ignore"))
+        pieces.append(line[start : start + width].encode()[:width].decode(errors="ignore"))
         start += len(pieces[-1])
     return "\r\n ".join(pieces) + "\r\n"

@@ -11,7 +11,7 @@ from itertools import islice
 
 import msgspec
 
-from lichen.text.reading import parse_text
+from lichen.text.markdown import parse_text
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 PLACES_MAX = 200

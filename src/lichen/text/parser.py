@@ -75,7 +75,7 @@ class WordsParser(Parser):
 
 def parser_for(text: str, *, words_only: bool = False) -> Parser:
     """Return the parser by which a text is read."""
-    return _parser(WordsParser if words_only else Parser, has_room_for_tables(text))
+    return _parser(WordsParser if words_only else Parser, tables_fit(text))
 
 
 @cache
@@ -83,7 +83,7 @@ def _parser(kind: type[Parser], has_tables: bool) -> Parser:
     return kind(has_tables=has_tables)
 
 
-def has_room_for_tables(text: str) -> bool:
+def tables_fit(text: str) -> bool:
     """Return whether the tables of a text are small enough to parse."""
     rows = [row.count("|") + 1 for row in _DELIMITER_ROW.findall(text)]
     return max(rows, default=0) * (text.count("\n") + 1) <= TABLE_CELLS_MAX

@@ -23,7 +23,7 @@ from lichen.node.errors import ApiError, store_fault
 from lichen.node.operating.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
-from lichen.store.saving import saving
+from lichen.store.pending_writes import track_writes
 from lichen.web import limits
 from lichen.web.access import Access
 from lichen.web.data.api import api_routes
@@ -140,9 +140,9 @@ class Application:
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
             try:
-                with saving() as writes:
+                with track_writes() as writes:
                     self._access.end_others(cookie)
-                await writes.done(with_desk=False)
+                await writes.done(with_drafts=False)
             except StoreError as error:
                 visit = self._framing.visit(request)
                 return await self._show(_fault_page(error, visit), visit, request)
@@ -197,7 +197,7 @@ class Application:
                 )
             except (ApiError, StoreError) as error:
                 if isinstance(error, StoreError):
-                    visit.service.store.faults.note_fault(error)
+                    visit.service.store.faults.note_error(error)
                 answer = _fault_page(error, visit)
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
@@ -395,10 +395,10 @@ async def _take_form(page: Page, visit: Visit) -> Answer:
 
     A draft counts where it is all that is sent: the browser keeps it if the peer cannot.
     """
-    with saving() as writes:
+    with track_writes() as writes:
         answer = await page.function(visit)
     if not isinstance(answer, Shown):
-        await writes.done(with_desk=isinstance(answer, Sent))
+        await writes.done(with_drafts=isinstance(answer, Sent))
     return answer
 
 
@@ -406,7 +406,7 @@ def _noted(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     """Return the fault of a page; the store remembers one of its own."""
     if isinstance(error, ApiError):
         return error
-    visit.service.store.faults.note_fault(error)
+    visit.service.store.faults.note_error(error)
     return store_fault(error)
 
 

@@ -86,7 +86,7 @@ class Unboxer:
     is read afterwards.
     """
 
-    __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "fault", "is_ended")
+    __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "error", "is_ended")
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
         self._key = _checked(key)
@@ -95,7 +95,7 @@ class Unboxer:
         self._body_bytes = 0
         self._body_tag = b""
         self.is_ended = False
-        self.fault: RemoteProtocolError | None = None
+        self.error: RemoteProtocolError | None = None
 
     @property
     def is_between_boxes(self) -> bool:
@@ -104,7 +104,7 @@ class Unboxer:
 
     def receive_data(self, data: bytes) -> bytes:
         """Consume bytes and return the plaintext. Check ``error`` and ``is_ended`` afterwards."""
-        if self.is_ended or self.fault is not None:
+        if self.is_ended or self.error is not None:
             return b""
         if self._buffer:
             self._buffer += data
@@ -116,7 +116,7 @@ class Unboxer:
             data = bytes(data)
         bodies: list[bytes] = []
         offset = self._open_boxes(data, bodies)
-        if not self.is_ended and self.fault is None:
+        if not self.is_ended and self.error is None:
             self._buffer += memoryview(data)[offset:]
         return b"".join(bodies)
 
@@ -147,4 +147,4 @@ class Unboxer:
         return offset
 
     def _fail(self, reason: str, words: str) -> None:
-        self.fault = RemoteProtocolError(reason, words)
+        self.error = RemoteProtocolError(reason, words)

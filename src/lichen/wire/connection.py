@@ -41,7 +41,7 @@ class Connection:
         "_boxer",
         "_early_data",
         "_handshake",
-        "_is_ready_told",
+        "_is_ready_reported",
         "_outgoing",
         "_reports_arriving",
         "_session",
@@ -85,7 +85,7 @@ class Connection:
         self._unboxer: Unboxer | None = None
         self._outgoing = bytearray()
         self._early_data = b""
-        self._is_ready_told = False
+        self._is_ready_reported = False
         self._reports_arriving = False
         self.peer: FeedId | None = None
         self.close_reason: str | None = None
@@ -163,7 +163,7 @@ class Connection:
         handshake = self._deciding_handshake()
         handshake.accept()
         self._early_data = self._begin_boxes(handshake)
-        self._is_ready_told = True
+        self._is_ready_reported = True
         return [Ready()]
 
     def refuse(self) -> None:
@@ -229,8 +229,8 @@ class Connection:
         return rest
 
     def _read_calls(self, data: bytes, events: list[WireEvent]) -> None:
-        if not self._is_ready_told:
-            self._is_ready_told = True
+        if not self._is_ready_reported:
+            self._is_ready_reported = True
             events.append(Ready())
         if self._early_data:
             data, self._early_data = self._early_data + data, b""
@@ -242,8 +242,8 @@ class Connection:
             events += error.events
             raise
         if unboxer is not None:
-            if unboxer.fault is not None:
-                raise unboxer.fault
+            if unboxer.error is not None:
+                raise unboxer.error
             if unboxer.is_ended and not self._session.has_received_goodbye:
                 if not self._session.is_between_frames:
                     raise RemoteProtocolError("frame-cut-short", "the goodbye came inside a frame")

@@ -60,7 +60,7 @@ MESSAGE_BYTES = {
     HandshakeState.ACCEPT: 80,
 }
 
-HANGUP_FAULTS = {
+HANGUP_ERRORS = {
     HandshakeState.CHALLENGE: (
         "handshake-unanswered",
         "the peer hung up at the first message: busy, no such peer, or of another network",
@@ -176,7 +176,7 @@ class Handshake:
 
     def receive_eof(self) -> RemoteProtocolError:
         """Abort because the other side hung up, and return the error to raise."""
-        reason, words = HANGUP_FAULTS[self.state]
+        reason, words = HANGUP_ERRORS[self.state]
         self.close()
         return RemoteProtocolError(reason, words)
 

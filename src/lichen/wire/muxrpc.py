@@ -163,9 +163,9 @@ class Session:
             except RemoteProtocolError as error:
                 error.events = list(events)
                 raise
-        if self._reader.fault is not None:
-            fault = self._reader.fault
-            raise RemoteProtocolError(fault.reason, fault.words, events)
+        if self._reader.error is not None:
+            failure = self._reader.error
+            raise RemoteProtocolError(failure.reason, failure.words, events)
         if self._reader.is_ended:
             self.has_received_goodbye = True
             events.append(GoodbyeReceived())

@@ -50,12 +50,12 @@ class Frame(msgspec.Struct, frozen=True, gc=False):
 class FrameReader:
     """Splits a byte stream into frames. Check ``error`` and ``is_ended`` after reading."""
 
-    __slots__ = ("_buffer", "_needed_bytes", "fault", "is_ended")
+    __slots__ = ("_buffer", "_needed_bytes", "error", "is_ended")
 
     def __init__(self) -> None:
         self._buffer = bytearray()
         self._needed_bytes = HEADER_BYTES
-        self.fault: RemoteProtocolError | None = None
+        self.error: RemoteProtocolError | None = None
         self.is_ended = False
 
     @property
@@ -78,7 +78,7 @@ class FrameReader:
 
     def receive_data(self, data: bytes) -> list[Frame]:
         """Consume bytes and return the complete frames."""
-        if self.is_ended or self.fault is not None:
+        if self.is_ended or self.error is not None:
             return []
         if self._buffer:
             self._buffer += data
@@ -88,7 +88,7 @@ class FrameReader:
             self._buffer.clear()
         frames: list[Frame] = []
         offset = self._cut(data, frames)
-        if not self.is_ended and self.fault is None:
+        if not self.is_ended and self.error is None:
             self._buffer += memoryview(data)[offset:]
         return frames
 
@@ -106,10 +106,10 @@ class FrameReader:
                 break
             if length > FRAME_BYTES_MAX:
                 words = f"a frame of {length} bytes, more than {FRAME_BYTES_MAX}"
-                self.fault = RemoteProtocolError("frame-too-long", words)
+                self.error = RemoteProtocolError("frame-too-long", words)
                 break
             if flags & BODY_TYPE_MASK == BODY_TYPE_UNUSED:
-                self.fault = RemoteProtocolError("frame-body-type", "a frame of no known type")
+                self.error = RemoteProtocolError("frame-body-type", "a frame of no known type")
                 break
             start = offset + HEADER_BYTES
             end = start + length

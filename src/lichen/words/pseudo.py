@@ -19,7 +19,7 @@ GROWTH = 0.35
 """How much longer than English a text becomes; German and Finnish are about that."""
 
 
-def disguise(text: str) -> str:
+def pseudolocalize(text: str) -> str:
     """Return an English text with accents, longer, in brackets; an empty one stays empty."""
     if not text.strip():
         return text

@@ -15,7 +15,7 @@ from lichen.words.bidi import isolate, isolate_parts
 from lichen.words.catalogue import Catalogue, read_catalogue
 from lichen.words.languages import DEFAULT, LANGUAGES, LOCALE_DIRECTORY, PSEUDO, RIGHT_TO_LEFT, TAGS
 from lichen.words.phrases import Phrase
-from lichen.words.pseudo import disguise
+from lichen.words.pseudo import pseudolocalize
 
 _APPS = Path(__file__).parent.with_name("apps")
 _app_locales = sorted(_APPS.glob("*/locale"))
@@ -90,15 +90,17 @@ class Words:
         """Translate an ambiguous text with a plural form for ``n``."""
         return self._form(context, one, many, n)
 
-    def tell(self, text: str) -> str:
+    def translate(self, text: str) -> str:
         """Translate a phrase made with ``N_``; a plain string is returned unchanged."""
         if not isinstance(text, Phrase):
             return text
         values = {
-            name: self.tell(value) if isinstance(value, str) else self.number(value)
+            name: self.translate(value) if isinstance(value, str) else self.number(value)
             for name, value in text.values.items()
         }
         return self._form("", text.template, text.many or text.template, text.n).format_map(values)
+
+    tell = translate  # the released name
 
     def _form(self, context: str, one: str, many: str, n: int) -> str:
         if self._catalogue is not None:
@@ -197,7 +199,7 @@ def add_locale(directory: Path) -> None:
 
 @lru_cache(TEXTS_KEPT_MAX)
 def _disguised(text: str) -> str:
-    return disguise(text)
+    return pseudolocalize(text)
 
 
 @lru_cache(TEXTS_KEPT_MAX)

@@ -13,7 +13,7 @@ from lichen.apps.activity import inbox
 from lichen.lab.corpus.feed import SignedFeed
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
-from lichen.store.views.limited import LimitedViews
+from lichen.store.views.queries import LimitedViews
 from lichen.store.views.rows import decode_row
 
 

@@ -7,7 +7,7 @@ import apsw
 
 from lichen.apps.bookmarks.view import TagsView
 from lichen.node.paths import segment_of
-from lichen.store.views.sources import log_rows
+from lichen.store.views.rows import log_rows
 
 
 def test_bookmarks_are_private(visit: Any, writer: Any) -> None:

@@ -15,7 +15,7 @@ from lichen.apps.groups.rules import (
     choose_name,
     in_order,
 )
-from lichen.feed.posts import Said, encode_said, parse_said
+from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 
 ANNA, BERT = (feed_id_from_bytes(bytes([n]) * 32) for n in range(2))
@@ -25,14 +25,18 @@ TANGLES = {"group": {"root": KEYS[1], "previous": [KEYS[1]]}}
 
 
 def test_a_message_is_read_back_as_it_was_written() -> None:
-    for said in (Said("a"), Said("b", KEYS[0], (KEYS[1],)), Said("c", KEYS[0], tuple(KEYS[1:4]))):
-        assert parse_said(encode_said(said)) == said
+    for said in (
+        PostContent("a"),
+        PostContent("b", KEYS[0], (KEYS[1],)),
+        PostContent("c", KEYS[0], tuple(KEYS[1:4])),
+    ):
+        assert parse_post_content(encode_post_content(said)) == said
 
 
 def test_members_of_the_wrong_kind_count_as_absent() -> None:
     odd: Any = {"type": "post", "text": 7, "root": [], "branch": [None, KEYS[0]]}
-    assert parse_said({**odd, "contentWarning": {}}) == Said("", None, (KEYS[0],))
-    assert parse_said({"type": "vote", "text": "a"}) is None
+    assert parse_post_content({**odd, "contentWarning": {}}) == PostContent("", None, (KEYS[0],))
+    assert parse_post_content({"type": "vote", "text": "a"}) is None
 
 
 @pytest.mark.parametrize("subject", [KEYS[1], {"link": KEYS[1]}, GROUP])

@@ -5,8 +5,7 @@ from typing import Any
 import pytest
 
 from lichen.lab.world.peers import lab_feed_id
-from lichen.people.hiding.choices import Choices, Mute, parse_choices
-from lichen.people.hiding.rules import has_word, hidden_people, plain_words
+from lichen.people.mutes import Choices, Mute, has_word, hidden_people, parse_choices, plain_words
 
 ME, TROLL, *OTHERS = map(lab_feed_id, range(102))
 

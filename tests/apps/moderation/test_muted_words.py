@@ -2,7 +2,7 @@
 
 import pytest
 
-from lichen.people.hiding.rules import has_word, plain_words
+from lichen.people.mutes import has_word, plain_words
 
 KEY = "Q7+war/" + "A" * 36 + "="
 PLAIN = "A" * 43 + "="

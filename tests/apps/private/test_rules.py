@@ -12,7 +12,7 @@ from lichen.apps.private.rules import (
     others_of,
     place_of_answer,
 )
-from lichen.feed.posts import Said, encode_said, parse_said
+from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.people.rules import believable_ms
 
@@ -41,14 +41,18 @@ def test_what_is_for_a_group_is_in_no_conversation() -> None:
 
 
 def test_a_message_is_read_back_as_it_was_written() -> None:
-    for said in (Said("a"), Said("b", KEYS[0], (KEYS[1],)), Said("c", KEYS[0], tuple(KEYS[1:4]))):
-        assert parse_said(encode_said(said)) == said
+    for said in (
+        PostContent("a"),
+        PostContent("b", KEYS[0], (KEYS[1],)),
+        PostContent("c", KEYS[0], tuple(KEYS[1:4])),
+    ):
+        assert parse_post_content(encode_post_content(said)) == said
 
 
 def test_members_of_the_wrong_kind_count_as_absent() -> None:
     odd = {"type": "post", "text": 7, "root": "x", "branch": [None, KEYS[0]], "contentWarning": []}
-    assert parse_said(odd) == Said("", None, (KEYS[0],))
-    assert parse_said({"type": "about", "text": "a"}) is None
+    assert parse_post_content(odd) == PostContent("", None, (KEYS[0],))
+    assert parse_post_content({"type": "about", "text": "a"}) is None
 
 
 def test_an_answer_that_came_first_stands_after_what_it_answers() -> None:

@@ -16,7 +16,7 @@ from lichen.apps.social.view import ChannelsView
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
-from lichen.store.views.sources import log_rows
+from lichen.store.views.rows import log_rows
 
 DROP = "drop-content-request"
 

@@ -59,7 +59,7 @@ class Forked:
         self._is_reaped = False
         self.started_at = time.monotonic()
 
-    def hear_started(self) -> Any:
+    def wait_started(self) -> Any:
         """Wait until it serves; return its first line. Raises ``Ended``."""
         line = self._out.readline()
         if not line.endswith(b"\n"):

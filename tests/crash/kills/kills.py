@@ -71,7 +71,7 @@ class Tally(msgspec.Struct):
     stories: int = 0
 
 
-def tell(story: Story, tally: Tally, kills: int) -> None:
+def run_kills(story: Story, tally: Tally, kills: int) -> None:
     """Kill a peer several times, check its folder each time, and let it recover at the end."""
     weights = [scene.weight for scene in SCENES]
     for _ in range(kills):
@@ -224,7 +224,7 @@ def template() -> Iterator[Path]:
         yield made
 
 
-def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None = None) -> None:
+def run_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None = None) -> None:
     """Run one story; a failure names its seed."""
     folder = made.parent / "story"
     shutil.rmtree(folder, ignore_errors=True)
@@ -233,7 +233,7 @@ def tell_story(made: Path, seed: str, tally: Tally, kills: int, bug: str | None 
         forget_origin(local)
     story = Story(folder, seed, None if bug is None else BUGS[bug])
     try:
-        tell(story, tally, kills)
+        run_kills(story, tally, kills)
     except Exception as fault:
         raise LostError(f"story {seed}, after {tally.kills} kills: {fault!r}") from fault
     finally:
@@ -252,12 +252,12 @@ def main() -> int:
     began = time.monotonic()
     with template() as made:
         if chosen.story is not None:
-            tell_story(made, chosen.story, tally, KILLS_PER_STORY, chosen.bug)
+            run_story(made, chosen.story, tally, KILLS_PER_STORY, chosen.bug)
         else:
             print(f"seed {chosen.seed}", flush=True)
             while tally.kills < chosen.kills:
                 kills = min(KILLS_PER_STORY, chosen.kills - tally.kills)
-                tell_story(made, f"{chosen.seed}.{tally.stories}", tally, kills, chosen.bug)
+                run_story(made, f"{chosen.seed}.{tally.stories}", tally, kills, chosen.bug)
     spent = time.monotonic() - began
     print(
         f"{tally.kills} kills in {tally.stories} stories ({tally.early} before it served),"

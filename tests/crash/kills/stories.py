@@ -35,7 +35,7 @@ class Partner:
 
     def __init__(self, home: Path) -> None:
         self.process = Forked(home, None)
-        started = self.process.hear_started()
+        started = self.process.wait_started()
         self.feed = FeedId(started["id"])
         self.address: str = started["addresses"][0]
         self.api = LocalSocket(Home(home).socket)
@@ -162,7 +162,7 @@ class Story:
     @contextlib.contextmanager
     def _open(self) -> Iterator[LocalSocket]:
         began = time.monotonic()
-        started = self.process.hear_started()
+        started = self.process.wait_started()
         self.was_ready = True
         self.ready_s = 0.7 * self.ready_s + 0.3 * (time.monotonic() - began)
         if self.own is None:

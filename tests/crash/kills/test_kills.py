@@ -17,7 +17,7 @@ KILLS_UNTIL_FOUND = 60
 BUGS = (
     "a_run_is_not_marked",
     "the_lock_stays",
-    "own_messages_are_told_before_they_are_written",
+    "own_messages_are_acknowledged_unwritten",
 )
 """The bugs that show quickly and without a power cut."""
 

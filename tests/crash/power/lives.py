@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 from disk import Image, Record
-from memory import Asked, BlobDropped, BlobKept, Done, Noted, Published, Told
+from memory import Asked, BlobDropped, BlobKept, ClockSent, Done, Noted, Published
 from opened import GROUP, PRIVATE
 from people import FORMAT, identity_of, lowered, people, spoiled
 from recorder import Recorder
@@ -197,10 +197,10 @@ class Run(Recorder):
     def meet(self) -> None:
         """Simulate a session: a peer learns our clock, and we save its clock."""
         peer = self.rng.choice(PEERS)
-        self.promise(Told(peer, dict(self.store.log.clock())))
+        self.promise(ClockSent(peer, dict(self.store.log.clock())))
         for _ in range(self.rng.randint(0, 3)):
             self.rng.choice((Run.receive, Run.publish))(self)
-            self.promise(Told(peer, dict(self.store.log.clock())))
+            self.promise(ClockSent(peer, dict(self.store.log.clock())))
         self.store.local.save_clock(peer, dict(self.store.log.clock()))
 
     def guard(self) -> None:

@@ -15,7 +15,7 @@ class Published(msgspec.Struct, frozen=True):
     key: MsgId
 
 
-class Told(msgspec.Struct, frozen=True):
+class ClockSent(msgspec.Struct, frozen=True):
     """A peer was sent our clock."""
 
     peer: FeedId
@@ -55,7 +55,7 @@ class BlobDropped(msgspec.Struct, frozen=True):
     blob: BlobId
 
 
-Promise = Published | Told | Asked | Done | Noted | BlobKept | BlobDropped
+Promise = Published | ClockSent | Asked | Done | Noted | BlobKept | BlobDropped
 
 
 class Memory:
@@ -80,7 +80,7 @@ class Memory:
         match promise:
             case Published(sequence, key):
                 self.own[sequence] = key
-            case Told(peer, clock):
+            case ClockSent(peer, clock):
                 self.told[peer] = clock
             case Asked(change, value):
                 self.states[change].add(value)

@@ -21,8 +21,7 @@ from lichen.feed.refs import msg_id_from_bytes
 from lichen.store.log import Log
 from lichen.store.views.intervals import Interval
 from lichen.store.views.private import PRIVATE_FILE, private_base_views
-from lichen.store.views.rows import FoldRow, decode_row
-from lichen.store.views.sources import ViewsFile
+from lichen.store.views.rows import FoldRow, ViewsFile, decode_row
 
 ROOT = msg_id_from_bytes(b"r" * 32)
 GROUP = Group(GroupId(f"%{ROOT[1:45]}.cloaked"), b"g" * 32, ROOT)

@@ -1,4 +1,4 @@
-"""Writes down what is done to the files of one folder: by SQLite through an APSW VFS, by ``os``."""
+"""Records the file operations in a folder: SQLite's through an APSW VFS, others through ``os``."""
 
 import os
 from collections.abc import Callable, Iterator

@@ -28,7 +28,7 @@ RARE = {
 """Bugs that take more lives than every test run has time for."""
 QUICK = sliced(sorted(BUGS.keys() - ONLY_BY_KILLS - RARE), 2)
 LIKELY_LIVES = {
-    "the_log_is_cut_before_the_views_let_go": 1,
+    "the_log_is_cut_before_the_views": 1,
 }
 """Lives that showed a bug are tried first. One that no longer shows it only costs time."""
 

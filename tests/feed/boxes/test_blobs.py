@@ -116,6 +116,6 @@ def test_the_beginning_and_the_size_are_known_without_the_rest(plain: bytes) -> 
 
 
 @given(st.binary(max_size=200), st.integers(0, 10**9))
-def test_no_bytes_are_a_surprise(data: bytes, size: int) -> None:
+def test_no_bytes_raise(data: bytes, size: int) -> None:
     assert unbox_beginning(data, bytes(32)) is None
     assert 0 <= plain_size(size) <= size

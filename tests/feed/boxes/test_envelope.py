@@ -127,7 +127,7 @@ def test_a_group_is_looked_for_in_the_first_slot_alone() -> None:
         (HIDDEN, [GROUP], b"m" * 31, "32 bytes, not 31"),
     ],
 )
-def test_envelopes_that_cannot_be_made_are_refused_in_words(
+def test_envelopes_that_cannot_be_made_are_refused_with_a_message(
     plain: bytes, recipients: list[Recipient], message_key: bytes, words: str
 ) -> None:
     with pytest.raises(BoxError, match=words) as caught:

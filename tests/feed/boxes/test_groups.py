@@ -130,7 +130,7 @@ def test_a_long_content_keeps_one_tip() -> None:
     assert tangle == Tangle(ROOT, (MESSAGES[1],))
 
 
-def test_nobody_and_too_many_are_refused_in_words() -> None:
+def test_nobody_and_too_many_are_refused_with_a_message() -> None:
     with pytest.raises(BoxError, match="nobody"):
         encode_add_member(GROUP, [], TIPS)
     with pytest.raises(BoxError, match="nobody"):
@@ -147,12 +147,12 @@ def test_nobody_and_too_many_are_refused_in_words() -> None:
         {"recps": [GROUP.id, FEEDS[0], 5]}, {"recps": [GROUP.id, GROUP.id]}, {"recps": []},
     ],
 )  # fmt: skip
-def test_an_addition_that_does_not_hold_is_none(changes: dict[str, JsonValue]) -> None:
+def test_an_addition_that_is_invalid_parses_as_none(changes: dict[str, JsonValue]) -> None:
     content = value_of(encode_add_member(GROUP, FEEDS[:2], TIPS))
     assert parse_group_content({**content, **changes}) is None
 
 
-def test_unknown_members_are_passed_over() -> None:
+def test_unknown_members_are_ignored() -> None:
     content = value_of(encode_add_member(GROUP, FEEDS[:2], TIPS))
     assert parse_group_content({**content, "text": 5, "more": [1]}) == AddMember(
         GROUP, tuple(FEEDS[:2])
@@ -184,7 +184,7 @@ def test_tips_do_not_depend_on_order(graph: list[set[int]]) -> None:
     [None, 1, {}, {"root": None}, {"root": None, "previous": []}, {"root": ROOT, "previous": None},
      {"root": ROOT, "previous": []}, {"root": ROOT, "previous": [ROOT, 1]}, {"root": 1}],
 )  # fmt: skip
-def test_a_tangle_that_does_not_hold_is_none(tangle: JsonValue) -> None:
+def test_a_tangle_that_is_invalid_parses_as_none(tangle: JsonValue) -> None:
     assert parse_tangle({"tangles": {"group": tangle}}, "group") is None
 
 

@@ -115,7 +115,7 @@ def test_a_weak_one_time_key_opens_nothing() -> None:
     assert unbox1(data[:24] + bytes(32) + data[56:], PEOPLE[1]) is None
 
 
-def test_boxes_that_cannot_be_made_are_refused_in_words() -> None:
+def test_boxes_that_cannot_be_made_are_refused_with_a_message() -> None:
     feeds = [each.feed for each in PEOPLE]
     for wrong in ([], feeds[: RECIPIENTS_MAX + 1]):
         with pytest.raises(BoxError, match="1 to 7 people"):

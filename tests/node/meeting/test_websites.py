@@ -7,7 +7,7 @@ import pytest
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.invites import Alias, PeerAddress, RoomInvite
-from lichen.feed.room_claims import alias_claim, encode_signature
+from lichen.feed.rooms import alias_claim, encode_signature
 from lichen.node.errors import ApiError
 from lichen.node.meeting.websites import claim, look_up
 

@@ -173,7 +173,7 @@ def open_store(home: Path) -> Any:
 def main(name: str) -> None:
     """Write the folder and pack it."""
     from conftest import Writer  # noqa: PLC0415 (of the released version)
-    from lichen.store.keeping.backup import Backup  # noqa: PLC0415
+    from lichen.store.maintenance.backup import Backup  # noqa: PLC0415
 
     people = [Writer(number) for number in (1, 2, 3, 4, 5, 5)]
     with tempfile.TemporaryDirectory() as folder:

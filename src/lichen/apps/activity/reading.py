@@ -19,7 +19,7 @@ from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.people.circle import Circle, circle_of
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 from lichen.store.views.rows import decode_row
 from lichen.words import N_
 

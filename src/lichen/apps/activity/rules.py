@@ -11,7 +11,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import link_of, parse_about
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 from lichen.text.lines import clean_line
 
 MENTION, REPLY, REACTION, FOLLOW, NAME = "mention", "reply", "reaction", "follow", "name"

@@ -14,7 +14,7 @@ from lichen.node.facts import FactsView
 from lichen.node.hub import content_of
 from lichen.node.moderating.mutes import parse_terms, set_mute
 from lichen.node.peer import Peer
-from lichen.people.hiding.choices import THREAD_FACT, parse_mute
+from lichen.people.mutes import THREAD_FACT, parse_mute
 from lichen.words import N_
 
 FACT = THREAD_FACT

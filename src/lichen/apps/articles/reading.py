@@ -13,7 +13,7 @@ from lichen.node.peer import Peer
 from lichen.node.posts.asking import find_entry
 from lichen.node.posts.entries import Entry, read_entry
 from lichen.people.circle import Circle, circle_of
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 from lichen.store.views.queries import EVERYTHING, Page
 from lichen.words import N_
 

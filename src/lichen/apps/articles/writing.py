@@ -15,7 +15,7 @@ from lichen.node.posts.asking import Options
 from lichen.node.posts.entries import read_entry
 from lichen.node.posts.linking import Linked, link_text
 from lichen.store.views.queries import Page
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 from lichen.words import N_
 
 MENTIONS_MAX = 100

@@ -13,7 +13,7 @@ import orjson
 from lichen.apps.groups.rules import Claim, Placed, choose_name, in_order
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_said
+from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.groups import GroupInfo
 from lichen.node.peer import Peer
@@ -206,7 +206,7 @@ def open_message(peer: Peer, stored: Stored) -> Message | None:
     The tables tell whose key opens it. What it says itself is a claim.
     """
     opened = peer.private.get(stored.key)
-    said = None if opened is None else parse_said(opened.content)
+    said = None if opened is None else parse_post_content(opened.content)
     return None if said is None else Message.of(stored, said)
 
 

@@ -13,7 +13,7 @@ import apsw
 from lichen.apps.groups.content import ABOUT, ADD, parse_added, parse_name
 from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE as POST
-from lichen.feed.posts import parse_said
+from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import msg_key_bytes
 from lichen.people.rules import believable_ms
 from lichen.store.log import feed_mark
@@ -84,7 +84,7 @@ class GroupsView:
             if row.group is None or not isinstance(row.content, dict):
                 continue
             mark, at_ms = group_mark(row.group), int(believable_ms(row.timestamp, row.received_ms))
-            said, name = parse_said(row.content), parse_name(row.content, row.group)
+            said, name = parse_post_content(row.content), parse_name(row.content, row.group)
             if said is not None:
                 thread = msg_key_bytes(said.root or row.key)
                 db.execute(_ADD_MESSAGE, (mark, thread, row.received_no, feed_mark(row.feed)))

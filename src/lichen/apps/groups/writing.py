@@ -12,15 +12,15 @@ from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.formats.recipients import group_of
+from lichen.feed.formats.publishable import group_of
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said, encode_said, parse_said
+from lichen.feed.posts import PostContent, encode_post_content, parse_post_content
 from lichen.node.attachments.attaching import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.groups import INVITED_MAX
 from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
+from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
@@ -138,7 +138,7 @@ async def prepare(
         else await asyncio.to_thread(resolve, peer, peer.id, text, choices, members)
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, named.text)
-    said = Said(named.text, warning=warning, mentions=(*linked_in(named.text), *files))
+    said = PostContent(named.text, warning=warning, mentions=(*linked_in(named.text), *files))
     if thread is not None:
         await folded(peer)
         found = await asyncio.to_thread(read_thread, peer, group, thread)
@@ -146,7 +146,7 @@ async def prepare(
             raise ApiError("not-found", N_("The message {id} is not in this group.", id=thread))
         branch = branch_of_answer(thread, [each.placed for each in found.messages])
         said = msgspec.structs.replace(said, root=thread, branch=branch)
-    content = encode_said(said)
+    content = encode_post_content(said)
     check_content(peer, group, content)
     return Letter(content, named)
 
@@ -176,7 +176,7 @@ def find_sent(
         stored = peer.log.at(peer.id, sequence)
         opened = None if stored is None else peer.private.get(stored.key)
         if opened is not None and group_of(opened.content) == group.info.id:
-            said = parse_said(opened.content)
+            said = parse_post_content(opened.content)
             if said and said.root == thread and was_typed_as(peer, peer.id, said.text, text):
                 return opened.stored.key
     return None

@@ -13,9 +13,9 @@ from lichen.node.moderating import blocks
 from lichen.node.moderating.mutes import parse_reason, parse_terms, set_mute
 from lichen.node.peer import Peer
 from lichen.node.storage import Space
+from lichen.people import mutes
 from lichen.people.circle import BLOCKS
-from lichen.people.hiding import choices
-from lichen.people.hiding.rules import plain_words
+from lichen.people.mutes import plain_words
 from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -67,19 +67,19 @@ async def set_list(peer: Peer, options: Options) -> bool:
     feed, is_on = other_feed(peer, options), _is_on(options)
     if is_on and peer.relation(feed) == BLOCKS:
         raise ApiError("usage", N_("You block them, so their list has no effect."))
-    return await peer.private.facts.set(choices.LIST_FACT, feed, is_on or None)
+    return await peer.private.facts.set(mutes.LIST_FACT, feed, is_on or None)
 
 
 async def set_shown(peer: Peer, options: Options) -> bool:
     """Show ``id`` whoever else blocks them, or (``on: false``) no longer."""
     feed = other_feed(peer, options)
-    return await peer.private.facts.set(choices.SHOWN_FACT, feed, _is_on(options) or None)
+    return await peer.private.facts.set(mutes.SHOWN_FACT, feed, _is_on(options) or None)
 
 
 async def set_threshold(peer: Peer, options: Options) -> bool:
     """Hide whom enough followed people block, or (``on: false``) do not."""
     value = None if _is_on(options) else False
-    return await peer.private.facts.set(choices.SETTING_FACT, choices.THRESHOLD, value)
+    return await peer.private.facts.set(mutes.SETTING_FACT, mutes.THRESHOLD, value)
 
 
 def other_feed(peer: Peer, options: Options) -> FeedId:
@@ -104,13 +104,13 @@ async def _subject(peer: Peer, options: Options) -> tuple[str, str]:
                 "usage",
                 N_("Give a word or phrase of at most {most} characters.", most=WORD_CHARACTERS_MAX),
             )
-        return choices.WORD_FACT, word
+        return mutes.WORD_FACT, word
     if not is_msg_id(key):
-        return choices.PERSON_FACT, other_feed(peer, options)
+        return mutes.PERSON_FACT, other_feed(peer, options)
     stored = peer.log.get(key)
     if stored is None or key in (await own_circle(peer)).choices.threads:
-        return choices.THREAD_FACT, key
+        return mutes.THREAD_FACT, key
     content = content_of(stored)
     if not isinstance(content, dict):
         raise ApiError("usage", N_("This message is private. Only public threads can be muted."))
-    return choices.THREAD_FACT, root if is_msg_id(root := content.get("root")) else key
+    return mutes.THREAD_FACT, root if is_msg_id(root := content.get("root")) else key

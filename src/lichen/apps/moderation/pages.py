@@ -12,7 +12,7 @@ from lichen.node.moderating.mutes import terms_of
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
-from lichen.people.hiding.rules import threshold
+from lichen.people.mutes import threshold
 from lichen.words import N_
 
 PAGE_PEOPLE = 40

@@ -10,8 +10,7 @@ from lichen.node.facts import FactsView
 from lichen.node.moderating.blocks import said_by_owner, said_publicly
 from lichen.node.peer import Peer
 from lichen.people.circle import BLOCKS, Circle, circle_of, public_blockers
-from lichen.people.hiding.choices import Mute
-from lichen.people.hiding.rules import BLOCK, CIRCLE, LIST, MUTE, Cause, hidden_people
+from lichen.people.mutes import BLOCK, CIRCLE, LIST, MUTE, Cause, Mute, hidden_people
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row
 from lichen.text.lines import clean_line

@@ -8,7 +8,7 @@ from lichen.feed.canonical import JsonValue, parse_json
 from lichen.node.app import Call, Method, answer, source, to_json
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
-from lichen.people.hiding.rules import threshold
+from lichen.people.mutes import threshold
 
 
 async def settings(call: Call) -> JsonValue:

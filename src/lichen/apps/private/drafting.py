@@ -10,7 +10,7 @@ from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.page import digest_of
 from lichen.node.peer import Peer
 from lichen.node.typed import FormDrafts, Typed
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 
 
 class Draft(msgspec.Struct, frozen=True):

@@ -22,7 +22,7 @@ from lichen.apps.private.rules import (
 )
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_said
+from lichen.feed.posts import parse_post_content
 from lichen.node.peer import Peer
 from lichen.node.private_post import PrivatePost
 from lichen.people.circle import Circle, as_marks, circle_of
@@ -85,7 +85,7 @@ def partners(peer: Peer) -> list[FeedId]:
 def read_message(peer: Peer, key: MsgId, people: frozenset[FeedId] | None = None) -> Message | None:
     """Open a message; None if it cannot be, says nothing to people, or to others than these."""
     opened = peer.private.get(key)
-    said = None if opened is None else parse_said(opened.content)
+    said = None if opened is None else parse_post_content(opened.content)
     if opened is None or said is None or opened.group is not None:
         return None
     readers = parse_people(opened.content, opened.stored.feed)

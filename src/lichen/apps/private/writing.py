@@ -10,13 +10,13 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said, encode_said
+from lichen.feed.posts import PostContent, encode_post_content
 from lichen.node.attachments.attaching import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.fitting import check_sealed
 from lichen.node.mentions import SeveralFit
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
+from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.store.log import Stored
 from lichen.words import N_
 
@@ -78,7 +78,9 @@ async def prepare(
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
     mentions = (*linked_in(said.text), *files)
-    letter = Letter(encode_said(Said(said.text, root, branch, warning, mentions)), recps, said)
+    letter = Letter(
+        encode_post_content(PostContent(said.text, root, branch, warning, mentions)), recps, said
+    )
     _check(peer, letter)
     return letter
 

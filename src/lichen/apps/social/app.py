@@ -4,12 +4,12 @@ from collections import ChainMap
 from collections.abc import Mapping
 
 from lichen.apps.social.holding import UNDO_METHODS, hold_posts
-from lichen.apps.social.rules import first_words
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
+from lichen.text.excerpts import first_line as first_words
 from lichen.words import N_
 
 

@@ -14,7 +14,12 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
+from lichen.feed.refs import (
+    is_feed_id,
+    is_link,  # noqa: F401 (most were released in this module)
+    is_msg_id,
+    normalize_channel,
+)
 from lichen.feed.threads import NOWHERE as NOWHERE  # noqa: PLC0414 (released here)
 from lichen.feed.threads import Mention as Mention  # noqa: PLC0414 (released here)
 from lichen.feed.threads import Place as Place  # noqa: PLC0414 (released here)
@@ -28,11 +33,10 @@ from lichen.people.abouts import (  # noqa: F401 (most were released in this mod
     encode_name,
     encode_profile,
     encode_unfollow,
-    is_link,
     link_of,
     parse_about,
 )
-from lichen.text.reading import links_in
+from lichen.text.markdown import links_in
 from lichen.text.references import Target, channels_meant
 
 

@@ -4,7 +4,7 @@ from collections.abc import Collection
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import as_hex, feeds_marked
-from lichen.people.mentioning import Choices, Resolved, resolve
+from lichen.people.mentions import Choices, Resolved, resolve
 from lichen.store.log import message_mark
 from lichen.store.records import Records
 

@@ -17,7 +17,7 @@ from lichen.node.errors import ApiError
 from lichen.node.fitting import parse_warning
 from lichen.node.mentions import SeveralFit, check_choices, parse_choices
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Resolved
+from lichen.people.mentions import Resolved
 from lichen.store.records import Records
 from lichen.words import N_
 

@@ -15,9 +15,9 @@ from lichen.feed.message import MsgId
 from lichen.feed.threads import ThreadMessage as ThreadMessage  # noqa: PLC0414 (released here)
 from lichen.feed.threads import message_links as message_links  # noqa: PLC0414 (released here)
 from lichen.people.rules import Claim, believable_ms, choose_value, name_skeleton  # noqa: F401 (released here)
+from lichen.text.excerpts import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TITLES_KEPT  # noqa: F401 (released here)
+from lichen.text.excerpts import first_line as first_words  # noqa: F401 (released here)
 from lichen.text.lines import clean_line
-from lichen.text.titles import TITLE_CHARACTERS_MAX, TITLE_SOURCE_CHARACTERS, TITLES_KEPT  # noqa: F401 (released here)
-from lichen.text.titles import first_words as first_words  # noqa: PLC0414 (released here)
 
 EXPRESSION_CHARACTERS_MAX = 32
 """Characters of a vote's expression that are kept: real ones are a word or an emoji."""

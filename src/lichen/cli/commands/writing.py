@@ -11,8 +11,7 @@ from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.boxes.links import reveals_key
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.formats import ContentError
-from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.formats.recipients import is_private
+from lichen.feed.formats.publishable import check_publishable, is_private
 from lichen.feed.message import FeedId
 from lichen.feed.values import cut_values, is_one_a_line
 from lichen.node.errors import ApiError

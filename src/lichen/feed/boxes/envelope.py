@@ -17,9 +17,14 @@ from functools import cache
 from nacl.bindings import crypto_secretbox_easy, crypto_secretbox_open_easy
 from nacl.exceptions import CryptoError
 
-from lichen.feed.boxes.encodings import encode_feed, encode_message, encode_slp
 from lichen.feed.boxes.hidden import BoxError, Hidden, check_size
-from lichen.feed.boxes.recipients import GROUP_SCHEME, Recipient
+from lichen.feed.boxes.recipients import (
+    GROUP_SCHEME,
+    Recipient,
+    encode_feed,
+    encode_message,
+    encode_slp,
+)
 from lichen.feed.message import FeedId, MsgId
 
 SLOTS_MAX = 16
@@ -84,10 +89,10 @@ def unbox2(
     """
     context = _context(author, previous)
     # The slots are followed by a body box of at least one byte.
-    room = (len(data) - _HEADER_BYTES - _TAG_BYTES - 1) // KEY_BYTES
+    slots = (len(data) - _HEADER_BYTES - _TAG_BYTES - 1) // KEY_BYTES
     for recipient in keys:
         slot_key = _slot_key(recipient, context)
-        for slot in range(min(room, 1 if recipient.scheme == GROUP_SCHEME else SLOTS_MAX)):
+        for slot in range(min(slots, 1 if recipient.scheme == GROUP_SCHEME else SLOTS_MAX)):
             at = _HEADER_BYTES + KEY_BYTES * slot
             message_key = _mask(data[at : at + KEY_BYTES], slot_key)
             read_key = _derive(message_key, context, _READ_KEY)

@@ -29,10 +29,10 @@ def check_size(name: str, value: bytes, size: int) -> None:
         raise BoxError(f"{name} has {size} bytes, not {len(value)}")
 
 
-def traceback_of(fault: BaseException) -> list[str]:
+def traceback_of(error: BaseException) -> list[str]:
     """Return the tracebacks of an error, its causes and its group, without messages."""
     chain: list[BaseException] = []
-    waiting = [fault]
+    waiting = [error]
     while waiting:
         if (each := waiting.pop()) not in chain:
             chain.append(each)

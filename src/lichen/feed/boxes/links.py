@@ -11,7 +11,7 @@ from urllib.parse import unquote
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.formats.recipients import is_private
+from lichen.feed.formats.publishable import is_private
 from lichen.feed.message import BlobId, MsgId
 from lichen.feed.refs import is_blob_id, is_canonical_base64, is_msg_id, parse_link
 

@@ -16,9 +16,9 @@ import hmac
 from hashlib import sha256
 
 from lichen.feed.boxes.curves import CurveKeys, curve_public, share_secret
-from lichen.feed.boxes.encodings import encode_direct_key, encode_feed, encode_slp
 from lichen.feed.boxes.hidden import Hidden
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 
 GROUP_SCHEME = "envelope-large-symmetric-group"
 DIRECT_SCHEME = "envelope-id-based-dm-converted-ed25519"
@@ -57,3 +57,27 @@ def direct_recipients(own: CurveKeys, other: FeedId) -> tuple[Recipient, ...]:
 def _as_javascript_text(part: bytes) -> bytes:
     """Return what JavaScript compares when it sorts buffers: UTF-16 units of the decoded text."""
     return part.decode("utf-8", "replace").encode("utf-16-be")
+
+
+# Binary Field Encodings (ssb-bfe) put a type and a format before the 32 bytes of an id. Shallow
+# length-prefixed encoding (envelope-spec) puts the length before each member of a list.
+
+
+def encode_slp(*parts: bytes) -> bytes:
+    """Write a list of bytes, each after its length."""
+    return b"".join([len(part).to_bytes(2, "little") + part for part in parts])
+
+
+def encode_feed(feed: FeedId) -> bytes:
+    """Write the id of a classic feed."""
+    return b"\x00\x00" + feed_key_bytes(feed)
+
+
+def encode_message(key: MsgId | None) -> bytes:
+    """Write the id of a classic message; zeros for None."""
+    return b"\x01\x00" + (bytes(32) if key is None else msg_key_bytes(key))
+
+
+def encode_direct_key(public: bytes) -> bytes:
+    """Write the Curve25519 key of a feed."""
+    return b"\x03\x00" + public

@@ -21,7 +21,7 @@ from lichen.feed.formats.classic_rules import (
     SIGNATURE_LENGTH,
     SIGNATURE_SUFFIX,
     TEXT_UNITS_MAX,
-    find_content_fault,
+    find_content_error,
     measure,
 )
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
@@ -77,7 +77,7 @@ def chain_quickly(data: bytes) -> ChainedMessage | None:
             return None
     except (ValueError, RecursionError):
         return None
-    if find_content_fault(value) is not None or has_index_keys(content):
+    if find_content_error(value) is not None or has_index_keys(content):
         return None
     units, digest = measure(_indent(data, indent=2))
     if units > TEXT_UNITS_MAX:

@@ -67,16 +67,16 @@ def read_members(value: JsonValue, author: FeedId, sequence: int) -> Members | R
         return Reason.TIMESTAMP
     if value["hash"] != "sha256":
         return Reason.HASH
-    fault = find_content_fault(value["content"])
-    if fault is not None:
-        return fault
+    reason = find_content_error(value["content"])
+    if reason is not None:
+        return reason
     signature = read_signature(value["signature"])
     if signature is None:
         return Reason.SIGNATURE_FORM
     return Members(previous, timestamp, signature)
 
 
-def find_content_fault(content: object) -> Reason | None:
+def find_content_error(content: object) -> Reason | None:
     """Return why a content is invalid; None if it is valid."""
     if isinstance(content, dict):
         kind = content.get("type")

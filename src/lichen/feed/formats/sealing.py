@@ -15,15 +15,15 @@ from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.canonical import JsonError, JsonValue, encode_compact, parse_json
 from lichen.feed.formats import ContentError
-from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.formats.recipients import NO_KEY, group_of, is_private, recipients_of
+from lichen.feed.formats.publishable import (
+    N_,
+    NO_KEY,
+    check_publishable,
+    group_of,
+    is_private,
+    recipients_of,
+)
 from lichen.feed.message import FeedId, Message, MsgId, Reason
-
-
-def N_(text: str, /) -> str:  # noqa: N802 (gettext's name for it)
-    """Mark a text for translation; it is translated where the reader is known."""
-    return text
-
 
 RECPS_MARK: Final = b'"recps"'
 SEAL_BYTES: Final = NONCE_BYTES + 2 * KEY_BYTES

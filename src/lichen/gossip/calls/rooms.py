@@ -12,7 +12,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.gossip.calls.part import CallName, CallPart
 from lichen.gossip.calls.whoami import Whoami
 from lichen.gossip.connections.attendance import Metadata, Presence, Room

@@ -22,7 +22,14 @@ from lichen.node.apps import failed_folds, left_out_of
 from lichen.node.home import keeps_permissions
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxying import find_problem
-from lichen.store.errors import DAMAGED, DAMAGES, HEAL, READ_ONLY, StoreError, StoreReadFailed
+from lichen.store.errors import (
+    DAMAGED,
+    DAMAGES,
+    READ_ONLY,
+    REPAIR_HINT,
+    StoreError,
+    StoreReadFailed,
+)
 from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.words import N_, N_many, phrase_of
 
@@ -179,7 +186,7 @@ def _disk(service: "Service") -> Iterator[Finding]:
         failing = N_("Cannot write to disk: {reason}.", reason=phrase_of(trouble.reason))
         if trouble.reason == READ_ONLY:
             remedy = N_("Make the folder writable for you, or choose another one with --home.")
-        yield Finding("disk", "fail", failing, HEAL if trouble.reason in DAMAGES else remedy)
+        yield Finding("disk", "fail", failing, REPAIR_HINT if trouble.reason in DAMAGES else remedy)
     elif free < FREE_BYTES_LOW:
         yield Finding("disk", "warn", words, remedy)
     else:
@@ -196,11 +203,11 @@ def _log(service: "Service", *, is_thorough: bool = True) -> Iterator[Finding]:
     )
     damage = store.log.damage() if is_thorough else ""
     if damage:
-        store.faults.note_fault(StoreReadFailed(DAMAGED))
+        store.faults.note_error(StoreReadFailed(DAMAGED))
     damage = damage or phrase_of(store.faults.damage)
     if damage:
         words = N_("Data on disk is damaged: {words}.", words=damage)
-        yield Finding("log", "fail", words, HEAL)
+        yield Finding("log", "fail", words, REPAIR_HINT)
     elif forked:
         yield Finding(
             "log",

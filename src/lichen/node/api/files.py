@@ -22,8 +22,8 @@ from lichen.node.app import Item, OwnCall, finish, to_json
 from lichen.node.errors import ApiError
 from lichen.node.moving.folder import can_import
 from lichen.node.pause import pause_json
-from lichen.store.checking.work import Chained, chain_block, chain_records
 from lichen.store.ingest import IngestResult
+from lichen.store.verification.worker import Chained, chain_block, chain_records
 from lichen.words import N_
 
 if TYPE_CHECKING:

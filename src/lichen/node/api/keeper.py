@@ -17,8 +17,8 @@ from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import DataDirLocked, NotWritable
-from lichen.store.keeping.files import LOCAL_FILE, refuse_unfinished_restore
-from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
+from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
+from lichen.store.maintenance.files import LOCAL_FILE, refuse_unfinished_restore
 from lichen.words import N_
 
 PEER_S_MAX = 60.0
@@ -96,7 +96,7 @@ class Healer:
                 yield record
             else:
                 return
-        with store_faults(), DirectoryLock(self._home.directory, HEALER_FILE):
+        with store_faults(), DirectoryLock(self._home.directory, REPAIR_LOCK_FILE):
             yield {"stage": "aside"}
             await self._peer.call("lichen.stepAside")
             await self._alone()

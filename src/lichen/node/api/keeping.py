@@ -22,14 +22,14 @@ from lichen.node.carrying.steps import in_threads
 from lichen.node.errors import ApiError, store_faults
 from lichen.node.home import Home, Settings
 from lichen.store.binding import LOG_FILE, read_binding
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
-from lichen.store.keeping.backup import Backup
-from lichen.store.keeping.check import Check
-from lichen.store.keeping.heal import Heal, settle_audit
-from lichen.store.keeping.report import Depth, Progress, Report
-from lichen.store.keeping.restore import Restore
-from lichen.store.lock import HEALER_FILE, is_locked
+from lichen.store.lock import REPAIR_LOCK_FILE, is_locked
+from lichen.store.maintenance.backup import Backup
+from lichen.store.maintenance.check import Check
+from lichen.store.maintenance.repair import Repair, settle_audit
+from lichen.store.maintenance.report import Depth, Progress, Report
+from lichen.store.maintenance.restore import Restore
+from lichen.store.verification.signatures import SignatureThreads
 from lichen.words import N_
 
 GENTLE_ROWS = 100
@@ -57,7 +57,7 @@ async def fsck(call: OwnCall) -> AsyncIterator[Item]:
     formats = {service.format.name: service.format}
     async for record in check(service.home.directory, formats, options, is_gentle=True):
         if needs_healing(record):
-            service.store.faults.note_fault(StoreReadFailed(DAMAGED))
+            service.store.faults.note_error(StoreReadFailed(DAMAGED))
         yield record
 
 
@@ -72,7 +72,7 @@ async def step_aside(call: OwnCall) -> JsonValue:
 
     The program holds the lock ``HEALER_FILE`` meanwhile; should it die, the system releases it.
     """
-    if not is_locked(call.service.home.directory, HEALER_FILE):
+    if not is_locked(call.service.home.directory, REPAIR_LOCK_FILE):
         raise ApiError("refused", N_("No program is about to repair this directory."))
     _refuse_without_log(call.service.home.directory)
     # Once the program has its answer: its connection ends with the peer.
@@ -156,7 +156,7 @@ async def check(
             await asyncio.to_thread(settle_audit, directory, work.report)
         healed: JsonValue = None
         if heals and not work.report.is_whole:
-            heal = Heal(directory, formats, threads)
+            heal = Repair(directory, formats, threads)
             async for record in _drive(heal.run(work.report.damages)):
                 yield record
             healed = to_json(heal.result)

@@ -19,8 +19,8 @@ from lichen.feed.message import Candidate, MsgId, RawMessage, Rejected
 from lichen.feed.texts import MARK, SAMPLE_BYTES, UTF_8, find_encoding
 from lichen.feed.values import ValueCutter, is_one_a_line
 from lichen.node.errors import cannot_read
-from lichen.store.checking.bipf import message_text
-from lichen.store.checking.work import Chained
+from lichen.store.verification.bipf import message_text
+from lichen.store.verification.worker import Chained
 
 READ_FAULTS = (OSError, EOFError, zlib.error)
 GZIP_MAGIC = b"\x1f\x8b"

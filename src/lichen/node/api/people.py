@@ -13,7 +13,7 @@ from lichen.feed.invites import Flaw, PeerAddress, parse_invite
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import room_of
 from lichen.gossip import events
 from lichen.gossip.connections.session import PeerStatus
 from lichen.node import limits

@@ -36,7 +36,7 @@ from lichen.node.page import Upload, Visit
 from lichen.node.peer import Peer
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
-from lichen.text.reading import Link, links_in
+from lichen.text.markdown import Link, links_in
 from lichen.words import N_
 
 FIELD = "files"

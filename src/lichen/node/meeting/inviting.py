@@ -10,7 +10,7 @@ import msgspec
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.invites import PeerAddress, parse_direct_address
 from lichen.feed.message import FeedId
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.api.people import FOLLOWS, require_running
 from lichen.node.errors import ApiError

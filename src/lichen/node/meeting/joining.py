@@ -13,7 +13,7 @@ from lichen.feed.invites import Flaw, Invite, PeerAddress
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import is_feed_id
-from lichen.feed.tunnels import room_of, tunnel_address
+from lichen.feed.rooms import room_of, tunnel_address
 from lichen.gossip import events
 from lichen.gossip.calls.rooms import IS_ROOM, METADATA
 from lichen.gossip.connections.staging import local_address

@@ -7,7 +7,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.node.api.people import BLOCKS, FOLLOWS
 from lichen.node.app import Method, OwnCall, answer, finish, to_json
 from lichen.node.errors import ApiError

@@ -16,8 +16,7 @@ import msgspec
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.invites import PeerAddress, SignIn
 from lichen.feed.message import FeedId
-from lichen.feed.room_claims import is_alias, is_challenge
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import is_alias, is_challenge, room_of
 from lichen.gossip import events
 from lichen.gossip.connections.attendance import Presence
 from lichen.node import limits

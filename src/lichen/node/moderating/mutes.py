@@ -9,7 +9,7 @@ from lichen.node.errors import ApiError
 from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
 from lichen.node.times import parse_day, span_s
-from lichen.people.hiding.choices import (
+from lichen.people.mutes import (
     REASON_CHARACTERS_MAX,
     Mute,
     encode_mute,

@@ -12,7 +12,7 @@ from typing import BinaryIO
 
 from lichen.feed.lines import LINE_BYTES_MAX
 from lichen.node.api.lines import BLOCK_BYTES, Block
-from lichen.store.checking.bipf import NotInFeed, received_ms
+from lichen.store.verification.bipf import NotInFeed, received_ms
 
 PAGE_BYTES = 64 * 1024
 _FRAME_BYTES = 12

@@ -9,9 +9,8 @@ from lichen.feed.canonical import JsonValue, parse_json
 from lichen.node.errors import ApiError
 from lichen.node.home import HOPS_DEFAULT
 from lichen.store.errors import opening
-from lichen.store.keeping.files import LOCAL_FILE
-from lichen.store.looking import open_to_read
-from lichen.store.schema import is_absent
+from lichen.store.maintenance.files import LOCAL_FILE
+from lichen.store.schema import is_absent, open_to_read
 from lichen.words import N_
 
 if TYPE_CHECKING:

@@ -20,8 +20,7 @@ from lichen.node import limits
 from lichen.node.net.blobs import ADDED, BEGUN, PINNED, SENT, SORTED
 from lichen.node.net.further import held_blobs
 from lichen.store.log import link_mark
-from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.private_files import PrivateFilesView
+from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
 
 if TYPE_CHECKING:
     from lichen.node.service import Service

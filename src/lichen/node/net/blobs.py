@@ -20,8 +20,7 @@ from lichen.node.errors import ApiError, cannot_read, store_faults
 from lichen.store.blobs import EMPTY_BLOB, Draft
 from lichen.store.errors import BlobMissing, BlobRefused, StoreError
 from lichen.store.store import Store
-from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.private_files import is_private_file
+from lichen.store.views.private import PRIVATE_FILE, is_private_file
 from lichen.words import N_
 
 BYTES_MAX = BLOB_BYTES_MAX - 1

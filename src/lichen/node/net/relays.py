@@ -8,7 +8,7 @@ import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.gossip import effects, events
 from lichen.gossip.calls.relay import TUNNEL_CONNECT
 from lichen.gossip.events import ConnectionId

@@ -75,7 +75,7 @@ def _count_sound(store: Store, feed: FeedId, texts: Sequence[tuple[bytes, bytes]
     feed_format = store.formats.get(store.log.format_of(feed))
     for number, (key, data) in enumerate(texts):
         if feed_format is None or not feed_format.has_key(data, key):
-            store.faults.note_fault(StoreReadFailed(DAMAGED))
+            store.faults.note_error(StoreReadFailed(DAMAGED))
             return number
     return len(texts)
 

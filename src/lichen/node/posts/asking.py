@@ -10,7 +10,7 @@ from lichen.node.page import Visit
 from lichen.node.paths import feed_of, message_of
 from lichen.node.peer import Peer
 from lichen.node.posts.entries import Entry, read_entry
-from lichen.store.revisions.view import RevisionsView
+from lichen.store.views.revisions import RevisionsView
 from lichen.words import N_
 
 Options = Mapping[str, JsonValue]

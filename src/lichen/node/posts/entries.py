@@ -21,7 +21,7 @@ from lichen.people.rules import believable_ms
 from lichen.store.log import Stored
 from lichen.store.log.values import Revised
 from lichen.store.views.rows import decode_value
-from lichen.text.titles import first_words
+from lichen.text.excerpts import first_line
 
 
 class Entry(msgspec.Struct, frozen=True):
@@ -103,6 +103,6 @@ def title_of(entry: Entry) -> str:
     """
     warning = entry.content.get("contentWarning")
     if isinstance(warning, str) and warning:
-        return first_words(warning)
+        return first_line(warning)
     title = entry.content.get("title")
-    return first_words(title if isinstance(title, str) and not entry.text else entry.text)
+    return first_line(title if isinstance(title, str) and not entry.text else entry.text)

@@ -18,7 +18,7 @@ from lichen.node.mentions import choices_in
 from lichen.node.page import Moved, Sent, Visit, digest_of
 from lichen.node.posts.asking import Options
 from lichen.node.posts.linking import resolve_names
-from lichen.people.mentioning import Resolved
+from lichen.people.mentions import Resolved
 from lichen.store.errors import DraftRefused, StoreError
 
 _is_word = re.compile(r"[0-9a-f]{16}").fullmatch

@@ -9,7 +9,7 @@ from lichen.node.attachments.attaching import file_mentions, share_files
 from lichen.node.mentions import SeveralFit, check_choices, parse_choices
 from lichen.node.peer import Peer
 from lichen.node.posts.asking import Options
-from lichen.people.mentioning import Choices, Resolved, linked_in, name_key, resolve
+from lichen.people.mentions import Choices, Resolved, linked_in, name_key, resolve
 from lichen.text.pieces import readable_pieces, split_text
 
 

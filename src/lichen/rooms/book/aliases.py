@@ -3,7 +3,7 @@
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.feed.room_claims import (
+from lichen.feed.rooms import (
     alias_claim,
     encode_signature,
     is_alias,

@@ -14,7 +14,7 @@ import apsw
 
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
-from lichen.store.disk import flush_wholly
+from lichen.store.disk import enable_full_fsync
 from lichen.store.errors import DAMAGES, DISK_FULL, reason_of
 from lichen.words import N_, phrase_of
 
@@ -60,7 +60,7 @@ class Database:
             made.set_busy_timeout(limits.BUSY_MS_MAX)
             made.pragma("journal_mode", "wal")
             made.pragma("synchronous", "full")
-            flush_wholly(made)
+            enable_full_fsync(made)
             self._connections[thread] = made
         return self._connections[thread]
 

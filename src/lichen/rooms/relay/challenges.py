@@ -10,7 +10,7 @@ from base64 import b64encode
 from time import monotonic
 
 from lichen.feed.message import FeedId
-from lichen.feed.room_claims import is_challenge, is_signed, sign_in_claim
+from lichen.feed.rooms import is_challenge, is_signed, sign_in_claim
 from lichen.rooms import limits
 from lichen.rooms.relay.visitor import Visitor
 

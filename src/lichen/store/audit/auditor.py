@@ -22,13 +22,13 @@ import msgspec
 
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import FeedId
-from lichen.store.checking.signatures import cores
 from lichen.store.errors import StoreClosed, StoreError
 from lichen.store.log import Log
+from lichen.store.verification.signatures import cores
 
-ERRAND_MESSAGES = 256
+JOB_MESSAGES = 256
 """Messages that one thread verifies without a break: about 20 ms."""
-ERRAND_BYTES = 1024 * 1024
+JOB_BYTES = 1024 * 1024
 """Bytes of a feed read at once, which bounds the memory of a job with long messages."""
 MARK_MESSAGES = 4_096
 """Verified messages after which progress is recorded; a crash repeats at most these."""
@@ -210,10 +210,10 @@ class Auditor:
         cuts = self._log.cuts
         under_way: deque[Future[_Checked]] = deque()
         try:
-            for errand in self._errands():
+            for job in self._jobs():
                 if not self._await_turn(is_urgent=is_urgent):
                     return False
-                for each in (*self._doubted_errands(), errand):
+                for each in (*self._doubted_jobs(), job):
                     under_way.append(self._pool.submit(self._check, each))
                     while len(under_way) >= self._depth():
                         self._settle(under_way.popleft().result())
@@ -244,20 +244,20 @@ class Auditor:
                 self._changed.wait(at - now)
         return False
 
-    def _errands(self) -> Iterator[list[Piece]]:
+    def _jobs(self) -> Iterator[list[Piece]]:
         """Yield the pending work as jobs, each feed in order."""
-        errand: list[Piece] = []
+        job: list[Piece] = []
         size = 0
         for piece in chain.from_iterable(map(self._pieces_of, self._log.unaudited_feeds())):
-            errand.append(piece)
+            job.append(piece)
             size += piece.last - piece.first + 1
-            if size >= ERRAND_MESSAGES:
-                yield errand
-                errand, size = [], 0
-        if errand:
-            yield errand
+            if size >= JOB_MESSAGES:
+                yield job
+                job, size = [], 0
+        if job:
+            yield job
 
-    def _doubted_errands(self) -> list[list[Piece]]:
+    def _doubted_jobs(self) -> list[list[Piece]]:
         """Return jobs for the suspect feeds, and clear the list of those feeds."""
         with self._changed:
             doubted, self._doubted = self._doubted, {}
@@ -266,8 +266,8 @@ class Auditor:
     def _pieces_of(self, feed: FeedId) -> Iterator[Piece]:
         cuts = self._log.cuts
         for stretch in self._log.unaudited(feed):
-            for first in range(stretch.first, stretch.last + 1, ERRAND_MESSAGES):
-                last = min(stretch.last, first + ERRAND_MESSAGES - 1)
+            for first in range(stretch.first, stretch.last + 1, JOB_MESSAGES):
+                last = min(stretch.last, first + JOB_MESSAGES - 1)
                 yield Piece(feed, first, last, stretch.source, cuts)
 
     def _settle(self, checked: _Checked) -> None:
@@ -286,9 +286,9 @@ class Auditor:
 
     # In the pool's threads
 
-    def _check(self, errand: list[Piece]) -> _Checked:
+    def _check(self, job: list[Piece]) -> _Checked:
         good: list[Piece] = []
-        for piece in errand:
+        for piece in job:
             bad = self._first_bad(piece)
             if bad is None:
                 good.append(piece)
@@ -302,7 +302,7 @@ class Auditor:
         feed_format = self._formats[self._log.format_of(piece.feed)]
         sequence = piece.first
         while sequence <= piece.last:
-            texts = self._log.run_texts(piece.feed, sequence, piece.last, ERRAND_BYTES)
+            texts = self._log.run_texts(piece.feed, sequence, piece.last, JOB_BYTES)
             if not texts:
                 break  # truncated meanwhile
             for _, data in texts:

@@ -13,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.store.audit.auditor import Audited, AuditFailed, AuditNews, Piece
 from lichen.store.local import Local, LogEnd
 from lichen.store.log import Log, LogWriter
-from lichen.store.views.folding import Folding
+from lichen.store.views.coordinator import FoldCoordinator
 
 
 class AuditRegister:
@@ -23,7 +23,7 @@ class AuditRegister:
         self,
         log: Log,
         writer: LogWriter,
-        engine: Folding,
+        engine: FoldCoordinator,
         local: Local,
         submit: Callable[[Callable[[], None]], Future[None]],
         on_audit: Callable[[AuditNews], None],

@@ -1,6 +1,6 @@
 """Validation of received messages: chain, signature and position. Nothing is written here."""
 
-from lichen.store.ingest.deciding import decide
+from lichen.store.ingest.decision import decide
 from lichen.store.ingest.values import (
     Claimed,
     Decided,

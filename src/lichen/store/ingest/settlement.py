@@ -18,8 +18,8 @@ from lichen.feed.message import (
     check_place,
     prove_fork,
 )
-from lichen.store.checking.signatures import Verdict
 from lichen.store.ingest.values import Claimed, Grown, HeldLog, IngestResult, Kept, Unaudited
+from lichen.store.verification.signatures import Verdict
 
 Outcome = Verdict | ChainedMessage | None
 """The result of the optimistic pass for one message.
@@ -37,7 +37,7 @@ class Answer:
 
     def __init__(self, source: FeedId | None) -> None:
         self.source = source
-        self.grown: list[tuple[_Standing, int]] = []
+        self.grown: list[tuple[_FeedTip, int]] = []
         """Feeds that grew, each with its first new sequence."""
         self.rejected: list[Rejected] = []
         self.forks: list[ForkProof] = []
@@ -57,8 +57,8 @@ class Answer:
         return IngestResult(
             count=count,
             progress=tuple(
-                Grown(standing.feed, first, standing.kept[-1].sequence, standing.kept[-1].key)
-                for standing, first in self.grown
+                Grown(tip.feed, first, tip.kept[-1].sequence, tip.kept[-1].key)
+                for tip, first in self.grown
             ),
             rejected=tuple(self.rejected),
             forks=tuple(self.forks),
@@ -67,11 +67,18 @@ class Answer:
         )
 
 
-class _Standing:
+class _FeedTip:
     """One feed's actual state while a transaction is assembled."""
 
     __slots__ = (
-        "_before", "answer", "feed", "first", "is_forked", "is_hopeful", "kept", "last",
+        "_before",
+        "answer",
+        "feed",
+        "first",
+        "is_as_predicted",
+        "is_forked",
+        "kept",
+        "last",
         "unaudited",
     )  # fmt: skip
 
@@ -79,7 +86,7 @@ class _Standing:
         self.feed = feed
         self._before = state
         self.is_forked = is_forked
-        self.is_hopeful = not is_forked
+        self.is_as_predicted = not is_forked
         """Nothing was rejected, so the outcomes of the optimistic pass still apply."""
         self.kept: list[Kept] = []
         self.answer: Answer | None = None
@@ -121,7 +128,7 @@ class _Standing:
 class Settlement:
     """Decides messages in order, against the actual state of their feeds."""
 
-    __slots__ = ("_abandoned_ms", "_formats", "_log", "_standings", "doubted", "forks", "messages")
+    __slots__ = ("_abandoned_ms", "_formats", "_log", "_tips", "doubted", "forks", "messages")
 
     def __init__(
         self, formats: Mapping[str, FeedFormat], log: HeldLog, abandoned_ms: Mapping[FeedId, float]
@@ -129,60 +136,60 @@ class Settlement:
         self._abandoned_ms = abandoned_ms
         self._formats = formats
         self._log = log
-        self._standings: dict[FeedId, _Standing] = {}
+        self._tips: dict[FeedId, _FeedTip] = {}
         self.messages: list[Kept] = []
         self.forks: list[ForkProof] = []
         self.doubted: list[tuple[FeedId, int]] = []
 
     def unaudited(self) -> list[Unaudited]:
         """Return the ranges left to the audit. Call this after all batches are settled."""
-        for standing in self._standings.values():
-            standing.end_stretch()
+        for tip in self._tips.values():
+            tip.end_stretch()
             # Break the reference cycle, which would retain every message until it is collected.
-            standing.answer = None
+            tip.answer = None
         return [
-            Unaudited(standing.feed, first, last, source)
-            for standing in self._standings.values()
-            for first, last, source in standing.unaudited
+            Unaudited(tip.feed, first, last, source)
+            for tip in self._tips.values()
+            for first, last, source in tip.unaudited
         ]
 
     def settle(self, claim: Claimed, outcomes: Iterator[Outcome]) -> IngestResult:
         """Decide a batch, given the outcomes of the optimistic pass."""
         answer = Answer(claim.source)
-        standings, messages = self._standings, self.messages
+        tips, messages = self._tips, self.messages
         # Hot loop: most messages are as the optimistic pass assumed.
         for raw in claim.batch:
             outcome = next(outcomes)
-            standing = standings.get(raw.author)
-            if standing is None:
-                standing = self._begin(raw.author)
+            tip = tips.get(raw.author)
+            if tip is None:
+                tip = self._begin(raw.author)
             kept: Kept | None
-            if standing.is_hopeful and isinstance(outcome, _KEPT):
+            if tip.is_as_predicted and isinstance(outcome, _KEPT):
                 kept = outcome
             else:
-                kept = self._decide(raw, outcome, standing, answer)
+                kept = self._decide(raw, outcome, tip, answer)
                 if kept is None:
                     continue
-            if standing.answer is not answer:
-                standing.answer_to(answer, kept.sequence)
-            standing.kept.append(kept)
+            if tip.answer is not answer:
+                tip.answer_to(answer, kept.sequence)
+            tip.kept.append(kept)
             messages.append(kept)
             if type(kept) is ChainedMessage:
-                standing.last = kept.sequence
-                standing.first = standing.first or kept.sequence
+                tip.last = kept.sequence
+                tip.first = tip.first or kept.sequence
             elif b'"contact"' in kept.content:
                 contact = parse_contact(kept)
                 if contact is not None:
                     answer.contacts.append(contact)
         return answer.result(len(claim.batch))
 
-    def _begin(self, feed: FeedId) -> _Standing:
-        standing = _Standing(feed, self._log.state(feed), self._log.is_forked(feed))
-        self._standings[feed] = standing
-        return standing
+    def _begin(self, feed: FeedId) -> _FeedTip:
+        tip = _FeedTip(feed, self._log.state(feed), self._log.is_forked(feed))
+        self._tips[feed] = tip
+        return tip
 
     def _decide(
-        self, raw: Candidate, outcome: Outcome, standing: _Standing, answer: Answer
+        self, raw: Candidate, outcome: Outcome, tip: _FeedTip, answer: Answer
     ) -> Kept | None:
         """Decide a message that failed the first pass, or follows one; None if not accepted."""
         feed = raw.author
@@ -190,37 +197,37 @@ class Settlement:
         if feed_format is None:
             answer.refuse(Rejected(Reason.FORMAT, feed, raw.sequence), feed)
             return None
-        state = standing.state
+        state = tip.state
         if state is not None and raw.sequence <= state.sequence:
-            self._settle_held(raw, feed_format, standing, answer)
+            self._settle_held(raw, feed_format, tip, answer)
             return None
-        if standing.is_forked:
+        if tip.is_forked:
             answer.refuse(Rejected(Reason.FORKED, feed, raw.sequence), feed)
             return None
-        if outcome is None or not standing.is_hopeful:
+        if outcome is None or not tip.is_as_predicted:
             # The optimistic pass built on a message that was rejected since.
             outcome = _decide_alone(raw, feed_format, state)
         if isinstance(outcome, Rejected):
-            standing.is_hopeful = False
+            tip.is_as_predicted = False
             if outcome.reason is Reason.PREVIOUS and state is not None:
-                _, held = self._held(feed, state.sequence, standing)
-                self._settle_contradiction(raw, held, feed_format, standing, answer)
+                _, held = self._held(feed, state.sequence, tip)
+                self._settle_contradiction(raw, held, feed_format, tip, answer)
             else:
                 answer.refuse(outcome, feed)
             return None
         return outcome
 
     def _settle_held(
-        self, raw: Candidate, feed_format: FeedFormat, standing: _Standing, answer: Answer
+        self, raw: Candidate, feed_format: FeedFormat, tip: _FeedTip, answer: Answer
     ) -> None:
         """Decide a message whose sequence is already taken."""
-        held_key, held_data = self._held(raw.author, raw.sequence, standing)
+        held_key, held_data = self._held(raw.author, raw.sequence, tip)
         is_same = held_data == raw.data
         if not is_same:
             other = _chain_alone(raw, feed_format)
             if not isinstance(other, Rejected) and other.key == held_key:
                 is_same = True
-                if not self._is_audited(raw.author, raw.sequence, standing):
+                if not self._is_audited(raw.author, raw.sequence, tip):
                     # Of two texts with one id, at least one is forged; the signature decides.
                     verdict = _verify(other, feed_format)
                     if isinstance(verdict, Rejected):
@@ -230,19 +237,19 @@ class Settlement:
         if is_same:
             answer.duplicates.append((raw.author, raw.sequence))
         else:
-            self._settle_contradiction(raw, held_data, feed_format, standing, answer)
+            self._settle_contradiction(raw, held_data, feed_format, tip, answer)
 
     def _settle_contradiction(
         self,
         raw: Candidate,
         held: bytes,
         feed_format: FeedFormat,
-        standing: _Standing,
+        tip: _FeedTip,
         answer: Answer,
     ) -> None:
         """Decide a message that contradicts a stored one: a fork if it is validly signed."""
         feed = raw.author
-        if standing.is_forked:
+        if tip.is_forked:
             answer.refuse(Rejected(Reason.FORKED, feed, raw.sequence), feed)
             return
         verdict = _verify(_chain_alone(raw, feed_format), feed_format)
@@ -254,26 +261,26 @@ class Settlement:
         if fork is None:
             # The stored message is invalid, so it proves nothing. The audit will remove it, or the
             # disk has corrupted it.
-            held_at = raw.sequence if standing.state is None else standing.state.sequence
+            held_at = raw.sequence if tip.state is None else tip.state.sequence
             self.doubted.append((feed, min(raw.sequence, held_at)))
             answer.refuse(Rejected(Reason.DEPENDS, feed, raw.sequence), feed)
             return
         if feed in self._abandoned_ms and verdict.timestamp <= self._abandoned_ms[feed]:
             answer.refuse(Rejected(Reason.PREVIOUS, feed, raw.sequence), feed)
             return
-        standing.is_forked = True
-        standing.is_hopeful = False
+        tip.is_forked = True
+        tip.is_as_predicted = False
         self.forks.append(fork)
         answer.forks.append(fork)
 
-    def _is_audited(self, feed: FeedId, sequence: int, standing: _Standing) -> bool:
-        message = standing.find(sequence)
+    def _is_audited(self, feed: FeedId, sequence: int, tip: _FeedTip) -> bool:
+        message = tip.find(sequence)
         if message is not None:
             return type(message) is Message
         return self._log.is_audited(feed, sequence)
 
-    def _held(self, feed: FeedId, sequence: int, standing: _Standing) -> tuple[MsgId, bytes]:
-        message = standing.find(sequence)
+    def _held(self, feed: FeedId, sequence: int, tip: _FeedTip) -> tuple[MsgId, bytes]:
+        message = tip.find(sequence)
         if message is not None:
             return message.key, message.data
         held = self._log.held(feed, sequence)

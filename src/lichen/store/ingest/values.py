@@ -17,7 +17,7 @@ from lichen.feed.message import (
     MsgId,
     Rejected,
 )
-from lichen.store.checking.signatures import Verdict
+from lichen.store.verification.signatures import Verdict
 
 Kept = Message | ChainedMessage
 """An accepted message: a ``ChainedMessage`` if unaudited, a ``Message`` if verified."""

@@ -20,7 +20,7 @@ from lichen.store.log.marks import feed_mark, message_mark, type_pattern
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
 from lichen.store.log.values import Revised, Stored, StoredFork
-from lichen.store.schema import OnFault, Readers
+from lichen.store.schema import OnError, Readers
 
 _COLUMNS = "received_no, feed_no, sequence, m.key, received_ms, data"
 _BY_KEY = "substr(key, 1, 8) = substr(?1, 1, 8) AND key = ?1"
@@ -45,9 +45,9 @@ class Log:
     )  # fmt: skip
 
     def __init__(
-        self, path: Path, on_fault: OnFault | None = None, readers: Readers | None = None
+        self, path: Path, on_error: OnError | None = None, readers: Readers | None = None
     ) -> None:
-        self._readers = readers or Readers(path, on_fault)
+        self._readers = readers or Readers(path, on_error)
         self._clock: dict[FeedId, int] = {}
         self._feeds: dict[int, tuple[FeedId, str]] = {}
         self._feed_nos: dict[FeedId, int] = {}

@@ -65,7 +65,9 @@ def ahead_ms(log: Log, own: FeedId | None, now_ms: float) -> float:
     return agreed[0] if agreed[-1] - agreed[0] <= AGREED_MS_MAX else 0.0
 
 
-def put_right(log: Log, own: FeedId | None, now_ms: float) -> tuple[int, tuple[Ahead, ...]] | None:
+def correct_receive_times(
+    log: Log, own: FeedId | None, now_ms: float
+) -> tuple[int, tuple[Ahead, ...]] | None:
     """Return the first message received in the future, and the corrections for the log.
 
     It and all later ones then count as received just before now, in order. Returns None if there is

@@ -1,6 +1,6 @@
 """The values read from the log: stored messages and fork proofs."""
 
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 
@@ -25,10 +25,20 @@ class Stored(msgspec.Struct, frozen=True):
     data: bytes
     format: str = "classic"
 
+    if TYPE_CHECKING:
+
+        @property
+        def author(self) -> FeedId:
+            """The feed that published the message."""
+
     @property
     def signed(self) -> "Stored":
         """The message as it was signed, before any edit or deletion."""
         return self
+
+
+# The field's own slot descriptor: unlike a property, it costs no call.
+Stored.author = Stored.feed  # type: ignore[assignment, method-assign]
 
 
 class Revised(Stored, frozen=True, kw_only=True):

@@ -9,7 +9,7 @@ from lichen.feed.refs import is_feed_id, msg_id_from_bytes, msg_key_bytes
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.ingest.values import Kept, Unaudited
 from lichen.store.log.reader import Log, LogRow
-from lichen.store.log.skew import AHEAD_MS_MIN, put_right
+from lichen.store.log.skew import AHEAD_MS_MIN, correct_receive_times
 from lichen.store.log.stretches import Stretches, with_stretches, without
 from lichen.store.log.times import (
     RECEIVED_STEPS_PER_MS,
@@ -182,7 +182,7 @@ class LogWriter:
         if not self.is_ahead(now_ms):
             return
         log, own = self._log, self.meta("own")
-        found = put_right(log, None if own is None else FeedId(own.decode()), now_ms)
+        found = correct_receive_times(log, None if own is None else FeedId(own.decode()), now_ms)
         if found is not None:
             first, ahead = found
             fold_again((first, log.last_no))

@@ -1,13 +1,13 @@
 """The views of every peer: messages by type, links, and contacts."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 import apsw
 import orjson
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
-from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import is_link
 from lichen.store.log import feed_mark, link_mark
 from lichen.store.views.rows import FoldRow, View
 from lichen.words import N_
@@ -19,7 +19,6 @@ REL_CHARACTERS_MAX = 200
 PATHS = ("vote.link", "root", "branch", "mentions.link", "contact", "about", "fork", "image.link")
 """The most common paths, stored as their index here. Only append to this."""
 _NUMBERS = {path: number for number, path in enumerate(PATHS)}
-_IS_REF: dict[str, Callable[[object], bool]] = {"%": is_msg_id, "@": is_feed_id, "&": is_blob_id}
 
 
 class IndexView:
@@ -134,7 +133,7 @@ def links_in(content: dict[str, JsonValue]) -> Iterator[tuple[str, str]]:
         path, value = waiting.pop()
         if isinstance(value, str):
             # Nearly all texts are ruled out by their length.
-            if 52 <= len(value) <= 53 and (is_ref := _IS_REF.get(value[0])) and is_ref(value):
+            if 52 <= len(value) <= 53 and is_link(value):
                 yield value, path[:REL_CHARACTERS_MAX]
         elif isinstance(value, dict):
             for key, item in value.items():

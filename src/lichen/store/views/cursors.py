@@ -89,13 +89,13 @@ class Cursor:
         self.reached = with_interval(self.reached, interval)
         self._loose = without_interval(self._loose, interval)
 
-    def let_go(self, interval: Interval, keys: Keys) -> None:
+    def invalidate(self, interval: Interval, keys: Keys) -> None:
         """Mark an interval to be folded again; ``keys`` are those just outside its ends."""
         self._keys.update(keys)
         self.reached = without_interval(self.reached, interval)
         self._loose = with_interval(self._loose, interval)
 
-    def fall_back(self) -> None:
+    def roll_back(self) -> None:
         """Forget the uncommitted intervals after a rollback."""
         self.reached = self.folded
 

@@ -25,11 +25,17 @@ from lichen.store.log import Log
 from lichen.store.schema import durable, immediate, open_for_writing
 from lichen.store.views.cursors import Cursor, ViewProgress
 from lichen.store.views.intervals import Interval, first_gap
-from lichen.store.views.opening import Opener, ViewReaders, make_view
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
-from lichen.store.views.rows import FoldRow, UnfoldingView, View
-from lichen.store.views.sources import Source, log_rows
-from lichen.store.views.tables import VIEWS_SCHEMA, create_tables, drop_tables, savepoint
+from lichen.store.views.rows import FoldRow, Source, UnfoldingView, View, log_rows
+from lichen.store.views.tables import (
+    VIEWS_SCHEMA,
+    Opener,
+    ViewReaders,
+    create_tables,
+    drop_tables,
+    make_view,
+    savepoint,
+)
 
 COMMIT_ROWS = 20_000
 """Messages folded in one transaction at most: some 0.5 s of work that a crash would cost."""
@@ -42,7 +48,7 @@ CHECKPOINT_PAGES = 16_384
 
 Heavy folding rewrites most pages several times, and only the last version is copied.
 """
-_FAULTS_OF_A_FOLD = (
+_FOLD_ERRORS = (
     apsw.SQLError,
     apsw.ConstraintError,
     apsw.MismatchError,
@@ -52,7 +58,7 @@ _FAULTS_OF_A_FOLD = (
 )
 RETRY_S = 5.0
 """How long to wait after a slice could not be read or written."""
-_FORGET_FAULTS = "DELETE FROM view_faults WHERE view = ? AND received_no BETWEEN ? AND ?"
+_FORGET_ERRORS = "DELETE FROM view_faults WHERE view = ? AND received_no BETWEEN ? AND ?"
 Note = Callable[[apsw.Connection], None]
 """Records why messages are folded again, in the transaction that invalidates them."""
 
@@ -85,7 +91,7 @@ class FoldEngine:
         views: Sequence[View],
         on_notice: Callable[[str], None],
         own: Callable[[], FeedId | None] = lambda: None,
-        on_fault: Callable[[StoreError], None] | None = None,
+        on_error: Callable[[StoreError], None] | None = None,
         *,
         near: Callable[[], list[list[FeedId]]] | None = None,
         source: Source = log_rows,
@@ -94,7 +100,7 @@ class FoldEngine:
     ) -> None:
         self._log = log
         self._on_notice = on_notice
-        self._on_fault = on_fault
+        self._on_error = on_error
         self._own = own
         self._source = source
         self._on_rows = on_rows
@@ -104,7 +110,7 @@ class FoldEngine:
         cursors = tuple(self._cursors.values())
         self._order = Order(cursors, log, near or self.near_feeds)
         self._asked: tuple[Slice, Future[list[FoldRow]]] | None = None
-        self._told_faulty: set[tuple[str, ...]] = set()
+        self._reported_places: set[tuple[str, ...]] = set()
         self._is_careful = False
         self._unwritten = 0
         self._begun_at = 0.0
@@ -118,11 +124,11 @@ class FoldEngine:
     def add(self, view: View) -> None:
         """Add a late view, resuming where an earlier run left it."""
         while view.name not in self._cursors:  # again if the file was damaged
-            with self._mending():
+            with self._recreating_if_damaged():
                 try:
                     self._write()
                 except apsw.Error:
-                    self._fall_back()
+                    self._roll_back()
                     raise
                 cursor = self._opener.add(self._db, view)
                 self._order.add(cursor)
@@ -170,9 +176,9 @@ class FoldEngine:
         if rest_s > 0:
             return rest_s
         try:
-            with self._mending():
+            with self._recreating_if_damaged():
                 if self.damage:
-                    self._start_again(self.damage)
+                    self._recreate(self.damage)
                 if self._asked is None:
                     self._ask(self._order.next(waiting, is_held=is_held))
                 is_folded = self._fold_asked()
@@ -184,14 +190,14 @@ class FoldEngine:
                 return 0.0 if is_folded else None
         except _FoldError:
             # Use savepoints from now on, so that a failing message costs only one rollback.
-            self._fall_back()
+            self._roll_back()
             self._is_careful = True
         except apsw.Error as error:
             return self._rest(f"{reason_of(error)}.")
         except StoreError as error:
             # The log cannot be read: fail the waiters, or they might wait forever.
-            if self._on_fault is not None:
-                self._on_fault(error)
+            if self._on_error is not None:
+                self._on_error(error)
             for wanted in waiting:
                 if not self.shows(wanted):
                     wanted.answer(error)
@@ -201,7 +207,7 @@ class FoldEngine:
     def rebuild(self, names: Collection[str]) -> None:
         """Empty those of these views that are in this file, so that they are rebuilt."""
         self._drop_asked()
-        with self._mending():
+        with self._recreating_if_damaged():
             self._write()
             with immediate(self._db):
                 self._opener.drop_unused(self._db)
@@ -213,7 +219,7 @@ class FoldEngine:
         """Fold intervals again, because their rows in the log or the source will change."""
         self._drop_asked()
         try:
-            with self._mending():
+            with self._recreating_if_damaged():
                 self._write()
                 ends = [end for first, last in intervals for end in (first - 1, last + 1)]
                 keys = self._keys_at(ends)
@@ -221,15 +227,15 @@ class FoldEngine:
                     self._opener.drop_unused(self._db)
                     for cursor in self._cursors.values():
                         for interval in intervals:
-                            cursor.let_go(interval, keys)
-                            self._db.execute(_FORGET_FAULTS, (cursor.view.name, *interval))
+                            cursor.invalidate(interval, keys)
+                            self._db.execute(_FORGET_ERRORS, (cursor.view.name, *interval))
                         cursor.write(self._db)
                     if note is not None:
                         note(self._db)
                 for cursor in self._cursors.values():
                     cursor.written(self._log.last_no)
         except apsw.Error:
-            self._fall_back()
+            self._roll_back()
             raise
 
     def forget(self, numbers: Sequence[int]) -> None:
@@ -238,7 +244,7 @@ class FoldEngine:
         Their numbers count as folded, since they are never reused.
         """
         self._drop_asked()
-        with self._mending():
+        with self._recreating_if_damaged():
             self._write()
             # Messages invalidated before a crash may have rows, though they count as missing.
             cursors = self._cursors.values()
@@ -267,26 +273,26 @@ class FoldEngine:
         self._db.close(True)
 
     @contextmanager
-    def _mending(self) -> Iterator[None]:
+    def _recreating_if_damaged(self) -> Iterator[None]:
         """Recreate the file if it turns out to be damaged."""
         try:
             yield
         except (apsw.CorruptError, apsw.NotADBError) as error:
-            self._start_again(reason_of(error))
+            self._recreate(reason_of(error))
 
-    def _start_again(self, reason: str) -> None:
+    def _recreate(self, reason: str) -> None:
         """Recreate the file during a run. If this fails, it is retried."""
         self.damage = reason
         self._drop_asked()
         self._db.close(True)
         self._unwritten = 0
-        self._db = self._opener.make_anew(f"The views are damaged: {reason}.")
+        self._db = self._opener.recreate(f"The views are damaged: {reason}.")
         self.readers.renew()
         self.damage = ""
 
     def _rest(self, words: str) -> float:
         """Roll back, report why, and pause before the next attempt."""
-        self._fall_back()
+        self._roll_back()
         self._on_notice(f"Views cannot be brought up to date: {words}")
         self.rests_until = time.monotonic() + RETRY_S
         return RETRY_S
@@ -360,14 +366,14 @@ class FoldEngine:
         if self._on_written is not None:
             self._on_written()
 
-    def _fall_back(self) -> None:
+    def _roll_back(self) -> None:
         """Roll back the uncommitted rows."""
         # A full disk may have ended the transaction already; a damaged file is deleted anyway.
         if not self.damage and self._db.in_transaction:
             self._db.execute("ROLLBACK")
         self._unwritten = 0
         for cursor in self._cursors.values():
-            cursor.fall_back()
+            cursor.roll_back()
 
     def _fold_view(self, view: View, rows: Sequence[FoldRow]) -> None:
         if not rows:
@@ -376,14 +382,14 @@ class FoldEngine:
             # A savepoint costs as much as the fold: SQLite keeps a copy of each page it touches.
             with savepoint(self._db) if self._is_careful else nullcontext():
                 view.fold(self._db, rows)
-        except Exception as fault:
+        except Exception as error:
             # An app's fold may fail on any content, but a disk error is not caused by a message.
-            if isinstance(fault, apsw.Error) and not isinstance(fault, _FAULTS_OF_A_FOLD):
+            if isinstance(error, apsw.Error) and not isinstance(error, _FOLD_ERRORS):
                 raise
             if not self._is_careful:
-                raise _FoldError from fault
+                raise _FoldError from error
             if len(rows) == 1:
-                self._set_aside(view, rows[0], fault)
+                self._set_aside(view, rows[0], error)
                 return
         else:
             return
@@ -391,17 +397,17 @@ class FoldEngine:
         for row in rows:
             self._fold_view(view, (row,))
 
-    def _set_aside(self, view: View, row: FoldRow, fault: Exception) -> None:
+    def _set_aside(self, view: View, row: FoldRow, error: Exception) -> None:
         """Record that a message makes a fold fail, without the error's text, which may quote it."""
         self._db.execute(
             "INSERT OR REPLACE INTO view_faults VALUES(?,?,?)",
-            (view.name, row.received_no, type(fault).__name__),
+            (view.name, row.received_no, type(error).__name__),
         )
-        lines = traceback_of(fault)
+        lines = traceback_of(error)
         # Once for each place in the code, however many messages fail there.
-        if (place := (view.name, *lines[-2:])) not in self._told_faulty:
-            self._told_faulty.add(place)
-            head = f"View {view.name} sets message {row.key} aside: {type(fault).__name__}."
+        if (place := (view.name, *lines[-2:])) not in self._reported_places:
+            self._reported_places.add(place)
+            head = f"View {view.name} sets message {row.key} aside: {type(error).__name__}."
             self._on_notice("\n".join([head, *lines]))
 
     def _keys_at(self, ends: Sequence[int]) -> dict[int, bytes]:

@@ -76,11 +76,11 @@ class GroupsView:
         assert isinstance(row.content, dict), "it was opened"
         is_answer, is_offer = row.type in (JOIN, DECLINE), False
         if row.type == "group/add-member":
-            said = parse_group_content(row.content)
-            if not isinstance(said, AddMember):
+            parsed = parse_group_content(row.content)
+            if not isinstance(parsed, AddMember):
                 return
-            is_answer = row.feed in said.members
-            is_offer = row.group is None and said.members != (row.feed,)
+            is_answer = row.feed in parsed.members
+            is_offer = row.group is None and parsed.members != (row.feed,)
         if is_answer or is_offer or row.type == "group/add-member":
             db.execute(
                 "INSERT INTO group_notes VALUES(?,?,?,?) ON CONFLICT DO UPDATE"
@@ -91,13 +91,13 @@ class GroupsView:
 
 def _add_members(db: apsw.Connection, row: FoldRow, group: str) -> None:
     assert isinstance(row.content, dict), "it was opened"
-    said = parse_group_content(row.content)
-    is_added = isinstance(said, AddMember) and said.group.id == group
-    is_excluded = isinstance(said, ExcludeMember) and said.group == group
-    if isinstance(said, AddMember | ExcludeMember) and (is_added or is_excluded):
+    parsed = parse_group_content(row.content)
+    is_added = isinstance(parsed, AddMember) and parsed.group.id == group
+    is_excluded = isinstance(parsed, ExcludeMember) and parsed.group == group
+    if isinstance(parsed, AddMember | ExcludeMember) and (is_added or is_excluded):
         db.executemany(
             "INSERT OR IGNORE INTO group_members VALUES(?,?,?,?)",
-            [(group, feed, row.received_no, is_excluded) for feed in said.members],
+            [(group, feed, row.received_no, is_excluded) for feed in parsed.members],
         )
 
 

@@ -48,14 +48,14 @@ class Wanted(msgspec.Struct, frozen=True, eq=False):
     interval: Interval
     future: Future[None]
 
-    def answer(self, fault: Exception | None = None) -> None:
+    def answer(self, error: Exception | None = None) -> None:
         """Resolve the future, unless it is done or cancelled."""
         if self.future.done() or not self.future.set_running_or_notify_cancel():
             return
-        if fault is None:
+        if error is None:
             self.future.set_result(None)
         else:
-            self.future.set_exception(fault)
+            self.future.set_exception(error)
 
 
 class Slice(msgspec.Struct, frozen=True):

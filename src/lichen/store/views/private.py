@@ -5,6 +5,7 @@ keys: their holder supplies the decrypting function after the store is opened, a
 for rows wait for it.
 """
 
+import re
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -12,12 +13,16 @@ from typing import Final
 
 import apsw
 import msgspec
+import orjson
 
 from lichen.feed.boxes.opener import Unsealed
+from lichen.feed.message import BlobId
+from lichen.feed.refs import KEY_PATTERN
 from lichen.store.errors import StoreClosed
-from lichen.store.log import Log, Stored, feed_mark
+from lichen.store.log import Log, Stored, feed_mark, link_mark
 from lichen.store.views.groups import GroupsView
 from lichen.store.views.intervals import Interval
+from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value
 from lichen.words import N_
 
@@ -37,6 +42,8 @@ SHARED_FROM: Final = 20
 
 Open = Callable[[Stored], Unsealed | None]
 """Decrypts a message; returns None if it is for others."""
+
+_BLOB = re.compile(rf"&{KEY_PATTERN}\.sha256")
 
 
 class PrivateView:
@@ -145,3 +152,39 @@ def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
         group=opened.group,
         is_envelope=str(row.content).endswith(".box2"),
     )
+
+
+class PrivateFilesView:
+    """The marks of the blobs that private messages mention, which decides their retention."""
+
+    name = "private_files"
+    title = N_("Files in private messages")
+    version = 1
+    schema = """
+        CREATE TABLE private_files(
+            target INTEGER NOT NULL, received_no INTEGER NOT NULL,
+            PRIMARY KEY(target, received_no)) STRICT, WITHOUT ROWID;
+        """
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Index the blobs that each message mentions."""
+        db.executemany(
+            "INSERT OR IGNORE INTO private_files VALUES(?,?)",
+            [
+                (link_mark(blob), row.received_no)
+                for row in rows
+                for blob in _BLOB.findall(orjson.dumps(row.content).decode())
+            ],
+        )
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Remove the rows of these messages; the table is small."""
+        db.executemany(
+            "DELETE FROM private_files WHERE received_no = ?", [(number,) for number in numbers]
+        )
+
+
+def is_private_file(views: Views, blob: BlobId) -> bool:
+    """Return whether some private message links a blob."""
+    ask = "SELECT 1 FROM private_files WHERE target = ? LIMIT 1"
+    return bool(views.read(ask, (link_mark(blob),)))

@@ -6,8 +6,9 @@ messages first, resume after a crash, and rebuild a view at any time.
 """
 
 import re
-from collections.abc import Sequence
-from typing import Any, Protocol, runtime_checkable
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 import apsw
 import msgspec
@@ -15,8 +16,10 @@ import orjson
 
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.revisions import REVISES, original_of
 from lichen.store.errors import DAMAGED, StoreReadFailed
-from lichen.store.log import Stored
+from lichen.store.log import Log, Stored
+from lichen.store.views.intervals import Interval
 
 LATE = "late_"
 """The name prefix of a late view: one that is added to an open store when first needed.
@@ -54,8 +57,18 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     is_envelope: bool = False
     """Whether the content was decrypted from a ``.box2``."""
 
+    if TYPE_CHECKING:
+
+        @property
+        def author(self) -> FeedId:
+            """The feed that published the message."""
+
     def __repr__(self) -> str:
         return f"FoldRow({self.key})"  # the content may be decrypted private text
+
+
+# The field's own slot descriptor: unlike a property, it costs no call.
+FoldRow.author = FoldRow.feed  # type: ignore[assignment, method-assign]
 
 
 class View(Protocol):
@@ -173,3 +186,52 @@ def _decode_odd(data: bytes) -> dict[str, JsonValue]:
     if not isinstance(value, dict):
         raise StoreReadFailed(DAMAGED)
     return value
+
+
+class Source(Protocol):
+    """Supplies the rows for an interval of the log, omitting messages that it cannot read.
+
+    It is called in the writer thread, and answers at once or later from another thread. An answered
+    interval counts as folded. A stale request is cancelled and repeated. It fails only with a
+    ``StoreError`` that quotes no message.
+    """
+
+    def __call__(
+        self, log: Log, interval: Interval, types: Sequence[str] | None
+    ) -> Future[list[FoldRow]]:
+        """Return the rows, oldest first; with ``types``, rows of others may be left out."""
+        ...
+
+
+class ViewsFile(msgspec.Struct, frozen=True):
+    """An extra file of views in a data directory, with its own source of rows.
+
+    View names are unique across files. ``on_written`` is called in the writer thread after each
+    commit.
+    """
+
+    name: str
+    views: Sequence[View]
+    source: Source
+    on_written: Callable[[], None] | None = None
+
+
+def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
+    """Return the messages as they are stored, at once. This is the source of views.db."""
+    rows: Future[list[FoldRow]] = Future()
+    # Read first: the traceback of a decoding error would keep the connection borrowed.
+    read = [decode_row(stored) for stored in list(log.between(*interval, types))]
+    rows.set_result([_with_original(log, row) if row.type in REVISES else row for row in read])
+    return rows
+
+
+def _with_original(log: Log, row: FoldRow) -> FoldRow:
+    """Attach its original to a revision. That is earlier in the same feed, so it is stored."""
+    key = original_of(row.content) if isinstance(row.content, dict) else None
+    stored = None if key is None else log.get(key)
+    if stored is None or stored.feed != row.feed:
+        return row
+    original = decode_row(stored)
+    if original.type not in REVISES[row.type]:
+        return row
+    return msgspec.structs.replace(row, original=original)

@@ -1,12 +1,16 @@
 """A file of views: opening it, and creating and dropping the tables of each view."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 
 import apsw
 
-from lichen.store.schema import Schema
-from lichen.store.views.rows import View
+from lichen.store.errors import NewerFormat, Unreadable, reason_of
+from lichen.store.log import Log
+from lichen.store.schema import Readers, Schema, delete_database, immediate
+from lichen.store.views.cursors import Cursor, agreed
+from lichen.store.views.rows import LATE, View
 
 VIEWS_SCHEMA = Schema(
     name="views",
@@ -70,3 +74,108 @@ def _tables(db: apsw.Connection) -> set[str]:
         name
         for (name,) in db.execute("SELECT name FROM sqlite_schema WHERE type IN ('table', 'view')")
     }
+
+
+class Opener:
+    """Opens one file and positions the cursors; rebuilds what disagrees with the log."""
+
+    __slots__ = ("_connect", "_cursors", "_log", "_on_notice", "_path")
+
+    def __init__(
+        self,
+        path: Path,
+        connect: Callable[[Path], apsw.Connection],
+        log: Log,
+        cursors: Sequence[Cursor],
+        on_notice: Callable[[str], None],
+    ) -> None:
+        self._path = path
+        self._connect = connect
+        self._log = log
+        self._cursors = cursors
+        self._on_notice = on_notice
+
+    def open(self) -> apsw.Connection:
+        """Open the file, recreating it if it cannot be read."""
+        try:
+            db = self._connect(self._path)
+        except (Unreadable, NewerFormat) as error:
+            return self.recreate(str(error))
+        try:
+            self._prepare(db)
+        except (apsw.CorruptError, apsw.NotADBError, apsw.SQLError) as error:
+            db.close(True)
+            return self.recreate(f"The views cannot be read: {reason_of(error)}.")
+        return db
+
+    def recreate(self, words: str) -> apsw.Connection:
+        """Report the reason, delete the file, and start an empty one."""
+        self._on_notice(f"{words} The views are made anew from the log.")
+        delete_database(self._path)
+        db = self._connect(self._path)
+        self._prepare(db)
+        return db
+
+    def add(self, db: apsw.Connection, view: View) -> Cursor:
+        """Return the cursor of a late view, positioned at its stored progress."""
+        assert view.name.startswith(LATE), "the next start would drop it"
+        cursor = Cursor(view)
+        self._resume(db, cursor)
+        self._cursors = (*self._cursors, cursor)
+        return cursor
+
+    def drop_unused(self, db: apsw.Connection) -> None:
+        """Drop the late views not added in this run, which would miss changes to old rows."""
+        for name in self._unused(db):
+            drop_tables(db, name)
+
+    def _prepare(self, db: apsw.Connection) -> None:
+        """Create each view's tables, unless they have its version and agree with the log.
+
+        Tables of a view that no app brings any more are dropped.
+        """
+        for name in self._unused(db):
+            if not name.startswith(LATE):
+                with immediate(db):
+                    drop_tables(db, name)
+        for cursor in self._cursors:
+            self._resume(db, cursor)
+
+    def _unused(self, db: apsw.Connection) -> set[str]:
+        held = {str(name) for (name,) in db.execute("SELECT view FROM view_versions")}
+        return held - {cursor.view.name for cursor in self._cursors}
+
+    def _resume(self, db: apsw.Connection, cursor: Cursor) -> None:
+        view = cursor.view
+        version = db.execute("SELECT version FROM view_versions WHERE view = ?", (view.name,)).get
+        held = agreed(db, view.name, self._log) if version == view.version else None
+        if held is not None:
+            cursor.restart(*held)
+            return
+        if version == view.version:
+            self._on_notice(f"View {view.name} disagrees with the log and is made anew.")
+        make_view(db, cursor)
+
+
+class ViewReaders(Readers):
+    """Read connections that sort in memory, so that no rows reach temporary files."""
+
+    __slots__ = ()
+
+    def _open(self) -> apsw.Connection:
+        db = super()._open()
+        db.pragma("temp_store", "memory")
+        return db
+
+
+def make_view(db: apsw.Connection, cursor: Cursor) -> None:
+    """Replace a view's tables with empty ones."""
+    shown, cursor.folded = cursor.folded, ()  # before a reader can see the empty tables
+    try:
+        with immediate(db):
+            drop_tables(db, cursor.view.name)
+            create_tables(db, cursor.view)
+    except apsw.Error:
+        cursor.folded = shown
+        raise
+    cursor.restart()

@@ -13,7 +13,7 @@ from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.operating import tokens
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Shown
-from lichen.store.saving import saving
+from lichen.store.pending_writes import track_writes
 from lichen.web.data.onlooker import Onlooker
 from lichen.web.data.tokens import revoke_feeds
 from lichen.web.pages.files import show_blob
@@ -77,7 +77,7 @@ async def _back_up(visit: OwnVisit) -> None:
         options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
         async for record in OfflineClient(visit.service).source("lichen.backup", options):
             if isinstance(record, dict) and record.get("done"):
-                with saving():  # the backup is made, even if a full disk cannot note that
+                with track_writes():  # the backup is made, even if a full disk cannot note that
                     visit.service.store.local.set_setting(BACKUP, record)
 
 

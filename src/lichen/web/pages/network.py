@@ -8,7 +8,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import room_of
 from lichen.node.api.people import FAILURES, next_step
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError

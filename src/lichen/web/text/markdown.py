@@ -15,9 +15,9 @@ import nh3
 from markdown_it.rules_core import StateCore
 from markdown_it.token import Token
 
-from lichen.text.parser import Parser, has_room_for_tables, make_text
+from lichen.text.markdown import blocks_of
+from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
-from lichen.text.reading import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
 
 PICTURES_MAX = 16
@@ -61,7 +61,7 @@ def render(text: str, links: Links, *, is_piece: bool = False) -> str:
     text = _readable(text)
     if len(text) > TEXT_CHARACTERS_MAX:
         return plain(text)
-    parser = _PARSER if has_room_for_tables(text) else _PARSER_WITHOUT_TABLES
+    parser = _PARSER if tables_fit(text) else _PARSER_WITHOUT_TABLES
     env = {"links": links, "pictures": iter(range(PICTURES_MAX)), "is_piece": is_piece}
     return _cleaner.clean(parser.render(text, env))
 

@@ -8,7 +8,7 @@ import pytest
 
 from lichen.node.paths import segment_of
 from lichen.text.emoji import with_emoji
-from lichen.text.reading import links_in
+from lichen.text.markdown import links_in
 
 Visit = Callable[[Any], None]
 

@@ -20,8 +20,8 @@ from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.circle import circle_of
-from lichen.store.revisions.view import RevisionsView
 from lichen.store.views.queries import EVERYTHING, Page
+from lichen.store.views.revisions import RevisionsView
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

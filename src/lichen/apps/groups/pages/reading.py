@@ -23,9 +23,9 @@ from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.typed import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
-from lichen.people.mentioning import Resolved
+from lichen.people.mentions import Resolved
 from lichen.store.errors import StoreError
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 
 
 class Form(msgspec.Struct, frozen=True):

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from lichen.apps.groups.reading import Group, active_members, find_group, read_thread
 from lichen.apps.groups.writing import folded
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import parse_said
+from lichen.feed.posts import parse_post_content
 from lichen.node.errors import ApiError
 from lichen.node.groups import INVITED_MAX
 from lichen.node.page import Answer, Shown, Visit
@@ -18,7 +18,7 @@ from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 from lichen.words import Phrase
 
 
@@ -33,7 +33,7 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
-    key, said = opened.stored.key, parse_said(opened.content)
+    key, said = opened.stored.key, parse_post_content(opened.content)
     if said is None:
         return path_of(info.root)
     thread = read_thread(peer, Group(info, ""), said.root or key)

@@ -17,7 +17,7 @@ from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
 from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 from lichen.words import N_
 
 NAMED_MAX = 3

@@ -19,7 +19,7 @@ from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.people.circle import BLOCKS, Circle, as_list, circle_of
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS

@@ -13,7 +13,7 @@ from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.people.hiding.rules import BLOCK, NAMED_MAX, Cause
+from lichen.people.mutes import BLOCK, NAMED_MAX, Cause
 
 if TYPE_CHECKING:
     from lichen.node.client import Client

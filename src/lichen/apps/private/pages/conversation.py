@@ -23,7 +23,7 @@ from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.typed import WORD_CHARACTERS_MAX, new_word, number_in
-from lichen.people.mentioning import Resolved, resolve
+from lichen.people.mentions import Resolved, resolve
 from lichen.store.errors import StoreError
 
 

@@ -8,7 +8,7 @@ from lichen.apps.private.reading import partners
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.typed import CHOSEN, NAME_TYPED_MAX, chosen_in
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 
 
 async def choose(visit: Visit) -> Answer:

@@ -16,7 +16,7 @@ from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")

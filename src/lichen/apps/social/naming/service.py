@@ -5,11 +5,11 @@ import asyncio
 from lichen.apps.social.fields import profile_name
 from lichen.apps.social.publishing import Options, Published, acting
 from lichen.feed.canonical import JsonValue
-from lichen.feed.refs import is_feed_id
+from lichen.feed.refs import is_feed_id, is_link
 from lichen.node.app import Call, Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.abouts import encode_profile, is_link
+from lichen.people.abouts import encode_profile
 from lichen.people.circle import circle_of
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names, things_named

@@ -30,7 +30,7 @@ from lichen.node.mentions import choices_in
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit, digest_of
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved
+from lichen.people.mentions import Choices, Resolved
 from lichen.store.errors import StoreError
 from lichen.store.records import Records
 

@@ -17,7 +17,7 @@ from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import Circle, as_hex
-from lichen.people.hiding.rules import NAMED_MAX, Cause
+from lichen.people.mutes import NAMED_MAX, Cause
 from lichen.store.log import Stored, message_mark
 from lichen.store.records import Records
 

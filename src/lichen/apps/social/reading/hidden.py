@@ -6,7 +6,7 @@ from itertools import groupby
 from lichen.apps.social.reading.entries import Entry, Gap, Hidden, Item
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.circle import Circle
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 
 
 def causes_of(circle: Circle, items: Iterable[Item]) -> dict[MsgId, Cause]:

@@ -38,7 +38,7 @@ from lichen.people.circle import (
 )
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.people.names import names_of
-from lichen.people.suggesting import whom_to_follow
+from lichen.people.suggestions import whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue

@@ -21,7 +21,7 @@ from lichen.apps.social.reading.reasons import ALL, CHANNELS, FOLLOWING, NEARBY,
 from lichen.feed.message import FeedId
 from lichen.feed.refs import normalize_channel
 from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in
-from lichen.people.suggesting import Suggestion, introducers_of, whom_to_follow
+from lichen.people.suggestions import Suggestion, introducers_of, whom_to_follow
 from lichen.store.log import feed_mark
 from lichen.store.records import Records
 

@@ -13,7 +13,7 @@ import msgspec
 from lichen.apps.social.search.query import Said
 from lichen.apps.social.search.words import folded_with_places, is_dense
 from lichen.text.lines import clean_line
-from lichen.text.reading import blocks_of
+from lichen.text.markdown import blocks_of
 from lichen.text.references import TEXT_CHARACTERS_MAX
 
 EXCERPT_CHARACTERS = 240

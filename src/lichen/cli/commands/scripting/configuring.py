@@ -16,8 +16,8 @@ from lichen.node.home import HOPS_DEFAULT, MAIN_NETWORK_KEY_BASE64, Settings
 from lichen.node.neighbours.saved import SAVED, read_saved
 from lichen.store.binding import LOG_FILE, read_binding
 from lichen.store.blobs import BLOBS_FOLDER, written_folder
-from lichen.store.keeping.files import LOCAL_FILE, VIEWS_FILE
 from lichen.store.lock import LOCK_FILE
+from lichen.store.maintenance.files import LOCAL_FILE, VIEWS_FILE
 from lichen.store.views.private import PRIVATE_FILE
 
 FILES = {

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from lichen.feed.addresses import encode_address
 from lichen.feed.message import FeedId
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import room_of
 from lichen.node import limits
 from lichen.node.net.links import Link
 from lichen.node.net.transports.transport import AnyAddress, Place, Speaker, Transport

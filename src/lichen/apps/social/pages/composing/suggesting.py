@@ -17,13 +17,13 @@ from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
 from lichen.node.page import Answer, Sent, Visit
 from lichen.node.paths import feed_of, segment_of
-from lichen.people import choosing
+from lichen.people import suggestions
 from lichen.people.circle import circle_of
 from lichen.people.faces import faces
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.text.emoji import emoji_beginning
 from lichen.text.lines import clean_line
-from lichen.text.reading import links_in
+from lichen.text.markdown import links_in
 
 SUGGESTIONS_MAX = 6
 """So many fit above the keyboard of a phone."""
@@ -55,7 +55,7 @@ async def suggest(visit: Visit) -> Answer:
 def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     peer, words = visit.peer, visit.words
     circle = circle_of(peer, peer.id)
-    found = choosing.people_called(peer, peer.id, typed, first=list(_present(visit)))
+    found = suggestions.people_called(peer, peer.id, typed, first=list(_present(visit)))
     if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
         found += people_called(peer, peer.id, typed, circle=circle)
     left_out = {peer.id, *circle.hidden}

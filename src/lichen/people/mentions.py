@@ -1,0 +1,186 @@
+"""Resolution of ``@Name`` mentions in a draft.
+
+If one person matches, ``@Anna`` becomes the link that other clients write: ``[@Anna](ID)``. If
+several match, the writer must choose. A name without a match is left as it is. A private name in
+such a link is always replaced with the public one.
+"""
+
+import re
+from collections.abc import Collection, Mapping
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
+from lichen.people.acquaintances import Acquaintance, acquaintances
+from lichen.people.names import names_of, private_names
+from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
+from lichen.store.records import Records
+from lichen.text.emoji import with_emoji
+from lichen.text.lines import clean_line
+from lichen.text.markdown import links_in
+from lichen.text.names import Place, link_names, places_in, unlink_names
+
+CANDIDATES_MAX = 20
+"""Candidates listed for one name, the closest first."""
+
+ID_CHARACTERS = 7
+"""Characters of the key that label a mention of somebody without a public name."""
+
+_LINK_TO_FEED = re.compile(r"\]\((@[A-Za-z0-9+/]{43}=\.ed25519)\)")
+_MARKUP = re.compile(r"[\[\]\\`<>|]")
+"""Characters with which a name could break out of its link."""
+
+Choices = Mapping[str, FeedId | None]
+"""Maps a written name to the chosen person; None for nobody."""
+
+
+class Named(msgspec.Struct, frozen=True):
+    """A name in a text, and the ``feed`` that it means; None for nobody or while ``is_open``.
+
+    ``fits`` are the candidates, closest first. While it is open, the writer must choose one.
+    """
+
+    name: str
+    feed: FeedId | None
+    fits: tuple[Acquaintance, ...] = ()
+    is_open: bool = False
+
+    @property
+    def has_choice(self) -> bool:
+        """Return whether several people fit."""
+        return len(self.fits) > 1
+
+    def to_json(self) -> dict[str, JsonValue]:
+        """Return the JSON form."""
+        return {
+            "name": self.name,
+            "id": self.feed,
+            "isOpen": self.is_open,
+            "candidates": [
+                {
+                    "id": each.feed,
+                    "name": each.face.name,
+                    "image": each.face.image,
+                    "known": each.way,
+                    "by": list(each.by),
+                }
+                for each in self.fits
+            ],
+        }
+
+
+class Resolved(msgspec.Struct, frozen=True):
+    """A text ready to publish, the names found in it, and those without a match."""
+
+    text: str
+    named: tuple[Named, ...] = ()
+    unknown: tuple[str, ...] = ()
+
+    @property
+    def open_names(self) -> tuple[Named, ...]:
+        """Return the names for which somebody has to be chosen."""
+        return tuple(each for each in self.named if each.is_open)
+
+
+def resolve(
+    store: Records,
+    viewer: FeedId,
+    text: str,
+    choices: Choices | None = None,
+    writers: Collection[FeedId] = (),
+) -> Resolved:
+    """Link the unambiguous names in a text to the people they mean.
+
+    ``choices`` override the lookup. ``writers`` are the people in the thread or conversation.
+    """
+    places = places_in(text)
+    if not places:
+        return Resolved(without_private_names(store, viewer, text))
+    chosen = {name_key(name): feed for name, feed in (choices or {}).items()}
+    written = {text[place.start + 1 : end] for place in places for end in place.ends}
+    known = acquaintances(store, viewer, written, writers)
+    named: dict[str, Named] = {}
+    unknown: dict[str, None] = {}
+    links = []
+    done = 0
+    for place in places:
+        if place.start < done:
+            continue  # an @ inside of the name before it
+        found = _name_at(text, place, chosen, known)
+        if found is None:
+            unknown[text[place.start + 1 : place.ends[-1]]] = None
+            continue
+        end, person = found
+        named.setdefault(name_key(person.name), person)
+        done = end
+        if person.feed is not None:
+            links.append((place.start, end, person.feed))
+    linked = without_private_names(store, viewer, link_names(text, links))
+    return Resolved(linked, tuple(named.values()), tuple(unknown))
+
+
+def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
+    """Replace the viewer's private names in the mentions of a text with public ones."""
+    private = private_names(store, viewer) if "](@" in text else {}
+    pieces, done = [], 0
+    for link in _LINK_TO_FEED.finditer(text):
+        feed, end = link[1], link.start()
+        # A name may contain brackets, and each of its characters may be escaped.
+        near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
+        for start in (at + 2 for at in near if text.startswith("[@", at)):
+            if _bare(text[start:end]) == _bare(private[feed]):
+                name = names_of(store, viewer, [feed], is_public=True).get(feed, "")
+                pieces += [text[done:start], _MARKUP.sub("", name) or feed[1 : ID_CHARACTERS + 1]]
+                done = end
+                break
+    return "".join([*pieces, text[done:]])
+
+
+def was_typed_as(store: Records, viewer: FeedId, sent: str, typed: str) -> bool:
+    """Return whether ``typed`` became ``sent`` through links, public names and emoji."""
+    private = private_names(store, viewer)
+    meant = {private[feed]: feed for feed in _LINK_TO_FEED.findall(sent) if feed in private}
+    texts = {typed, resolve(store, viewer, typed, meant).text} if meant else {typed}
+    return unlink_names(sent) in map(unlink_names, [*texts, *map(with_emoji, texts)])
+
+
+def _bare(name: str) -> str:
+    """Normalize a name as for lookup, without Markdown escapes."""
+    return plain_name(clean_line(name.replace("\\", ""), NAME_CHARACTERS_MAX))
+
+
+def linked_in(text: str) -> list[JsonValue]:
+    """Return the ``mentions`` for the people, messages and channels that a text links to.
+
+    Each appears once. Files are omitted, because their mentions carry more fields.
+    """
+    found: dict[str, JsonValue] = {}
+    for link in links_in(text):
+        if link.target.kind == "channel":
+            found.setdefault(link.href, {"link": link.href})
+        elif link.target.kind in {"feed", "message"}:
+            name, ref = link.label.removeprefix("@"), link.target.to
+            found.setdefault(ref, {"link": ref, "name": name} if name else {"link": ref})
+    return list(found.values())
+
+
+def _name_at(
+    text: str, place: Place, chosen: Choices, known: Mapping[str, tuple[Acquaintance, ...]]
+) -> tuple[int, Named] | None:
+    """Return the end of the longest name that has a match, and who is meant."""
+    for end in place.ends:
+        name = text[place.start + 1 : end]
+        fits = known.get(name, ())
+        if name_key(name) in chosen:
+            return end, Named(name, chosen[name_key(name)], fits[:CANDIDATES_MAX])
+        if fits:
+            is_open = len(fits) > 1
+            feed = None if is_open else fits[0].feed
+            return end, Named(name, feed, fits[:CANDIDATES_MAX], is_open)
+    return None
+
+
+def name_key(name: str) -> str:
+    """Normalize a written name: no ``@``, no case, single spaces."""
+    return " ".join(name.removeprefix("@").split()).casefold()

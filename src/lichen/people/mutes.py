@@ -1,0 +1,187 @@
+"""Mutes and block lists: the owner's choices, and the pure rules for what they hide.
+
+The owner's decisions come first: a block or a mute hides, and a follow or "always show" overrides
+the blocks of others. Then come subscribed lists, then the threshold. Blocks by anybody else have no
+effect.
+
+The choices are stored as private facts. Other programs can write those too, so a value of the wrong
+type counts as absent.
+"""
+
+import math
+import re
+import unicodedata
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+import msgspec
+
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.text.lines import clean_line
+from lichen.text.references import without_references
+from lichen.words import Words
+
+PERSON_FACT, WORD_FACT = "moderation-person", "moderation-word"
+THREAD_FACT = "activity-thread"
+"""Also records that a thread is followed, so that none is both followed and muted."""
+LIST_FACT, SHOWN_FACT, SETTING_FACT = "moderation-list", "moderation-shown", "moderation-setting"
+MUTED, THRESHOLD = "muted", "threshold"
+REASON_CHARACTERS_MAX = 300
+"""Characters of a reason: a few sentences."""
+UNTIL_MS_MAX = 33e12
+"""A later end (after the year 3000) counts as none: no page could format its date."""
+
+BLOCK, MUTE, LIST, CIRCLE, WORD, THREAD = "block", "mute", "list", "circle", "word", "thread"
+THRESHOLDS = ((50, 8), (15, 4), (0, 3))
+"""Pairs of a minimum number of follows and the blocks among them that hide somebody."""
+NAMED_MAX = 3
+"""People that the sentence of a cause names."""
+_TEXTS = ("text", "title", "summary", "contentWarning")
+_UNSPACED = "\u0e00-\u109f\u1780-\u17ff\u2e80-\ud7ff"
+"""Scripts in which spaces do not mark words: Thai to Myanmar, Khmer, Chinese, Japanese, Korean."""
+_LETTER = rf"[^\W_{_UNSPACED}]"
+
+
+class Mute(msgspec.Struct, frozen=True):
+    """Why something is muted, and until when; None is forever."""
+
+    reason: str = ""
+    until_ms: float | None = None
+
+
+class Choices(msgspec.Struct, frozen=True):
+    """The owner's current moderation choices.
+
+    ``lists``: whose public blocks the owner adopts. ``shown``: who is exempt from the blocks of
+    others. ``ends_ms``: when the next mute expires.
+    """
+
+    people: Mapping[FeedId, Mute] = {}
+    threads: Mapping[MsgId, Mute] = {}
+    words: Mapping[str, Mute] = {}
+    lists: frozenset[FeedId] = frozenset()
+    shown: frozenset[FeedId] = frozenset()
+    uses_threshold: bool = True
+    ends_ms: float = math.inf
+
+
+def parse_choices(facts_of: Callable[[str], Mapping[str, JsonValue]], now_ms: float) -> Choices:
+    """Read the choices from the facts that ``facts_of`` returns for each kind."""
+
+    def mutes(kind: str) -> Iterator[tuple[str, Mute]]:
+        for name, value in facts_of(kind).items():
+            if (mute := parse_mute(value, now_ms)) is not None:
+                yield name, mute
+
+    people = {name: mute for name, mute in mutes(PERSON_FACT) if is_feed_id(name)}
+    threads = {name: mute for name, mute in mutes(THREAD_FACT) if is_msg_id(name)}
+    words = {name: mute for name, mute in mutes(WORD_FACT) if name.strip()}
+    ends = (each.until_ms for each in (*people.values(), *threads.values(), *words.values()))
+    return Choices(
+        people,
+        threads,
+        words,
+        lists=frozenset(filter(is_feed_id, facts_of(LIST_FACT))),
+        shown=frozenset(filter(is_feed_id, facts_of(SHOWN_FACT))),
+        uses_threshold=facts_of(SETTING_FACT).get(THRESHOLD) is not False,
+        ends_ms=min(filter(None, ends), default=math.inf),
+    )
+
+
+def parse_mute(value: JsonValue, now_ms: float) -> Mute | None:
+    """Return the mute in a fact; None if there is none or it has expired."""
+    if not isinstance(value, dict) or value.get("state") != MUTED:
+        return None
+    until = value.get("until")
+    if not isinstance(until, int | float) or until > UNTIL_MS_MAX:
+        return Mute(reason_in(value))
+    return Mute(reason_in(value), until) if until > now_ms else None
+
+
+def encode_mute(mute: Mute, now_ms: float) -> JsonValue:
+    """Return the value of the fact for a mute."""
+    return {"state": MUTED, "since": now_ms, "until": mute.until_ms, "reason": mute.reason}
+
+
+def reason_in(content: JsonValue) -> str:
+    """Return the reason that a mute or a contact message gives, as one line."""
+    reason = content.get("reason") if isinstance(content, dict) else None
+    return clean_line(reason, REASON_CHARACTERS_MAX) if isinstance(reason, str) else ""
+
+
+class Cause(msgspec.Struct, frozen=True):
+    """Why something is hidden. ``feed``: the hidden person, if any. ``by``: whose blocks."""
+
+    kind: str
+    feed: FeedId | None = None
+    by: tuple[FeedId, ...] = ()
+
+    @property
+    def named(self) -> tuple[FeedId, ...]:
+        """Return the people that the sentence names."""
+        return self.by[:NAMED_MAX]
+
+    def sentence(self, words: Words) -> str:
+        """Return the cause in words, with ``{people}`` still to be filled in."""
+        return {
+            BLOCK: words.gettext("Blocked by you."),
+            MUTE: words.gettext("Muted by you."),
+            LIST: words.gettext("On the block list of {people}."),
+            CIRCLE: words.gettext("Blocked by people you follow, among them {people}."),
+            WORD: words.gettext("Has a word that you muted."),
+            THREAD: words.gettext("You muted this thread."),
+        }[self.kind]
+
+
+def threshold(followed: int) -> int:
+    """Return how many blocks by followed people hide somebody."""
+    return next(needed for least, needed in THRESHOLDS if followed >= least)
+
+
+def hidden_people(
+    viewer: FeedId,
+    follows: frozenset[FeedId],
+    choices: Choices,
+    blockers: Mapping[FeedId, Sequence[FeedId]],
+) -> dict[FeedId, Cause]:
+    """Return who is hidden apart from own blocks. ``blockers`` maps people to who blocks them."""
+    needed, causes = threshold(len(follows)), {}
+    for feed, others in blockers.items():
+        if feed in follows or feed in choices.shown:
+            continue
+        if listing := choices.lists.intersection(others):
+            causes[feed] = Cause(LIST, feed, tuple(sorted(listing)))
+        elif choices.uses_threshold and len(near := follows.intersection(others)) >= needed:
+            causes[feed] = Cause(CIRCLE, feed, tuple(sorted(near)))
+    causes |= {feed: Cause(MUTE, feed) for feed in choices.people}
+    causes.pop(viewer, None)
+    return causes
+
+
+def plain_words(text: str) -> str:
+    """Normalize a text for matching muted words: no case, single spaces."""
+    return " ".join(unicodedata.normalize("NFKC", text).casefold().replace("\u2019", "'").split())
+
+
+def has_word(content: Mapping[str, JsonValue], muted: Iterable[str]) -> bool:
+    """Return whether a content has one of these words or phrases, not as part of a longer word.
+
+    An id is matched only as a whole, because its letters spell words by chance.
+    """
+    texts = [text for text in map(content.get, _TEXTS) if isinstance(text, str)]
+    if isinstance(channel := content.get("channel"), str):
+        texts.append(f"#{channel}")
+    text = "\n".join(map(plain_words, texts))
+    return any(word in text and _stands_in(word, text) for word in muted)
+
+
+def _stands_in(word: str, text: str) -> bool:
+    has_id = without_references(word) != word
+    return re.search(_as_whole(word), text if has_id else without_references(text)) is not None
+
+
+def _as_whole(word: str) -> str:
+    before = f"(?<!{_LETTER})" if re.match(_LETTER, word[0]) else ""
+    after = f"(?!{_LETTER})" if re.match(_LETTER, word[-1]) else ""
+    return before + re.escape(word) + after

@@ -1,0 +1,123 @@
+"""Suggestions of people: whom to follow, and whom a typed text may mean.
+
+Follow suggestions are follows of follows, the most followed first. Only the latest follows of the
+most recently followed people are counted, so the work does not grow with the log.
+"""
+
+from collections.abc import Collection, Sequence
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import feed_in
+from lichen.feed.refs import is_feed_id
+from lichen.people.circle import Circle, as_list, as_marks, circle_of, feeds_in, feeds_marked
+from lichen.people.names import feeds_named, names_of
+from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.store.log import feed_mark
+from lichen.store.records import Records
+from lichen.text.lines import clean_line
+
+INTRODUCERS_MAX = 50
+"""Followed people whose follows are counted."""
+FOLLOWS_MAX = 1_500
+"""Follows that are counted, split evenly among these people: a millisecond or two."""
+
+KNOWN_MAX = 5_000
+"""People whose names are searched."""
+OFFERED_MAX = 30
+"""People who are offered at once; typing a name finds the others."""
+
+
+class Suggestion(msgspec.Struct, frozen=True):
+    """Somebody to follow. ``by``: the people the viewer follows who follow them, latest first."""
+
+    feed: FeedId
+    by: tuple[FeedId, ...]
+
+
+def whom_to_follow(store: Records, circle: Circle, limit: int) -> list[Suggestion]:
+    """Return people to follow; nobody whom the viewer follows, hides or has unfollowed."""
+    own = feed_mark(circle.viewer)
+    rows = store.views.read(
+        "SELECT target FROM contacts INDEXED BY contacts_by_source"
+        " WHERE source = ? AND value = 1 ORDER BY received_no DESC LIMIT ?",
+        (own, INTRODUCERS_MAX),
+    )
+    is_few = len(circle.follows) <= INTRODUCERS_MAX
+    asked = (circle.follows if is_few else circle.follows & feeds_in(rows)) - circle.hidden
+    if not asked:
+        return []
+    rows = store.views.read(
+        "SELECT c.target FROM json_each(?1) f"
+        " CROSS JOIN contacts c INDEXED BY contacts_by_source ON c.source = f.value AND c.value = 1"
+        " AND c.received_no >= ifnull((SELECT received_no FROM contacts"
+        "  INDEXED BY contacts_by_source WHERE source = f.value AND contacts.value = 1"
+        "  ORDER BY received_no DESC LIMIT 1 OFFSET ?2), 0)"
+        " WHERE c.target NOT IN (SELECT value FROM json_each(?3)) GROUP BY c.target"
+        " HAVING NOT EXISTS (SELECT 1 FROM contacts WHERE source = ?4 AND target = c.target)"
+        " ORDER BY count(*) DESC, max(c.received_no) DESC LIMIT ?5",
+        (
+            as_marks(asked),
+            FOLLOWS_MAX // len(asked) - 1,
+            as_list(circle.mine | circle.hidden),
+            own,
+            limit,
+        ),
+    )
+    feeds = [FeedId(str(feed)) for (feed,) in rows]
+    by = introducers_of(store, circle, feeds)
+    found = [Suggestion(feed, by[feed]) for feed in feeds if by.get(feed)]
+    return sorted(found, key=lambda each: -len(each.by))
+
+
+def introducers_of(
+    store: Records, circle: Circle, feeds: Collection[FeedId]
+) -> dict[FeedId, tuple[FeedId, ...]]:
+    """Return which of the viewer's follows follow each of these feeds, latest first."""
+    found: dict[FeedId, list[FeedId]] = {}
+    for target, source in store.views.read(
+        "SELECT target, source FROM json_each(?) t"
+        " CROSS JOIN contacts INDEXED BY contacts_by_target ON target = t.value"
+        " AND contacts.value = 1 WHERE source IN (SELECT value FROM json_each(?))"
+        " ORDER BY received_no DESC",
+        (as_list(feeds), circle.follows_marked),
+    ):
+        found.setdefault(FeedId(str(target)), []).extend(feeds_marked(store, [source]))
+    return {feed: tuple(by) for feed, by in found.items()}
+
+
+def people_called(
+    store: Records,
+    viewer: FeedId,
+    text: str,
+    *,
+    first: Sequence[FeedId] = (),
+    besides: Collection[FeedId] = (),
+) -> list[FeedId]:
+    """Return exact matches of an id, address or name, then known people by word prefix.
+
+    Known people are ``first`` and the viewer's follows, sorted by name; an empty text matches them
+    all. The viewer, blocked people and ``besides`` are omitted.
+    """
+    circle = circle_of(store, viewer)
+    known = list(dict.fromkeys([*first, *sorted(circle.follows)]))[:KNOWN_MAX]
+    names = {feed: name.casefold() for feed, name in names_of(store, viewer, known).items()}
+    ranks = {feed: rank for rank, feed in enumerate(first)}
+    wanted = clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@").casefold()
+    # The leading space makes the first word match like the others.
+    found = [feed for feed in known if f" {wanted}" in f" {names.get(feed, '')}"]
+    found.sort(
+        key=lambda feed: (ranks.get(feed, len(ranks)), feed not in names, names.get(feed, ""))
+    )
+    nobody = {*circle.blocks, *besides, viewer}
+    everybody = dict.fromkeys([*(_meant(store, viewer, text) if wanted else []), *found])
+    return [feed for feed in everybody if feed not in nobody][:OFFERED_MAX]
+
+
+def _meant(store: Records, viewer: FeedId, text: str) -> Sequence[FeedId]:
+    """Return whom an id, an address or a whole name means, followed or not."""
+    feed = text if is_feed_id(text) else feed_in(text)
+    if feed is not None:
+        return [FeedId(feed)]
+    return list(feeds_named(store, viewer, text.removeprefix("@"), limit=OFFERED_MAX))

@@ -1,0 +1,225 @@
+"""Backups: a consistent copy of everything that cannot be derived, made while the peer runs.
+
+SQLite copies each database in one read transaction, so writing continues meanwhile. ``local.db`` is
+copied first, so that it never refers to messages missing from the copied log. Blobs never change,
+so on the same disk they are hard links. Free pages are omitted. So are views, which are derived
+from the log; no backup contains decrypted messages. The copy is checked before its manifest is
+written.
+"""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import apsw
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.store.binding import LOG_FILE
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.disk import copy_file, flush_file, flush_folders, link_or_copy, make_folder
+from lichen.store.errors import BackupRefused, opening
+from lichen.store.maintenance.files import (
+    LOCAL_FILE,
+    SCHEMAS,
+    SECRET_FILE,
+    open_for_inspection,
+    refuse_newer_files,
+    structure_errors,
+)
+from lichen.store.maintenance.manifest import (
+    BACKUP_KIND,
+    BACKUP_VERSION,
+    BackupFile,
+    Manifest,
+    copying_to,
+    hash_file,
+    using_folder,
+    write_manifest,
+)
+from lichen.store.maintenance.report import Progress
+from lichen.words import N_
+
+PAGES_AT_ONCE = 256
+"""Pages copied between two progress reports: 2 MiB of the log."""
+BLOBS_AT_ONCE = 50
+"""Blobs between two progress reports."""
+COPIED_FILES = (LOCAL_FILE, LOG_FILE)
+
+
+class Facts(msgspec.Struct, frozen=True):
+    """The owner and the counts of a log."""
+
+    feed: FeedId | None
+    messages: int
+    feeds: int
+    own_sequence: int
+
+
+class Backup:
+    """One backup of one directory; ``manifest`` is set when it is done."""
+
+    def __init__(
+        self, directory: Path, to: Path, *, has_secret: bool, program: str, now_ms: float
+    ) -> None:
+        self.manifest: Manifest | None = None
+        self._directory = directory
+        self._to = to
+        self._has_secret = has_secret
+        self._program = program
+        self._now_ms = now_ms
+
+    def run(self) -> Iterator[Progress]:
+        """Make the backup. On ``StoreError`` nothing of it is left."""
+        if not (self._directory / LOG_FILE).exists():
+            raise BackupRefused(N_("There is nothing to back up in {path}.", path=self._directory))
+        if self._has_secret and not (self._directory / SECRET_FILE).exists():
+            raise BackupRefused(
+                N_("There is no secret file in {path} that could be copied.", path=self._directory),
+                N_("Restore it from a copy, or make the backup without --with-secret."),
+            )
+        refuse_newer_files(self._directory)
+        is_new = self._make_folder()
+        try:
+            with copying_to(self._to):
+                yield from self._copy()
+        except BaseException:
+            empty_folder(self._to)
+            if is_new:
+                self._to.rmdir()
+            raise
+
+    def _make_folder(self) -> bool:
+        """Create the folder, or check that it is empty; return whether it was created."""
+        to = self._to.absolute()
+        hint = N_("Choose another place, preferably on another disk.")
+        if to.resolve().is_relative_to(self._directory.resolve()):
+            raise BackupRefused(
+                N_("A backup inside {path} would be lost with it.", path=self._directory), hint
+            )
+        with using_folder(to, hint):
+            is_new = not to.exists()
+            make_folder(to)
+            if any(to.iterdir()):
+                raise BackupRefused(
+                    N_("The folder {path} is not empty.", path=to),
+                    N_("Choose a new folder; every backup needs its own."),
+                )
+            if not is_new:  # a new one is already private, if permissions are supported
+                to.chmod(0o700)
+        return is_new
+
+    def _copy(self) -> Iterator[Progress]:
+        files: dict[str, BackupFile] = {}
+        for name in COPIED_FILES:
+            if (self._directory / name).exists():
+                yield from self._copy_database(name)
+                files[name] = self._checked(name)
+        blobs, blob_bytes = 0, 0
+        found = list(find_blobs(self._directory / BLOBS_FOLDER))
+        for number, (_, path, size) in enumerate(found):
+            if number % BLOBS_AT_ONCE == 0:
+                yield Progress("blobs", number, len(found))
+            if self._copy_blob(path):
+                blobs, blob_bytes = blobs + 1, blob_bytes + size
+        if self._has_secret:
+            copy_file(self._directory / SECRET_FILE, self._to / SECRET_FILE, 0o400)
+            files[SECRET_FILE] = hash_file(self._to / SECRET_FILE)
+        with opening(self._directory / LOG_FILE):
+            facts = read_facts(self._to / LOG_FILE)
+        manifest = Manifest(
+            kind=BACKUP_KIND,
+            version=BACKUP_VERSION,
+            created_ms=self._now_ms,
+            program=self._program,
+            **msgspec.structs.asdict(facts),
+            blobs=blobs,
+            blob_bytes=blob_bytes,
+            has_secret=self._has_secret,
+            files=files,
+        )
+        # The manifest makes the backup valid, so flush all names first.
+        flush_folders(self._to)
+        write_manifest(self._to, manifest)
+        self.manifest = manifest
+
+    def _copy_database(self, name: str) -> Iterator[Progress]:
+        (self._to / name).touch(0o600)  # SQLite would follow the umask
+        with closing(open_for_inspection(self._directory / name)) as old:
+            copy = _copy_rows if old.pragma("freelist_count") else _copy_pages
+            yield from copy(old, self._to / name)
+        flush_file(self._to / name)
+
+    def _checked(self, name: str) -> BackupFile:
+        """Check a copy, so that a damaged log never passes as a backup."""
+        path = self._to / name
+        errors = structure_errors(path, SCHEMAS[name], is_quick=False)
+        if errors:
+            raise BackupRefused(
+                N_("{path} is damaged: {words}", path=self._directory / name, words=errors[0]),
+                N_("Nothing was backed up. Run: lichen fsck --heal"),
+            )
+        with closing(open_for_inspection(path)) as db:
+            return hash_file(path, db.pragma("user_version"))
+
+    def _copy_blob(self, path: Path) -> bool:
+        to = self._to / BLOBS_FOLDER / path.relative_to(path.parents[2])
+        to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        try:
+            link_or_copy(path, to)
+        except FileNotFoundError:
+            return False  # deleted meanwhile
+        return True
+
+
+def _copy_pages(old: apsw.Connection, to: Path) -> Iterator[Progress]:
+    with closing(apsw.Connection(str(to))) as new:
+        # One snapshot for all steps; otherwise every concurrent write would restart the copy.
+        old.execute("BEGIN")
+        old.execute("SELECT count(*) FROM sqlite_schema").fetchall()
+        new.pragma("synchronous", "off")  # flushed afterwards, once
+        with new.backup("main", old, "main") as copying:
+            while not copying.done:
+                copying.step(PAGES_AT_ONCE)
+                yield Progress(to.name, copying.page_count - copying.remaining, copying.page_count)
+        # A single file without a write-ahead log, readable on read-only media.
+        new.pragma("journal_mode", "delete")
+
+
+def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
+    """Copy without free pages and the deleted data in them, in one step."""
+    pages = old.pragma("page_count")
+    yield Progress(to.name, 0, pages)
+    old.execute("VACUUM INTO ?", (str(to.absolute()),))
+    yield Progress(to.name, pages, pages)
+
+
+def empty_folder(folder: Path, *but: str) -> None:
+    """Delete everything in a folder, except the files named in ``but``."""
+    for path in folder.iterdir():
+        if path.is_dir():
+            shutil.rmtree(path, ignore_errors=True)
+        elif path.name not in but:
+            path.unlink(missing_ok=True)
+
+
+def read_facts(path: Path) -> Facts:
+    """Count what is in a log. A gap in a feed is damage: raises ``BackupRefused``."""
+    with closing(open_for_inspection(path)) as db:
+        own: bytes | None = db.execute("SELECT value FROM meta WHERE name = 'own'").get
+        feed = None if own is None else FeedId(own.decode("utf-8", "replace"))
+        messages = feeds = own_sequence = 0
+        for name, count, first, last in db.execute(
+            "SELECT feed, count(*), min(sequence), max(sequence)"
+            " FROM messages INDEXED BY messages_by_feed JOIN feeds USING (feed_no)"
+            " GROUP BY feed_no"
+        ):
+            if first != 1 or count != last:
+                raise BackupRefused(
+                    N_("The log has a gap in the feed {feed}.", feed=name),
+                    N_("Nothing was backed up. Run: lichen fsck --heal"),
+                )
+            messages, feeds = messages + count, feeds + 1
+            own_sequence = last if name == feed else own_sequence
+    return Facts(feed, messages, feeds, own_sequence)

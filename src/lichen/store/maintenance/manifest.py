@@ -1,0 +1,125 @@
+"""The manifest of a backup: its files with sizes and hashes, and a summary of their content.
+
+``manifest.json`` is written last, so an interrupted backup has none.
+"""
+
+import hashlib
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import msgspec
+
+from lichen.feed.message import FeedId
+from lichen.store.disk import flush_file, flush_folder, new_file
+from lichen.store.errors import (
+    FREE_SPACE_HINT,
+    BackupDamaged,
+    BackupRefused,
+    StoreWriteFailed,
+    writing,
+)
+from lichen.words import N_, phrase_of
+
+MANIFEST_FILE = "manifest.json"
+MANIFEST_BYTES_MAX = 1 << 20
+BACKUP_VERSION = 1
+BACKUP_KIND = "lichen-backup"
+
+
+class BackupFile(msgspec.Struct, frozen=True):
+    """One file of a backup."""
+
+    bytes: int
+    sha256: str
+    format: int = 0
+    """The data format of a database, 0 for other files."""
+
+
+class Manifest(msgspec.Struct, frozen=True):
+    """The content of ``manifest.json``."""
+
+    kind: str
+    version: int
+    created_ms: float
+    program: str
+    feed: FeedId | None
+    messages: int
+    feeds: int
+    own_sequence: int
+    blobs: int
+    blob_bytes: int
+    has_secret: bool
+    files: dict[str, BackupFile]
+
+
+def read_manifest(folder: Path) -> Manifest:
+    """Read a manifest. Raises ``BackupRefused`` if it is missing, damaged or too new."""
+    path = folder / MANIFEST_FILE
+    try:
+        data = path.read_bytes()[:MANIFEST_BYTES_MAX]
+    except OSError as error:
+        raise BackupRefused(
+            N_("{path} is not a backup, or was never finished.", path=folder),
+            N_("Specify the folder that lichen backup created: it contains a file manifest.json."),
+        ) from error
+    try:
+        head = msgspec.json.decode(data)
+        if isinstance(head, dict) and head.get("kind") == BACKUP_KIND:
+            version = head.get("version")
+            if isinstance(version, int) and version > BACKUP_VERSION:
+                raise BackupRefused(
+                    N_("The backup {path} was made by a newer version.", path=folder),
+                    N_("Install the newer version, and restore it with that."),
+                )
+        manifest = msgspec.convert(head, Manifest)
+    except (msgspec.DecodeError, UnicodeDecodeError, msgspec.ValidationError) as error:
+        raise BackupDamaged(path) from error
+    if manifest.kind != BACKUP_KIND:
+        raise BackupDamaged(path)
+    return manifest
+
+
+def write_manifest(folder: Path, manifest: Manifest) -> None:
+    """Write a manifest durably, which completes the backup."""
+    path = folder / MANIFEST_FILE
+    scratch = path.with_suffix(".new")
+    with new_file(scratch) as file:
+        file.write(msgspec.json.format(msgspec.json.encode(manifest), indent=2) + b"\n")
+    scratch.replace(path)
+    flush_folder(folder)
+
+
+def hash_file(path: Path, data_format: int = 0) -> BackupFile:
+    """Return size and hash of a file."""
+    with path.open("rb") as file:
+        digest = hashlib.file_digest(file, "sha256").hexdigest()
+    return BackupFile(path.stat().st_size, digest, data_format)
+
+
+@contextmanager
+def copying_to(folder: Path) -> Iterator[None]:
+    """Turn database and system errors into ``StoreWriteFailed``, with no promise of a retry."""
+    try:
+        with writing():
+            yield
+    except StoreWriteFailed as error:
+        if error.hint == FREE_SPACE_HINT:
+            error.hint = N_("Free up space on the disk of {path}, and start again.", path=folder)
+        raise
+
+
+@contextmanager
+def using_folder(folder: Path, hint: str) -> Iterator[None]:
+    """Turn system errors about a folder into ``BackupRefused`` with this hint."""
+    try:
+        yield
+    except OSError as error:
+        words = phrase_of((error.strerror or str(error)).lower())
+        raise BackupRefused(
+            N_("The folder {path} cannot be used: {words}.", path=folder, words=words), hint
+        ) from error
+
+
+sync = flush_file
+"""The released name, which programs may import."""

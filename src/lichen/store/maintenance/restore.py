@@ -1,0 +1,178 @@
+"""Restoring a backup into an empty folder.
+
+The folder is marked first, and the mark is removed last. Everything else refuses a marked folder,
+so an interrupted restore can be repeated and no new identity is created there.
+
+The backup is checked before anything is copied: the manifest, each file's hash and format, and that
+no feed has gaps. It may lack messages published later, so publishing waits until peers were asked
+for the own feed, and saved clocks are invalidated.
+"""
+
+import hashlib
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+from lichen.feed.refs import blob_key_bytes
+from lichen.store.binding import LOG_FILE
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.disk import copy_file, flush_folder, flush_folders, make_folder, new_file
+from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
+from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
+from lichen.store.maintenance.backup import empty_folder, read_facts
+from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
+from lichen.store.maintenance.manifest import (
+    Manifest,
+    copying_to,
+    hash_file,
+    read_manifest,
+    using_folder,
+)
+from lichen.store.maintenance.repair import note_changed_log
+from lichen.store.maintenance.report import Progress
+from lichen.store.origin import forget_origin
+from lichen.store.schema import delete_database
+from lichen.words import N_
+
+BLOBS_AT_ONCE = 20
+"""Blobs between two progress reports."""
+_SCRATCH = ".new"
+_KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
+_NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
+"""A folder with only these files counts as empty."""
+
+
+class Restore:
+    """One restore; ``manifest`` describes the backup.
+
+    ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
+    backup.
+    """
+
+    def __init__(self, backup: Path, directory: Path) -> None:
+        self.manifest: Manifest
+        self.blobs_damaged = 0
+        self.blobs_missing = 0
+        self._backup = backup
+        self._directory = directory
+        self._mark = directory / RESTORING_FILE
+
+    def run(self) -> Iterator[Progress]:
+        """Restore the backup. Raises ``StoreError``, for example ``NewerFormat``."""
+        self.manifest = read_manifest(self._backup)
+        with using_folder(self._directory, N_("Choose another one with --home.")):
+            is_new = not self._directory.exists()
+            make_folder(self._directory)
+            self._refuse_unless_empty()  # before changing its permissions
+            if not is_new:
+                self._directory.chmod(0o700)
+            lock = DirectoryLock(self._directory)
+        with lock:
+            self._refuse_unless_empty()
+            is_repeated = self._mark.exists()
+            try:
+                yield from self._restore()
+            except StoreError:
+                if not is_repeated:
+                    self._undo(removes_folder=is_new)
+                raise
+
+    def _restore(self) -> Iterator[Progress]:
+        with copying_to(self._directory):
+            self._mark.touch(0o600)
+            flush_folder(self._directory)
+        yield from self._check_backup()
+        with copying_to(self._directory):
+            yield from self._copy()
+            self._mark.unlink()
+            flush_folder(self._directory)
+
+    def _undo(self, *, removes_folder: bool) -> None:
+        """Leave the folder as it was before a restore that failed."""
+        with suppress(OSError):
+            empty_folder(self._directory, *_NO_DATA, RESTORING_FILE)
+            flush_folder(self._directory)
+            self._mark.unlink()
+            if removes_folder:
+                (self._directory / LOCK_FILE).unlink()
+                self._directory.rmdir()
+
+    def _check_backup(self) -> Iterator[Progress]:
+        """Check that the backup is intact and that this version can read it."""
+        files = self.manifest.files
+        if LOG_FILE not in files or files.keys() - _KNOWN_FILES:
+            raise BackupDamaged(self._backup)
+        for number, (name, kept) in enumerate(files.items()):
+            yield Progress("check", number, len(files))
+            path = self._backup / name
+            if name in SCHEMAS and kept.format > SCHEMAS[name].version:
+                raise NewerFormat(path, kept.format, SCHEMAS[name].version)
+            try:
+                found = hash_file(path, kept.format)
+            except OSError as error:
+                raise BackupDamaged(path) from error
+            if found != kept:
+                raise BackupDamaged(path)
+        facts = read_facts(self._backup / LOG_FILE)
+        expected = (self.manifest.feed, self.manifest.messages, self.manifest.feeds)
+        if (facts.feed, facts.messages, facts.feeds) != expected:
+            raise BackupDamaged(self._backup / LOG_FILE)
+
+    def _refuse_unless_empty(self) -> None:
+        names = {path.name for path in self._directory.iterdir()} - _NO_DATA
+        if RESTORING_FILE in names:
+            names = {name for name in names if not self._is_left_over(name)}
+        if names:
+            raise BackupRefused(
+                N_("The folder {path} is not empty.", path=self._directory),
+                N_("A backup can only be restored into an empty folder: choose one with --home."),
+            )
+
+    def _is_left_over(self, name: str) -> bool:
+        """Return whether an interrupted restore may have left a file; a secret must match."""
+        kept = self.manifest.files.get(SECRET_FILE)
+        if name == SECRET_FILE and kept is not None:
+            return hash_file(self._directory / name) == kept
+        return name.partition(_SCRATCH)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
+
+    def _copy(self) -> Iterator[Progress]:
+        yield from self._copy_blobs()
+        names = [
+            name for name in (SECRET_FILE, LOG_FILE, LOCAL_FILE) if name in self.manifest.files
+        ]
+        for number, name in enumerate(names):
+            yield Progress("restore", number, len(names))
+            self._copy_file(name, 0o400 if name == SECRET_FILE else 0o600)
+        yield Progress("restore", len(names), len(names))
+
+    def _copy_file(self, name: str, mode: int) -> None:
+        scratch = self._directory / f"{name}{_SCRATCH}"
+        delete_database(scratch)
+        copy_file(self._backup / name, scratch, mode)
+        if name == LOCAL_FILE:
+            # Set the guard before the rename, so that this log can never publish unguarded.
+            note_changed_log(scratch, is_guarded=True, is_renumbered=False)
+            forget_origin(scratch)
+        scratch.replace(self._directory / name)
+        flush_folder(self._directory)
+
+    def _copy_blobs(self) -> Iterator[Progress]:
+        """Copy the intact blobs; the others are fetched from peers again."""
+        found = list(find_blobs(self._backup / BLOBS_FOLDER))
+        self.blobs_missing = max(0, self.manifest.blobs - len(found))
+        for number, (blob, path, _) in enumerate(found):
+            if number % BLOBS_AT_ONCE == 0:
+                yield Progress("blobs", number, len(found))
+            try:
+                data = path.read_bytes()
+            except OSError:
+                data = b""
+            if hashlib.sha256(data).digest() != blob_key_bytes(blob):
+                self.blobs_damaged += 1
+                continue
+            to = self._directory / BLOBS_FOLDER / path.relative_to(self._backup / BLOBS_FOLDER)
+            to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            to.unlink(missing_ok=True)  # an interrupted restore may have written a part of it
+            with new_file(to) as file:
+                file.write(data)
+        flush_folders(self._directory)

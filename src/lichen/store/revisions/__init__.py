@@ -1,1 +1,0 @@
-"""Edits and deletions, applied to every message that an app reads."""

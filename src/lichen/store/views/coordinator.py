@@ -1,0 +1,157 @@
+"""Coordination of all view files: the writer folds them in turn, and callers wait for all."""
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from concurrent.futures import Future
+from contextlib import suppress
+from pathlib import Path
+
+import apsw
+
+from lichen.feed.message import FeedId
+from lichen.store.errors import StoreClosed, StoreError
+from lichen.store.log import Log
+from lichen.store.views.engine import FoldEngine, Note
+from lichen.store.views.intervals import Interval
+from lichen.store.views.order import Wanted, stretches_of
+from lichen.store.views.rows import LATE, View, ViewsFile
+
+
+class FoldCoordinator:
+    """The engines of a store; ``first`` returns that of views.db, once it is open.
+
+    ``submit`` runs a job in the writer thread. ``wait_for``, ``fold_soon`` and ``is_behind`` are
+    thread-safe; all other methods are for the writer.
+    """
+
+    __slots__ = ("_first", "_is_held", "_names", "_submit", "_waiting", "further")
+
+    def __init__(
+        self, first: Callable[[], FoldEngine], submit: Callable[[Callable[[], None]], Future[None]]
+    ) -> None:
+        self._first = first
+        self._submit = submit
+        self._is_held = False
+        self._names: list[frozenset[str]] | None = None
+        self._waiting: list[Wanted] = []
+        self.further: dict[str, FoldEngine] = {}
+
+    def open(
+        self,
+        directory: Path,
+        file: ViewsFile,
+        log: Log,
+        on_notice: Callable[[str], None],
+        on_error: Callable[[StoreError], None],
+    ) -> FoldEngine:
+        """Open an extra file, before the writer starts."""
+        engine = self.further[file.name] = FoldEngine(
+            directory / file.name,
+            log,
+            file.views,
+            on_notice,
+            on_error=on_error,
+            near=self._near_feeds,
+            source=file.source,
+            on_rows=self.fold_soon,
+            on_written=file.on_written,
+        )
+        self._names = None
+        return engine
+
+    def add(self, view: View, file: str | None) -> None:
+        """Add a late view to an extra file, or to views.db if ``file`` is None."""
+        (self._first() if file is None else self.further[file]).add(view)
+
+    def wait_for(self, names: Collection[str], interval: Interval) -> Future[None]:
+        """Return a future for when these views, or all of views.db, cover an interval.
+
+        Extra files and late views can take long, so they are awaited only by name.
+        """
+        if self._names is None:
+            self._names = [
+                frozenset(v.name for v in each.progress() if not v.name.startswith(LATE))
+                for each in self._engines()
+            ]
+        others = set(names).difference(*self._names)
+        assert all(name.startswith(LATE) for name in others), "no view has such a name"
+        wanted = Wanted(frozenset(names) or self._names[0], interval, Future())
+        if self._is_shown(wanted):
+            wanted.answer()
+        else:
+            self._submit(lambda: self._wait(wanted))
+        return wanted.future
+
+    def fold_soon(self, _news: object) -> None:
+        """Wake the writer to fold, because rows arrived or damage was found."""
+        with suppress(StoreClosed):
+            self._submit(lambda: None)
+
+    def is_behind(self) -> bool:
+        """Return whether there is something to fold now."""
+        if self._is_held and not self._waiting:
+            return False
+        return any(each.behind for engine in self._engines() for each in engine.progress())
+
+    def hold(self, is_held: bool) -> None:
+        """Fold only what is awaited or, with False, everything again."""
+        self._is_held = is_held
+
+    def fold(self) -> float | None:
+        """Fold a slice into each file; return the seconds until the next, None if done.
+
+        Requested rows that have not arrived do not count as work.
+        """
+        # Cancelled waiters must not influence the order.
+        self._waiting = [wanted for wanted in self._waiting if not wanted.future.done()]
+        pauses = [
+            engine.fold_slice(self._waiting, is_held=self._is_held) for engine in self._engines()
+        ]
+        self._answer()
+        return min((pause_s for pause_s in pauses if pause_s is not None), default=None)
+
+    def rebuild(self, names: Collection[str]) -> None:
+        """Empty these views, so that they are rebuilt from the whole log."""
+        for engine in self._engines():
+            engine.rebuild(names)
+
+    def fold_again(self, interval: Interval) -> None:
+        """Fold messages again, because their receive times will change."""
+        for engine in self._engines():
+            engine.fold_again(interval)
+
+    def read_again(self, file: str, numbers: Iterable[int], note: Note | None = None) -> None:
+        """Fold the ranges around these messages into an extra file again."""
+        self.further[file].fold_again(*stretches_of(numbers), note=note)
+
+    def forget(self, numbers: Sequence[int]) -> None:
+        """Remove messages from all views, durably, before they are deleted from the log."""
+        for engine in self._engines():
+            engine.forget(numbers)
+
+    def close(self) -> None:
+        """Fail all remaining waiters with ``StoreClosed``."""
+        for wanted in self._waiting:
+            wanted.answer(StoreClosed())
+
+    def _near_feeds(self) -> list[list[FeedId]]:
+        """Return the nearby feeds for extra files. Damage in views.db is left to its engine."""
+        with suppress(apsw.Error):
+            return self._first().near_feeds()
+        return []
+
+    def _engines(self) -> tuple[FoldEngine, ...]:
+        return (self._first(), *self.further.values())
+
+    def _wait(self, wanted: Wanted) -> None:
+        self._waiting.append(wanted)
+        for engine in self._engines():
+            engine.rests_until = 0.0
+        self._answer()
+
+    def _answer(self) -> None:
+        for wanted in self._waiting:
+            if self._is_shown(wanted):
+                wanted.answer()
+
+    def _is_shown(self, wanted: Wanted) -> bool:
+        return all(engine.shows(wanted) for engine in self._engines())
