@@ -166,11 +166,11 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
     script = (
         "import asyncio, sys, time; from pathlib import Path;"
         "from lichen.node.client import running_peer; from lichen.node.home import Home;"
-        "from lichen.store.lock import HEALER_FILE, DirectoryLock\n"
+        "from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock\n"
         "async def ask():\n"
         "    async with running_peer(Home(Path(sys.argv[1]))) as peer:\n"
         "        await peer.call('lichen.stepAside')\n"
-        "lock = DirectoryLock(Path(sys.argv[1]), HEALER_FILE)\n"
+        "lock = DirectoryLock(Path(sys.argv[1]), REPAIR_LOCK_FILE)\n"
         "asyncio.run(ask())\n"
         "time.sleep(1000)"
     )

@@ -295,8 +295,8 @@ def has_javascript_log(folder: Path) -> bool:
 
 def written_folder(directory: Path) -> Path:
     """Return the folder for new blobs: ``directory``, unless it is another program's."""
-    beside = directory.parent / SEPARATE_FOLDER
-    return beside if has_javascript_log(directory.parent) or beside.is_dir() else directory
+    separate = directory.parent / SEPARATE_FOLDER
+    return separate if has_javascript_log(directory.parent) or separate.is_dir() else directory
 
 
 def remove_file(directory: Path, blob: BlobId, written: Path | None = None) -> None:

@@ -14,7 +14,7 @@ import pytest
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import RawMessage
 from lichen.store.errors import StoreWriteFailed
-from lichen.store.maintenance import repair as healing
+from lichen.store.maintenance import repair as repairs
 from lichen.store.maintenance.report import Cut, Depth
 
 Peer = Any
@@ -216,7 +216,7 @@ def test_own_messages_that_cannot_be_joined_to_the_log_are_not_forgotten(
         raise KeyboardInterrupt
 
     with closing(reader), monkeypatch.context() as broken:
-        broken.setattr(healing, "link_or_copy", die)
+        broken.setattr(repairs, "link_or_copy", die)
         with pytest.raises(KeyboardInterrupt):
             peer.repair()
     store = peer.open()
@@ -228,7 +228,7 @@ def test_without_disk_space_nothing_changes(peer: Peer, monkeypatch: pytest.Monk
     spoil(peer, peer.ada, 41)
     before = {path: path.read_bytes() for path in peer.directory.glob("*.db")}
     usage = type("Usage", (), {"free": 1000})
-    monkeypatch.setattr(healing.shutil, "disk_usage", lambda _: usage)
+    monkeypatch.setattr(repairs.shutil, "disk_usage", lambda _: usage)
     with pytest.raises(StoreWriteFailed, match="disk full") as caught:
         peer.repair()
     assert "MiB" in caught.value.hint
@@ -245,7 +245,7 @@ def test_broken_off_it_can_be_done_again(
     def fail(*_: object, **__: object) -> None:
         raise KeyboardInterrupt
 
-    target: Any = healing.Heal if step == "_swap_log" else healing
+    target: Any = repairs.Repair if step == "_swap_log" else repairs
     calls: list[Callable[..., Any]] = [getattr(target, step)]
     with monkeypatch.context() as broken:
         count = 0
@@ -338,7 +338,7 @@ def test_repair_without_disk_space_halfway_leaves_nothing(
         raise OSError(28, os.strerror(28))
 
     with monkeypatch.context() as disk:
-        disk.setattr(healing, "note_changed_log", full)
+        disk.setattr(repairs, "note_changed_log", full)
         with pytest.raises(StoreWriteFailed, match="disk full") as caught:
             peer.repair()
     assert str(peer.directory) in caught.value.hint

@@ -26,8 +26,6 @@ class TroubleWatch:
     ``damage`` is the first damage found in this run, or empty; ``on_damage`` is called with it in
     the thread that found it. ``on_change`` is called when writes start to fail, and with None when
     they work again.
-
-    ``on_change`` is told when it begins to fail, and when it works again (None).
     """
 
     __slots__ = ("_clock_ms", "_on_change", "damage", "now", "on_damage")

@@ -27,10 +27,6 @@ class IndexView:
     Everything else about a message is read from the log by its number. A link is a string that is
     exactly the id of a feed, message or blob, and is stored as its mark (``store/log/marks.py``).
     ``rel`` is the path of keys to it, without list indexes: ``root``, ``branch``, ``vote.link``.
-
-    A link is a text that is wholly the id of a feed, message or blob; ``rel`` is the path of keys
-    that leads to it, without the places in lists: ``root``, ``branch``, ``vote.link``. Of the id
-    its mark is kept (``store/log/marks.py``).
     """
 
     name = "index"
