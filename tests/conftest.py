@@ -29,7 +29,7 @@ from lichen.node.home import Home, Settings
 from lichen.node.hub import content_of
 from lichen.node.logs import log
 from lichen.node.service import Service
-from lichen.store.audit import auditor
+from lichen.store import auditor
 from lichen.web import server as web
 
 sys.path[:0] = [str(Path(__file__).resolve().parent / "support")]

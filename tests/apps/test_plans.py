@@ -45,7 +45,6 @@ FILLINGS = {
 WHOLE = {
     "SELECT source, target, value, sequence FROM contacts": "the whole graph is asked for",
     "SELECT group_id FROM group_keys_used": "the owner is in few groups",
-    "SELECT name, view FROM view_tables": "a few tables, read once for each text of a query",
     "SELECT feed FROM forks JOIN feeds USING (feed_no)": "forks are few",
     "SELECT feed, first, last, source FROM unaudited JOIN feeds USING (feed_no)"
     " ORDER BY feed_no, first": "read once",

@@ -17,8 +17,7 @@ import pytest
 from lichen.node import running
 from lichen.store import blobs, local, publish, schema
 from lichen.store import store as stores
-from lichen.store.audit.auditor import Auditor
-from lichen.store.audit.register import AuditRegister
+from lichen.store.auditor import Auditor, AuditRegister
 from lichen.store.local import Local, LogEnd
 from lichen.store.lock import DirectoryLock
 from lichen.store.log import LogWriter

@@ -9,7 +9,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager
 from typing import Any
 
-from lichen.store.audit.auditor import Auditor
+from lichen.store.auditor import Auditor
 from lichen.store.errors import StoreClosed
 from lichen.store.writer import Lane, Task
 
@@ -64,7 +64,7 @@ class Turns:
 
 
 class AuditByTurns(Auditor):
-    """Stands in for ``lichen.store.audit.auditor.Auditor``."""
+    """Stands in for ``lichen.store.auditor.Auditor``."""
 
     def start(self) -> None:
         """Nothing to start."""

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.addresses import NetAddress
-from lichen.feed.content import Contact, Pub, content_type, parse_contact, parse_pub
+from lichen.feed.content import Contact, content_type, parse_contact, pub_address_of
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedState, Message, MsgId
@@ -68,9 +68,9 @@ def test_an_escaped_type_is_read_as_any_peer_reads_it() -> None:
 def test_pubs_give_their_address_in_either_form() -> None:
     place = NetAddress("pub.example.com", 8008, FRIEND)
     parts = {"host": "pub.example.com", "port": 8008, "key": FRIEND}
-    assert parse_pub(publish({"type": "pub", "address": parts})) == Pub(ME.id, place, 5)
+    assert pub_address_of({"type": "pub", "address": parts}) == place
     text = f"net:pub.example.com:8008~shs:{FRIEND[1:45]}"
-    assert parse_pub(publish({"type": "pub", "address": text})) == Pub(ME.id, place, 5)
+    assert pub_address_of({"type": "pub", "address": text}) == place
 
 
 @pytest.mark.parametrize(
@@ -82,11 +82,10 @@ def test_pubs_give_their_address_in_either_form() -> None:
         {"type": "pub", "address": {"host": "pub.example.com", "port": 8008}},
         {"type": "pub", "address": {"host": "", "port": 8008, "key": FRIEND}},
         {"type": "post", "address": f"net:a.example:8008~shs:{FRIEND[1:45]}", "text": '"pub"'},
-        "YWJj.box",
     ],
 )
-def test_a_pub_without_a_good_address_is_none(content: dict[str, Any] | str) -> None:
-    assert parse_pub(publish(content)) is None
+def test_a_pub_without_a_good_address_is_none(content: dict[str, Any]) -> None:
+    assert pub_address_of(content) is None
 
 
 def test_types_are_read() -> None:

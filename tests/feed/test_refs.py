@@ -21,8 +21,8 @@ from lichen.feed.refs import (
     is_canonical_base64,
     is_cloaked_id,
     is_feed_id,
+    is_link,
     is_msg_id,
-    is_typed_id,
     msg_id_from_bytes,
     msg_key_bytes,
     normalize_channel,
@@ -51,8 +51,8 @@ def test_ids_are_recognized_as_by_ssb_ref(vectors: Vectors) -> None:
         assert is_msg_id(text) is verdict["isMsg"], text
         assert is_blob_id(text) is verdict["isBlob"], text
         assert is_cloaked_id(text) is verdict["isCloakedMsg"], text
-        is_typed = verdict["isFeedType"] or verdict["isMsgType"] or verdict["isBlobType"]
-        assert is_typed_id(text) is is_typed, text
+        if isinstance(text, str):
+            assert is_link(text) is (is_feed_id(text) or is_msg_id(text) or is_blob_id(text)), text
 
 
 def test_links_are_read_as_by_ssb_ref(vectors: Vectors) -> None:

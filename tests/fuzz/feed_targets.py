@@ -6,8 +6,8 @@
 import pytest
 
 from lichen.feed.addresses import AddressError, encode_address, parse_addresses
-from lichen.feed.canonical import JsonError, canonicalize, canonicalize_exactly
-from lichen.feed.content import content_type, parse_contact, parse_pub
+from lichen.feed.canonical import JsonError, canonicalize, canonicalize_exactly, parse_json
+from lichen.feed.content import content_type, parse_contact, pub_address_of
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import SecretError, parse_secret_file
 from lichen.feed.invites import parse_invite
@@ -18,7 +18,7 @@ from lichen.feed.refs import (
     extract_ref,
     feed_id_from_bytes,
     feed_key_bytes,
-    is_typed_id,
+    is_link,
     normalize_channel,
     parse_feed_id,
     parse_link,
@@ -51,7 +51,7 @@ FORMAT = ClassicFormat()
 
 def refs_target(data: bytes) -> None:
     text = data.decode("utf-8", "replace")
-    is_typed_id(text)
+    is_link(text)
     parse_link(text)
     extract_ref(text)
     normalize_channel(text)
@@ -133,7 +133,8 @@ def message_target(data: bytes) -> None:
         assert canonicalize_exactly(data).compact == chained.data
         content_type(chained.content)
         parse_contact(chained)
-        parse_pub(chained)
+        if isinstance(content := parse_json(chained.content), dict):
+            pub_address_of(content)
         # The fuzzer has no key, so nothing that it makes up may verify.
         assert isinstance(FORMAT.verify(chained), Rejected)
 

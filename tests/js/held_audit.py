@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from lichen.cli.main import run
-from lichen.store.audit import auditor
-from lichen.store.audit.auditor import Auditor, Piece
+from lichen.store import auditor
+from lichen.store.auditor import Auditor, Piece
 
 AUDITED_SEQUENCE_MAX = 1000
 """Errands are not counted: they are small when the audit keeps up with a slow sender."""

@@ -13,7 +13,7 @@ import pytest
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.api import lines
 from lichen.node.errors import ApiError
-from lichen.store.audit import auditor
+from lichen.store import auditor
 from lichen.store.verification.chainer import Chainer
 
 OpenPeer = Callable[..., Any]

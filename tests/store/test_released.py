@@ -58,7 +58,7 @@ def folder(request: pytest.FixtureRequest, tmp_path: Path) -> Folder:
 @pytest.fixture(autouse=True)
 def _no_audit(monkeypatch: pytest.MonkeyPatch) -> None:
     """Unaudited messages must stay unaudited while they are compared."""
-    monkeypatch.setattr("lichen.store.audit.auditor.Auditor.start", lambda _auditor: None)
+    monkeypatch.setattr("lichen.store.auditor.Auditor.start", lambda _auditor: None)
 
 
 def open_and_tell(home: Path, peers: list[str]) -> dict[str, Any]:

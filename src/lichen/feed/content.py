@@ -26,14 +26,6 @@ class Contact(msgspec.Struct, frozen=True):
     sequence: int
 
 
-class Pub(msgspec.Struct, frozen=True):
-    """The address of a pub, as announced by ``source``."""
-
-    source: FeedId
-    address: NetAddress
-    sequence: int
-
-
 CRITICAL_TYPES: Final = ("contact", "group", "metafeed", "invite", "peer-invite")
 """Prefixes of the types that decide who receives what. Their signatures are verified at once."""
 _TYPE_FIRST = b'{"type":"'
@@ -92,14 +84,6 @@ def contact_of(source: FeedId, sequence: int, content: dict[str, JsonValue]) -> 
     else:
         value = 1 if content.get("following") is True else -2
     return Contact(source, target, value, sequence)
-
-
-def parse_pub(message: Message | ChainedMessage) -> Pub | None:
-    """Read a message that says where a pub is; None for any other message."""
-    if b'"pub"' not in message.content:
-        return None
-    place = pub_address_of(_read_object(message.content))
-    return None if place is None else Pub(message.author, place, message.sequence)
 
 
 def pub_address_of(content: dict[str, JsonValue]) -> NetAddress | None:

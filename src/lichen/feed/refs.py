@@ -3,7 +3,7 @@
 The rules are those of ssb-ref and is-canonical-base64, made strict: standard alphabet, padded, and
 with the unused low bits zero, so that 32 bytes have exactly one spelling. ssb-ref also takes any
 character for the dot and ``@....sha256`` for a feed; nothing signed by such a name verifies, and
-here they are refused. Ids of other feed formats are recognized by ``is_typed_id`` and not read.
+here they are refused, as are the ids of other feed formats.
 """
 
 import re
@@ -22,11 +22,6 @@ _match_msg_id = re.compile(rf"%{KEY_PATTERN}\.sha256").fullmatch
 _match_blob_id = re.compile(rf"&{KEY_PATTERN}\.sha256").fullmatch
 _MATCH_BY_SIGIL = {"@": _match_feed_id, "%": _match_msg_id, "&": _match_blob_id}
 _match_cloaked_id = re.compile(rf"%{KEY_PATTERN}\.cloaked").fullmatch
-_match_typed_id = re.compile(
-    r"[@%&](?:[A-Za-z0-9+/]{4})*"
-    r"(?:[A-Za-z0-9+/](?:[AQgw]==|[A-Za-z0-9+/][AEIMQUYcgkosw048]=))?"
-    r"\.[A-Za-z0-9-]+"
-).fullmatch
 _search_ref = re.compile(r"[@%&][A-Za-z0-9/+]{43}=\.[A-Za-z0-9_]+").search
 
 SPACE: Final = "\t\n\v\f\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff"
@@ -71,11 +66,6 @@ def is_link(text: str) -> bool:
 def is_cloaked_id(text: object) -> bool:
     """Return whether this is a cloaked message id, as groups have."""
     return isinstance(text, str) and _match_cloaked_id(text) is not None
-
-
-def is_typed_id(text: object) -> bool:
-    """Return whether this looks like an id, perhaps of a format that is not known here."""
-    return isinstance(text, str) and _match_typed_id(text) is not None
 
 
 def parse_feed_id(text: str) -> FeedId:

@@ -36,7 +36,7 @@ from lichen.node.net.sending import Outgoing, Remote, Sending
 from lichen.node.net.transports.transport import Transport
 from lichen.node.net.transports.tunnel import tunnel_transport
 from lichen.node.secret_contacts import secret_contacts
-from lichen.store.audit.auditor import Audited, AuditNews
+from lichen.store.auditor import Audited, AuditNews
 from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
 from lichen.store.local import SavedAddress

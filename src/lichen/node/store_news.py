@@ -5,7 +5,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from lichen.store.audit.auditor import AuditNews
+from lichen.store.auditor import AuditNews
 from lichen.store.errors import StoreWriteFailed
 from lichen.store.maintenance.trouble import Trouble
 from lichen.words import phrase_of

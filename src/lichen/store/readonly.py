@@ -129,7 +129,7 @@ class ReadOnlyStore(Store):
                 scratch / VIEWS_FILE,
                 self.log,
                 views,
-                _drop_notice,
+                lambda _notice: None,  # it concerns only the temporary copy
                 self.own,
                 self.faults.note_error,
             )
@@ -187,7 +187,3 @@ class _ReadOnlyBlobs(Blobs):
         """Count a blob as missing."""
         self._total_bytes -= self._sizes.get(blob, 0)
         return self._sizes.pop(blob, None) is not None
-
-
-def _drop_notice(_words: str) -> None:
-    """Drop notices, since they concern only the temporary copies."""

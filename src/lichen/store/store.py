@@ -19,8 +19,7 @@ from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import Candidate, FeedId, Message, MsgId
 from lichen.store import origin
-from lichen.store.audit.auditor import AuditNews, Auditor
-from lichen.store.audit.register import AuditRegister
+from lichen.store.auditor import AuditNews, Auditor, AuditRegister
 from lichen.store.binding import (
     LOG_FILE,
     Binding,

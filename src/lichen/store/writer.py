@@ -11,7 +11,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import Future
-from typing import Generic, Protocol, TypeVar
+from typing import Any, Generic, TypeVar
 
 from lichen.store.errors import StoreClosed, StoreError, writing
 
@@ -47,19 +47,6 @@ class Task(Generic[Asked, Got]):
         self.weight = weight
         self.future: Future[Got] = Future()
         self.since = time.monotonic()
-
-
-class Waiting(Protocol):
-    """A queue of one priority, as the writer sees it."""
-
-    @property
-    def since(self) -> float | None:
-        """When the first task was queued; None if there is none."""
-        ...
-
-    def take(self) -> Callable[[], None]:
-        """Dequeue a batch of tasks, and return the function that performs them."""
-        ...
 
 
 class Lane(Generic[Asked, Got]):
@@ -126,7 +113,7 @@ class Writer:
     seconds it has more to do, None if there is nothing left.
     """
 
-    def __init__(self, lanes: Sequence[Waiting], fold: Callable[[], float | None]) -> None:
+    def __init__(self, lanes: Sequence[Lane[Any, Any]], fold: Callable[[], float | None]) -> None:
         self._lanes = tuple(lanes)
         self._fold = fold
         self._changed = threading.Condition()
@@ -185,10 +172,10 @@ class Writer:
         if self._unfolded_since is None:
             self._unfolded_since = now
 
-    def _next(self) -> Waiting | None:
+    def _next(self) -> Lane[Any, Any] | None:
         """Choose the most urgent lane, or one that has waited too long, or (None) folding."""
         overdue = time.monotonic() - WAIT_S_MAX
-        chosen: Waiting | None = None
+        chosen: Lane[Any, Any] | None = None
         for lane in self._lanes:
             since = lane.since
             if since is None:

@@ -129,7 +129,7 @@ def picture() -> bytes:
 def remember(home: Path, people: list[Any]) -> dict[str, Any]:
     """Add what only meetings with peers bring; return all that is there in the end."""
     from lichen.feed.message import RawMessage  # noqa: PLC0415 (of the released version)
-    from lichen.store.audit.auditor import Auditor  # noqa: PLC0415
+    from lichen.store.auditor import Auditor  # noqa: PLC0415
     from lichen.store.local import SavedAddress  # noqa: PLC0415
 
     _, bob, _, late, twin, other = people

@@ -70,7 +70,7 @@ def needs_healing(record: JsonValue) -> bool:
 async def step_aside(call: OwnCall) -> JsonValue:
     """Close the data directory for the program that calls, and open it again when that is done.
 
-    The program holds the lock ``REPAIR_LOCK_FILE`` meanwhile; should it die, the system releases it.
+    The program holds ``REPAIR_LOCK_FILE`` meanwhile; should it die, the system releases it.
     """
     if not is_locked(call.service.home.directory, REPAIR_LOCK_FILE):
         raise ApiError("refused", N_("No program is about to repair this directory."))

@@ -62,7 +62,6 @@ class Cursor:
 
     def __init__(self, view: View) -> None:
         self.view = view
-        # Of TypedView, TitledView and EarlyView; isinstance is slow for a protocol.
         self.types: frozenset[str] | None = getattr(view, "types", None)
         self.title: str = getattr(view, "title", view.name)
         self.is_early: bool = self.types is not None and getattr(view, "is_early", False)

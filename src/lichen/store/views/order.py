@@ -1,7 +1,7 @@
 """The folding order: awaited intervals first, then nearby feeds, then the newest messages.
 
 After a first sync or a rebuild much is unfolded, but the owner wants to read at once. So the views
-that every page needs (``EarlyView``: contacts and names) scan the log from its start, where a first
+that every page needs (``is_early``: contacts and names) scan the log from its start, where a first
 sync puts the closest feeds. In turn with them, all views fold the ranges with the newest messages
 of the own feed, its follows and their follows, and then the rest, newest first.
 """

@@ -20,6 +20,7 @@ from lichen.store.views.base import PATHS, kept_path
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
 from lichen.store.views.intervals import Interval, first_gap
+from lichen.store.views.tables import table_owners
 
 Found = TypeVar("Found")
 SqlValue = None | int | float | str | bytes
@@ -316,6 +317,6 @@ class LimitedViews(Views):
                 db.execute(sql, bindings, can_cache=False, explain=1).fetchall()
             finally:
                 db.authorizer = None
-            for name, view in db.execute("SELECT name, view FROM view_tables").fetchall():
+            for name, view in table_owners(db).items():
                 if name in tables and view not in self._allowed:
-                    raise ForeignTable(str(name))
+                    raise ForeignTable(name)

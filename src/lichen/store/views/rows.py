@@ -75,8 +75,8 @@ class View(Protocol):
     """SQLite tables that are derived from the log, and the fold that fills them.
 
     Any object with these members is a view. It may also have ``types``, a frozenset of the content
-    types that it wants; ``title``, a name for people; ``is_early``, to be folded before other
-    views; and ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
+    types that it wants; ``title``, a name for people; ``is_early``, with ``types``, to be folded
+    first; and ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
     rebuild.
     """
 
@@ -105,41 +105,11 @@ class View(Protocol):
 
 
 @runtime_checkable
-class TypedView(View, Protocol):
-    """A view that gets only messages of certain types."""
-
-    @property
-    def types(self) -> frozenset[str]:
-        """The content types that the view wants."""
-        ...
-
-
-@runtime_checkable
-class TitledView(View, Protocol):
-    """A view with a display name."""
-
-    @property
-    def title(self) -> str:
-        """A short translatable description of what the view holds."""
-        ...
-
-
-@runtime_checkable
 class UnfoldingView(View, Protocol):
     """A view that can remove messages; other views are rebuilt when messages are deleted."""
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove everything that the messages with these ``received_no`` contributed."""
-        ...
-
-
-@runtime_checkable
-class EarlyView(TypedView, Protocol):
-    """A typed view that is folded before the others, because every page needs it."""
-
-    @property
-    def is_early(self) -> bool:
-        """Whether the whole log is scanned for this view first."""
         ...
 
 

@@ -55,6 +55,11 @@ def drop_tables(db: apsw.Connection, name: str) -> None:
         db.execute(f"DELETE FROM {notes} WHERE view = ?", (name,))  # noqa: S608 (fixed names)
 
 
+def table_owners(db: apsw.Connection) -> dict[str, str]:
+    """Return the name of the view that owns each table."""
+    return dict(db.execute("SELECT name, view FROM view_tables"))
+
+
 @contextmanager
 def savepoint(db: apsw.Connection) -> Iterator[None]:
     """Roll back the block if it fails, without ending the transaction."""

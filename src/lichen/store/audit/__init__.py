@@ -1,1 +1,0 @@
-"""The audit: background verification of the signatures that were deferred on receipt."""
