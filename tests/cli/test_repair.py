@@ -14,10 +14,11 @@ import apsw
 import orjson
 import pytest
 
+from lichen.apps.mirror import keeper
 from lichen.cli.exits import Exit
 from lichen.daemon import LOCK_POLL_S
-from lichen.store.keeping.heal import DAMAGED_FOLDER
-from lichen.store.lock import HEALER_FILE, DirectoryLock, is_locked
+from lichen.store.lock import REPAIR_LOCK_FILE, DirectoryLock, is_locked
+from lichen.store.maintenance.repair import DAMAGED_FOLDER
 
 Lichen = Callable[..., Any]
 WAIT_S_MAX = 60.0
@@ -173,7 +174,7 @@ def step_aside(peer: Peer, lichen: Lichen) -> subprocess.Popen[bytes]:
         "async def ask():\n"
         "    async with running_peer(Home(Path(sys.argv[1]))) as peer:\n"
         "        await peer.call('lichen.stepAside')\n"
-        "lock = DirectoryLock(Path(sys.argv[1]), HEALER_FILE)\n"
+        "lock = DirectoryLock(Path(sys.argv[1]), REPAIR_LOCK_FILE)\n"
         "asyncio.run(ask())\n"
         "time.sleep(1000)"
     )
@@ -187,7 +188,7 @@ def test_a_peer_comes_back_when_its_repairer_dies(peer: Peer, lichen: Lichen) ->
     healer = step_aside(peer, lichen)
     try:
         with pytest.raises(Exception, match="in use"):
-            DirectoryLock(peer.home, HEALER_FILE)
+            DirectoryLock(peer.home, REPAIR_LOCK_FILE)
         time.sleep(10 * LOCK_POLL_S)
         assert not is_locked(peer.home), "it stays away although the folder is free"
         assert peer.process.poll() is None

@@ -1,6 +1,6 @@
-"""Bugs of keeping, planted on purpose, to see whether power cuts find them.
+"""Durability bugs, planted on purpose to check that the campaigns find them.
 
-Each takes a ``MonkeyPatch``. They are what one forgets: a flush, an order, a generation, a check.
+Each takes a ``MonkeyPatch``. They are typical omissions: a flush, an order, a generation, a check.
 """
 
 import fcntl
@@ -17,20 +17,19 @@ import pytest
 from lichen import daemon
 from lichen.store import blobs, local, publish, schema
 from lichen.store import store as stores
-from lichen.store.audit.auditor import Auditor
-from lichen.store.audit.register import AuditRegister
+from lichen.store.auditor import Auditor, AuditRegister
 from lichen.store.local import Local, LogEnd
 from lichen.store.lock import DirectoryLock
 from lichen.store.log import LogWriter
 from lichen.store.log import writer as log_writer
 from lichen.store.schema import immediate
-from lichen.store.views import engine, opening
+from lichen.store.views import engine, tables
 from lichen.store.views.engine import FoldEngine
 from lichen.store.views.intervals import with_interval
 
 Patch = pytest.MonkeyPatch
 TOLD_EARLY_S = 0.03
-"""How long before it is written a message is told of: long enough to be killed in between."""
+"""How early a message is acknowledged before its write: long enough to be killed in between."""
 
 
 def _nothing(*_args: Any, **_options: Any) -> None:
@@ -38,7 +37,7 @@ def _nothing(*_args: Any, **_options: Any) -> None:
 
 
 def _change_opening(patch: Patch, change: Callable[[apsw.Connection], None]) -> None:
-    """Have something done to each database that is opened for writing."""
+    """Apply a change to each database that is opened for writing."""
 
     def open_for_writing(path: Path, wanted: schema.Schema) -> apsw.Connection:
         db = schema.open_for_writing(path, wanted)
@@ -108,10 +107,10 @@ def names_of_blobs_are_not_flushed(patch: Patch) -> None:
     patch.setattr(blobs, "flush_folder", _nothing)
 
 
-# The order of things
+# Ordering
 
 
-def own_messages_are_told_before_they_are_written(patch: Patch) -> None:
+def own_messages_are_acknowledged_unwritten(patch: Patch) -> None:
     def publish_all(
         tasks: Sequence[Any],
         feed_format: Any,
@@ -145,7 +144,7 @@ def views_are_noted_before_they_are_folded(patch: Patch) -> None:
     patch.setattr(FoldEngine, "_fold_view", lambda _self, view, rows: waiting.append((view, rows)))
 
 
-# What is remembered of other times
+# State from earlier runs
 
 
 def a_run_is_not_marked(patch: Patch) -> None:
@@ -199,11 +198,11 @@ def views_are_not_compared_with_the_log(patch: Patch) -> None:
             keys |= {first: first_key, last: last_key}
         return intervals, keys
 
-    patch.setattr(opening, "agreed", agreed)
+    patch.setattr(tables, "agreed", agreed)
 
 
 def notes_are_written_in_any_order(patch: Patch) -> None:
-    """Each note once more, later: an old one comes back over a newer one."""
+    """Repeat each write later, so that an old value overwrites a newer one."""
     write = Local._write
     late: list[tuple[Any, ...]] = []
 
@@ -250,7 +249,7 @@ def clocks_are_kept_when_a_feed_is_cut(patch: Patch) -> None:
     patch.setattr(Local, "note_cut", _nothing)
 
 
-def the_log_is_cut_before_the_views_let_go(patch: Patch) -> None:
+def the_log_is_cut_before_the_views(patch: Patch) -> None:
     cut = LogWriter.cut
 
     def cut_first(self: AuditRegister, piece: Any, sequence: int) -> None:

@@ -1,8 +1,7 @@
-"""The store's writer and auditor without threads: work is done when it is given, folding and
-auditing when it is asked.
+"""The store's writer and auditor without threads, for deterministic runs.
 
-Everything they do is the store's own code; only the order no longer hangs on the clock, so
-that a seed gives the same life each time.
+Work is done on submission, folding and auditing on request. It is all the store's own code; only
+the order is independent of the clock, so that a seed always gives the same life.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -10,7 +9,7 @@ from concurrent.futures import Future
 from contextlib import contextmanager
 from typing import Any
 
-from lichen.store.audit.auditor import Auditor
+from lichen.store.auditor import Auditor
 from lichen.store.errors import StoreClosed
 from lichen.store.writer import Lane, Task
 
@@ -65,14 +64,14 @@ class Turns:
 
 
 class AuditByTurns(Auditor):
-    """Stands in for ``lichen.store.audit.auditor.Auditor``."""
+    """Stands in for ``lichen.store.auditor.Auditor``."""
 
     def start(self) -> None:
         """Nothing to start."""
 
     def check_some(self, pieces: int = 10**6) -> None:
         """Check some pieces of feeds, or all that waits, and write down what was found."""
-        for piece in [each for errand in self._errands() for each in errand][:pieces]:
+        for piece in [each for job in self._jobs() for each in job][:pieces]:
             self._settle(self._check([piece]))
         self._write()
 

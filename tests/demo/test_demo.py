@@ -17,7 +17,6 @@ from lichen.cli.main import run
 from lichen.demo import script
 from lichen.demo.neighbourhood import open_neighbourhood
 from lichen.demo.player import ScriptPlayer
-from lichen.node.client import OfflineClient
 from lichen.node.home import network_key_default
 from lichen.node.service import Service
 from lichen.store.binding import read_binding

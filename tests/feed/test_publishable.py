@@ -1,4 +1,4 @@
-"""What is signed cannot be taken back: own messages are refused what others may have signed."""
+"""Signing cannot be undone, so own messages are checked more strictly than others'."""
 
 import json
 from typing import Any
@@ -69,7 +69,7 @@ def test_what_the_format_does_not_allow_is_refused_in_its_words() -> None:
     assert refusal({"text": "no type"}) == Reason.TYPE.value
 
 
-def test_what_others_may_have_signed_is_believed() -> None:
+def test_what_others_may_have_signed_is_accepted() -> None:
     content = json.dumps({"type": "post", "text": "\ud83d", "recps": [ME.id]}).encode()
     form = ClassicFormat()
     message = form.sign(content, ME, None, 1.0)

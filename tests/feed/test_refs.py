@@ -21,8 +21,8 @@ from lichen.feed.refs import (
     is_canonical_base64,
     is_cloaked_id,
     is_feed_id,
+    is_link,
     is_msg_id,
-    is_typed_id,
     msg_id_from_bytes,
     msg_key_bytes,
     normalize_channel,
@@ -44,15 +44,15 @@ def is_odd_feed(text: object) -> bool:
     return isinstance(text, str) and text.startswith("@") and text.endswith(".sha256")
 
 
-def test_ids_are_told_as_by_ssb_ref(vectors: Vectors) -> None:
+def test_ids_are_recognized_as_by_ssb_ref(vectors: Vectors) -> None:
     for case in vectors("ids/refs.json"):
         text, verdict = case["input"], case["is"]
         assert is_feed_id(text) is (verdict["isFeed"] and not is_odd_feed(text)), text
         assert is_msg_id(text) is verdict["isMsg"], text
         assert is_blob_id(text) is verdict["isBlob"], text
         assert is_cloaked_id(text) is verdict["isCloakedMsg"], text
-        is_typed = verdict["isFeedType"] or verdict["isMsgType"] or verdict["isBlobType"]
-        assert is_typed_id(text) is is_typed, text
+        if isinstance(text, str):
+            assert is_link(text) is (is_feed_id(text) or is_msg_id(text) or is_blob_id(text)), text
 
 
 def test_links_are_read_as_by_ssb_ref(vectors: Vectors) -> None:
@@ -85,7 +85,7 @@ def test_channels_are_normalized_as_by_ssb_ref(vectors: Vectors) -> None:
             assert normalize_channel(case["input"]) == case["normalized"], case["input"]
     assert normalize_channel("x" * 31) == "x" * 30
     assert normalize_channel("\ufeffa\x1cb\xa0c") == "a\x1cbc"
-    # Half a character stands in no table and on no page.
+    # Neither SQLite nor a page can hold a lone surrogate.
     assert normalize_channel("x" * 29 + "\U0001f33f") == "x" * 29
     assert normalize_channel("x\ud83cy") == "xy"
     assert normalize_channel("\ud83c") is None

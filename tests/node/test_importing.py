@@ -13,8 +13,8 @@ import pytest
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.migration import lines
-from lichen.store.audit import auditor
-from lichen.store.checking.chainer import Chainer
+from lichen.store import auditor
+from lichen.store.verification.chainer import Chainer
 
 OpenPeer = Callable[..., Any]
 OpenCalls = Callable[..., Any]

@@ -12,7 +12,7 @@ from inspect import signature
 from lichen.apps.social.rules import Claim, believable_ms, choose_value, name_skeleton
 from lichen.apps.social.view import NamesView
 from lichen.node.home import sync_directory
-from lichen.store.keeping.manifest import sync
+from lichen.store.maintenance.manifest import sync
 from lichen.store.log import Log
 from lichen.words.words import Words
 

@@ -13,8 +13,8 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus.feed import SignedFeed
-from lichen.store.checking import chainer
 from lichen.store.store import Binding, Store
+from lichen.store.verification import chainer
 from lichen.store.views import View, base_views
 
 FORMAT = ClassicFormat()
@@ -44,7 +44,7 @@ class Author(SignedFeed):
 
     @staticmethod
     def spoil(message: RawMessage) -> RawMessage:
-        """The same message with a well-formed signature that does not fit."""
+        """Return the message with a well-formed but invalid signature."""
         value = json.loads(message.data)
         value["signature"] = "A" * 86 + "==.sig.ed25519"
         data = json.dumps(value, separators=(",", ":"), ensure_ascii=False).encode()
@@ -98,7 +98,7 @@ def open_store(tmp_path: Path) -> Iterator[OpenStore]:
 
 @pytest.fixture
 def chain_elsewhere(monkeypatch: pytest.MonkeyPatch) -> Callable[[Store], None]:
-    """Have a store give every batch to the process that chains, however small it is."""
+    """Make a store send every batch to the worker process, however small."""
 
     def begin(store: Store) -> None:
         monkeypatch.setattr(chainer, "WORTH_MESSAGES", 1)

@@ -1,4 +1,4 @@
-"""Signatures that wait: when they are checked, what is written down, and what a false one does."""
+"""Deferred signatures: when they are verified, what is recorded, and what an invalid one causes."""
 
 import json
 import time
@@ -11,8 +11,8 @@ import pytest
 
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId, RawMessage, Reason
-from lichen.store.audit import auditor
-from lichen.store.audit.auditor import Audited, AuditFailed
+from lichen.store import auditor
+from lichen.store.auditor import Audited, AuditFailed
 from lichen.store.errors import OwnFeedUnaudited, StoreWriteFailed
 from lichen.store.log import LOG_SCHEMA, LogWriter
 from lichen.store.schema import Schema, open_for_writing
@@ -34,7 +34,7 @@ class Liar(Identity, frozen=True):
 
 @pytest.fixture
 def paused(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The audit does nothing until somebody waits for it: messages seem to pour in for ever."""
+    """The audit runs only when awaited, as if messages never stopped arriving."""
     monkeypatch.setattr(auditor, "CALM_S", 1e6)
     monkeypatch.setattr(auditor, "WAIT_S_MAX", 1e6)
 
@@ -74,7 +74,7 @@ def liars_feed(author: MakeAuthor, place: int, count: int) -> list[RawMessage]:
     return sent
 
 
-# What waits
+# What is deferred
 
 
 @pytest.mark.usefixtures("paused")
@@ -174,7 +174,7 @@ def test_whole_checks_leave_nothing(open_store: OpenStore, author: MakeAuthor) -
 
 
 @pytest.mark.usefixtures("paused")
-def test_an_earlier_file_is_brought_forward(
+def test_an_earlier_file_is_migrated(
     open_store: OpenStore, author: MakeAuthor, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     ada = author(1)
@@ -220,7 +220,7 @@ def test_the_audit_goes_on_after_a_restart(
 def test_the_audit_does_not_starve(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Messages pour in without end, and still it takes a turn now and then, and writes it down."""
+    """Under an endless stream of messages it still runs now and then, and records its progress."""
     news: list[Any] = []
     store = open_store(on_audit=news.append)
     monkeypatch.setattr(auditor, "CALM_S", 1e6)
@@ -278,7 +278,7 @@ def test_an_own_feed_from_elsewhere_is_not_built_on_before_its_audit(
     assert made.sequence == 6
 
 
-# A signature that does not hold
+# Invalid signatures
 
 
 def folded(store: Store) -> list[list[tuple[Any, ...]]]:
@@ -339,7 +339,7 @@ def test_a_cut_that_is_interrupted_is_made_later(
     monkeypatch: pytest.MonkeyPatch,
     is_restarted: bool,
 ) -> None:
-    """The views have let go of messages that the log still holds when the disk fails."""
+    """When the disk fails, the views have dropped messages that the log still holds."""
     notices: list[str] = []
     store = open_store(on_notice=notices.append)
     bad = liars_feed(author, 5, 9)
@@ -372,7 +372,7 @@ def test_a_cut_that_is_interrupted_is_made_later(
 def test_who_sent_it_is_remembered_whenever_the_peer_dies(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Nobody is there to be told of it, and the log is not cut yet."""
+    """No callback has run yet, and the log is not truncated yet."""
     store = open_store()
     chain_first(store, liars_feed(author, 5, 9), CROOK)
     with monkeypatch.context() as patch:
@@ -386,7 +386,7 @@ def test_who_sent_it_is_remembered_whenever_the_peer_dies(
 
 @pytest.mark.usefixtures("paused", "hurried")
 @pytest.mark.parametrize("step", ["mark_audited", "cut"])
-def test_an_audit_that_cannot_be_written_down_is_told(
+def test_an_audit_that_cannot_be_written_down_is_reported(
     store: Store, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch, step: str
 ) -> None:
     chain_first(store, author(1).posts(5) if step == "mark_audited" else liars_feed(author, 5, 9))
@@ -407,7 +407,7 @@ def fail_with(fault: type[Exception]) -> Callable[..., None]:
 
 
 @pytest.mark.usefixtures("paused")
-def test_views_that_cannot_let_go_are_made_anew(
+def test_views_that_cannot_unfold_are_rebuilt(
     open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.delattr(IndexView, "unfold")
@@ -527,7 +527,7 @@ def test_a_fork_is_proved_with_a_message_that_waits(store: Store, author: MakeAu
 def test_a_feed_that_is_cut_before_its_fork_comes_again(
     open_store: OpenStore, author: MakeAuthor, place: int
 ) -> None:
-    """Else whoever lowers a letter of a forked feed could keep all after it from here for good."""
+    """Otherwise lowering one letter of a forked feed would withhold the rest of it forever."""
     store = open_store()
     ada = author(1)
     ada.write(*({"type": "post", "text": f"\u0141 {n}"} for n in range(5)))

@@ -72,7 +72,9 @@ def test_one_process_per_directory(open_store: OpenStore, tmp_path: Path) -> Non
     open_store(directory=tmp_path)
 
 
-def test_closed_store_lets_go_and_refuses(open_store: OpenStore, author: MakeAuthor) -> None:
+def test_closed_store_releases_its_lock_and_refuses(
+    open_store: OpenStore, author: MakeAuthor
+) -> None:
     store = open_store()
     waiting = store.ingest(author(1).posts(5))
     store.close()
@@ -170,7 +172,7 @@ def test_damage_in_the_middle_is_found(
     assert store.log.damage() != ""
     with pytest.raises(StoreReadFailed, match="damaged"):
         store.log.at(author(1).id, 151)
-    # Folding meets the damage too: whoever waits for it is told, and the writer lives on.
+    # Folding hits the damage too: waiters get the error, and the writer survives.
     with pytest.raises(StoreReadFailed, match="damaged"):
         store.wait_folded().result(10)
     assert store.ingest(author(2).posts(1)).result(10).progress

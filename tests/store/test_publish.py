@@ -1,4 +1,4 @@
-"""Own messages: durable, in order, never beside the feed."""
+"""Own messages: durable, in order, and never forking the feed."""
 
 import json
 import math
@@ -15,9 +15,6 @@ from hypothesis import strategies as st
 
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import ChainedMessage, Message, as_verified
-from lichen.store.checking.chainer import Chainer
-from lichen.store.checking.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import (
     ContentRefused,
     OwnFeedForked,
@@ -29,6 +26,9 @@ from lichen.store.errors import (
 )
 from lichen.store.publish import next_timestamp
 from lichen.store.store import Store
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.readback import LARGE_MESSAGES, PIECE_MESSAGES, ReadBack
+from lichen.store.verification.signatures import SignatureThreads
 
 MakeAuthor = Callable[[int], Any]
 NOW_MS = 1.6e12
@@ -74,7 +74,7 @@ def test_a_message_after_the_clock_was_ahead_claims_the_real_time_again(
 
 
 def test_messages_of_one_batch_all_claim_other_times(store: Store, author: MakeAuthor) -> None:
-    """Of a batch more messages than have room in the millisecond in which it was made."""
+    """The batch has more messages than fit into one millisecond."""
     ada = author(1)
     stamps = [m.timestamp for m in publish(store, ada, *["x"] * 1_500)]
     assert stamps == sorted(set(stamps))
@@ -191,7 +191,9 @@ def test_one_bad_signature_anywhere_fails_a_large_batch(
             assert not holds(spoiled), place
 
 
-def test_own_messages_are_flushed_before_anyone_hears(store: Store, author: MakeAuthor) -> None:
+def test_own_messages_are_flushed_before_they_are_acknowledged(
+    store: Store, author: MakeAuthor
+) -> None:
     """NORMAL would lose acknowledged messages in a power cut, and the next one would fork."""
     ada, bob = author(1), author(2)
     publish(store, ada, "one")
@@ -229,7 +231,7 @@ def test_what_follows_a_damaged_message_is_not_published(
     db.execute(f"UPDATE messages SET {damage} WHERE sequence = 2")
     db.close()
     store = open_store()
-    store.local.save_guard(False).result(10)  # which another id at the end of the log has closed
+    store.local.save_guard(False).result(10)  # set because the log ends with another id
     with pytest.raises(StoreReadFailed) as caught:
         publish(store, ada, "three")
     assert "lichen fsck --heal" in caught.value.hint
@@ -246,7 +248,7 @@ def test_log_that_lost_its_newest_own_message_waits_for_peers(
     store.close()
     store = open_store()
     publish(store, ada, "two")
-    store.local.set_setting("hops", 2).result(10)  # what was noted before it is written, too
+    store.local.set_setting("hops", 2).result(10)  # this also writes the earlier changes
     copy = tmp_path / "killed"
     copy.mkdir()
     for path in store.directory.glob("*.db*"):

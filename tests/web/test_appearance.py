@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from lichen.node.api.doctor import Finding
+from lichen.api.doctor import Finding
 from lichen.web.navigation import letters_of
 from lichen.web.rendering import offered_languages, render_post
 from lichen.web.text.markdown import folded_at

@@ -8,7 +8,7 @@ import msgspec
 from lichen.api.call import OwnCall
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.tunnels import tunnel_address
+from lichen.feed.rooms import tunnel_address
 from lichen.node.app import Method, answer
 from lichen.node.errors import ApiError
 from lichen.node.invites import join as joining

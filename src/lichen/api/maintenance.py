@@ -23,14 +23,14 @@ from lichen.node.home import Home, Settings
 from lichen.node.offline.steps import in_threads
 from lichen.node.values import phrase_json, to_json
 from lichen.store.binding import LOG_FILE, read_binding
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.errors import DAMAGED, StoreError, StoreReadFailed
-from lichen.store.keeping.backup import Backup
-from lichen.store.keeping.check import Check
-from lichen.store.keeping.heal import Heal, settle_audit
-from lichen.store.keeping.report import Depth, Progress, Report
-from lichen.store.keeping.restore import Restore
-from lichen.store.lock import HEALER_FILE, is_locked
+from lichen.store.lock import REPAIR_LOCK_FILE, is_locked
+from lichen.store.maintenance.backup import Backup
+from lichen.store.maintenance.check import Check
+from lichen.store.maintenance.repair import Repair, settle_audit
+from lichen.store.maintenance.report import Depth, Progress, Report
+from lichen.store.maintenance.restore import Restore
+from lichen.store.verification.signatures import SignatureThreads
 from lichen.version import __version__
 from lichen.words import N_
 
@@ -59,7 +59,7 @@ async def fsck(call: OwnCall) -> AsyncIterator[Item]:
     formats = {service.format.name: service.format}
     async for record in check(service.home.directory, formats, options, is_gentle=True):
         if needs_healing(record):
-            service.store.faults.note_fault(StoreReadFailed(DAMAGED))
+            service.store.faults.note_error(StoreReadFailed(DAMAGED))
         yield record
 
 
@@ -72,9 +72,9 @@ def needs_healing(record: JsonValue) -> bool:
 async def step_aside(call: OwnCall) -> JsonValue:
     """Close the data directory for the program that calls, and open it again when that is done.
 
-    The program holds the lock ``HEALER_FILE`` meanwhile; should it die, the system releases it.
+    The program holds ``REPAIR_LOCK_FILE`` meanwhile; should it die, the system releases it.
     """
-    if not is_locked(call.service.home.directory, HEALER_FILE):
+    if not is_locked(call.service.home.directory, REPAIR_LOCK_FILE):
         raise ApiError("refused", N_("No program is about to repair this directory."))
     _refuse_without_log(call.service.home.directory)
     # Once the program has its answer: its connection ends with the peer.
@@ -158,7 +158,7 @@ async def check(
             await asyncio.to_thread(settle_audit, directory, work.report)
         healed: JsonValue = None
         if heals and not work.report.is_whole:
-            heal = Heal(directory, formats, threads)
+            heal = Repair(directory, formats, threads)
             async for record in _drive(heal.run(work.report.damages)):
                 yield record
             healed = to_json(heal.result)

@@ -34,7 +34,7 @@ async def attach_files(
     ``descriptions`` belong to the files in order. ``is_private`` encrypts the blobs. If a file
     reveals where it was recorded, the user is warned and, on a terminal, asked to confirm.
     """
-    from lichen.node.attachments.attaching import with_links  # noqa: PLC0415 (slow, rarely needed)
+    from lichen.node.attachments.files import with_links  # noqa: PLC0415 (slow, rarely needed)
 
     attached = []
     for file, description in zip_longest(files, descriptions):

@@ -115,22 +115,22 @@ def report_published(out: Output, answer: JsonValue, next_step: str) -> None:
     message = member(answer, "message")
     if message is not None:
         out.value(answer, text_member(message, "key"))
-        out.words(
+        out.info(
             _("Published as message {sequence} of your feed.").format(
                 sequence=int(number_member(message, "value", "sequence"))
             )
         )
         if next_step:
-            out.words(next_step)
+            out.info(next_step)
     elif member(answer, "already"):
         out.value(answer, _("Nothing to change; nothing was published."))
     else:
         content = encode_compact(member(answer, "content"))
         out.value(answer, content)
         if member(answer, "content", "recps"):
-            out.words(_("This would be encrypted. Nothing was published."))
+            out.info(_("This would be encrypted. Nothing was published."))
             return
-        out.words(
+        out.info(
             _("{count} bytes of content, readable by everybody. Nothing was published.").format(
                 count=WORDS.number(len(content.encode("utf-8", "replace")))
             )

@@ -16,7 +16,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.logs import log
 from lichen.people.rules import believable_ms
-from lichen.text.reading import blocks_of
+from lichen.text.markdown import blocks_of
 
 INDENT = "    "
 """The indentation of a message's body below its header."""
@@ -34,7 +34,7 @@ def local_time(ms: float) -> str:
 
 def describe_failure(reason: str) -> str:
     """Translate the reason why a connection failed or ended. An unknown one is returned as is."""
-    from lichen.node.api.people import FAILURES  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.net.failures import FAILURES  # noqa: PLC0415 (slow, and not for --help)
 
     return WORDS.tell(FAILURES.get(reason, reason))
 

@@ -101,10 +101,10 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data directory."""
-        from lichen.node.sharing import ClientBeside  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.readonly_client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
 
         async with connect(self.home, self.settings) as client:
-            if isinstance(client, ClientBeside) and self.out.is_error_tty:
+            if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
                 client.tell = lambda phrase: self.out.info(WORDS.tell(phrase))
             yield client
 
@@ -115,7 +115,7 @@ class Session:
 
     def maintenance_client(self, *, heals: bool = False) -> AbstractAsyncContextManager["Keeper"]:
         """Return a client for maintenance methods, which work without opening the stores."""
-        from lichen.node.api.keeper import open_keeper  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.maintenance_client import open_keeper  # noqa: PLC0415 (slow, and not for --help)
 
         log_to_stderr("warning")
         return open_keeper(self.home, self.settings, heals=heals)
@@ -124,7 +124,7 @@ class Session:
 @asynccontextmanager
 async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]:
     """Yield a client of the peer in ``home``. Raises ApiError."""
-    from lichen.node.api.calling import running_peer  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")
     async with running_peer(home) as running:

@@ -1,8 +1,7 @@
-"""What people paste where an id or an address is asked for.
+"""Extraction of an id or an address from pasted text.
 
-It comes with quotes, brackets, the comma of the sentence it stood in or a line break; as an
-``ssb:`` URI, inside a link, or shortened as this program prints it. ``clean_pasted`` returns what
-is meant. ``invites`` reads invites and the links of rooms.
+Pasted text may have quotes, brackets, punctuation or line breaks. The id may be an ``ssb:`` URI,
+part of a link, or shortened as Lichen prints it. Invites and room links are parsed by ``invites``.
 """
 
 import re
@@ -13,11 +12,11 @@ from lichen.feed.addresses import (
     NetAddress,
     parse_addresses,
 )
-from lichen.feed.refs import RefError, extract_ref, is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import RefError, extract_ref, is_link
 from lichen.feed.uris import AddressUri, from_uri, parse_uri
 
 PASTED_CHARACTERS_MAX: Final = 16_384
-"""A longer text is no id and no address, and left as it is."""
+"""A longer text cannot be an id or an address, and is left as it is."""
 ELLIPSIS: Final = "…"
 
 _QUOTES = "\"'`\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a"
@@ -29,35 +28,35 @@ _match_beginning = re.compile(r"[@%&][A-Za-z0-9+/]+=?(?:…[A-Za-z0-9+/]*=?(?:\.
 
 
 def clean_pasted(text: str) -> str:
-    """Return the id, the beginning of one, the address or the code that was pasted.
+    """Return the id, id prefix, address or code in a pasted text.
 
-    Any other text, a name for one, is returned without the white space around it.
+    Any other text, such as a name, is only stripped of white space.
     """
     plain = text.strip()
     if len(plain) > PASTED_CHARACTERS_MAX:
         return plain
     words = plain.split()
-    for found in map(undress, (plain, "".join(words), *words)):
+    for found in map(strip_punctuation, (plain, "".join(words), *words)):
         if found.startswith("ssb:"):
             return _inside_uri(found)
-        if _is_id(found) or _is_address(found):
+        if is_link(found) or _is_address(found):
             return found
     if (named := _match_named(plain)) is not None:
         return named[1]
     inside = extract_ref(plain)
-    if inside is not None and _is_id(inside):
+    if inside is not None and is_link(inside):
         return inside
     beginning = plain.strip(_WRAPPING).replace("...", ELLIPSIS).removesuffix(ELLIPSIS)
     return beginning if _match_beginning(beginning) is not None else plain
 
 
-def undress(text: str) -> str:
+def strip_punctuation(text: str) -> str:
     """Return a word without the quotes, brackets and punctuation around it."""
     return text.lstrip(f"({_WRAPPING}").rstrip(f"{_SENTENCE_ENDS}{_WRAPPING}")
 
 
 def feed_in(text: str) -> str | None:
-    """Return whose address a cleaned text is, None if it says nobody's."""
+    """Return the peer that a cleaned address names, or None."""
     try:
         return next((part.key for part in parse_addresses(text) if part.key is not None), None)
     except AddressError:
@@ -73,12 +72,8 @@ def _inside_uri(text: str) -> str:
         return text
 
 
-def _is_id(text: str) -> bool:
-    return is_feed_id(text) or is_msg_id(text) or is_blob_id(text)
-
-
 def _is_address(text: str) -> bool:
-    """Tell whether a text is an address for certain: that it could be one is true of most names."""
+    """Return whether a text is certainly an address; most names parse as one, too."""
     try:
         parts = parse_addresses(text)
     except AddressError:

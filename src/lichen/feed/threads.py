@@ -1,6 +1,6 @@
-"""What a message of any type links to: its place in a thread, and what it mentions.
+"""The links of a message of any type: its position in a thread, and its mentions.
 
-Reading is tolerant: a member of the wrong kind counts as absent.
+Parsing is tolerant: a field of the wrong type counts as absent.
 """
 
 import re
@@ -10,7 +10,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
+from lichen.feed.refs import is_link, is_msg_id
 
 _find_id_values = re.compile(
     rb'"(%[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=\.sha256)"(?!:)(?<=[:,\[].{54})', re.DOTALL
@@ -25,7 +25,7 @@ class Mention(msgspec.Struct, frozen=True):
 
 
 class Place(msgspec.Struct, frozen=True):
-    """Where in which thread a message of any type says it belongs."""
+    """The thread position that a message of any type claims."""
 
     root: MsgId | None = None
     fork: MsgId | None = None
@@ -33,7 +33,7 @@ class Place(msgspec.Struct, frozen=True):
 
 
 NOWHERE = Place()
-"""The place of what belongs to no thread but its own."""
+"""The position of a message that is not a reply."""
 
 
 def parse_place(content: Mapping[str, JsonValue]) -> Place:
@@ -59,23 +59,21 @@ class ThreadMessage(msgspec.Struct, frozen=True):
 def message_links(data: bytes) -> frozenset[MsgId]:
     """Return every message id that is a value, anywhere in a message's canonical text.
 
-    Nothing is parsed: an id has one spelling there, a quotation mark within a text stands behind a
-    backslash, and one that opens a value behind a colon, a comma or a bracket.
+    Nothing is parsed. An id has only one spelling there, a quotation mark inside a string follows a
+    backslash, and one that opens a value follows a colon, a comma or a bracket.
     """
     return frozenset(MsgId(key.decode()) for key in _find_id_values(data))
 
 
 def parse_mentions(value: JsonValue) -> tuple[Mention, ...]:
-    """Read what a post says that it mentions; what is no link is left out."""
+    """Parse the ``mentions`` of a post, skipping entries that are not links."""
     if not isinstance(value, list):
         return ()
     mentions = []
     for item in value:
         link = item.get("link") if isinstance(item, dict) else item
         name = item.get("name") if isinstance(item, dict) else ""
-        if isinstance(link, str) and (
-            link.startswith("#") or is_feed_id(link) or is_msg_id(link) or is_blob_id(link)
-        ):
+        if isinstance(link, str) and (link.startswith("#") or is_link(link)):
             mentions.append(Mention(link, name if isinstance(name, str) else ""))
     return tuple(mentions)
 

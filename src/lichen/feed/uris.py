@@ -1,9 +1,9 @@
-"""``ssb:`` URIs: the same ids as in sigil form, and what rooms and pubs ask for by a link.
+"""``ssb:`` URIs: ids, addresses, and the actions that rooms and pubs link to.
 
-``ssb:TYPE/FORMAT/DATA`` with URL-safe base64 is what is written; ``ssb:TYPE:FORMAT:DATA`` and
-``ssb://TYPE/FORMAT/DATA`` are read too, as are the old format words (SSB URI Specification;
-ssb-uri2). Unlike ssb-uri2, data must be what its type holds: 32 bytes, whose padding may be
-missing. Everything else is refused with ``RefError``.
+URIs are written as ``ssb:TYPE/FORMAT/DATA`` with URL-safe base64. ``ssb:TYPE:FORMAT:DATA``,
+``ssb://TYPE/FORMAT/DATA`` and the old format names are read too (SSB URI Specification; ssb-uri2).
+Unlike in ssb-uri2, the data must be 32 bytes, with optional padding. Everything else raises
+``RefError``.
 """
 
 import re
@@ -17,9 +17,7 @@ from lichen.feed.refs import (
     RefError,
     blob_id_from_bytes,
     feed_id_from_bytes,
-    is_blob_id,
-    is_feed_id,
-    is_msg_id,
+    is_link,
     msg_id_from_bytes,
 )
 
@@ -97,7 +95,7 @@ def from_uri(text: str) -> FeedId | MsgId | BlobId:
 
 def to_uri(sigil: str) -> str:
     """Return the URI of a feed, message or blob id in sigil form."""
-    if not (is_feed_id(sigil) or is_msg_id(sigil) or is_blob_id(sigil)):
+    if not is_link(sigil):
         raise RefError("this is not the id of a classic feed, message or blob")
     return f"ssb:{_SIGIL_TYPES[sigil[0]]}/classic/{_url_safe(sigil[1:45])}"
 

@@ -22,8 +22,8 @@ from lichen.node.keyring import Keyring
 from lichen.node.net.transports.route import Route
 from lichen.node.shell import Shell
 from lichen.store.log import Stored
-from lichen.store.revisions.view import RevisionsView
 from lichen.store.store import Store
+from lichen.store.views.revisions import RevisionsView
 
 
 class Publisher(Protocol):

@@ -1,6 +1,6 @@
 """A peer for questions alone, on a data directory that somebody else holds, or nobody can write.
 
-It has no network, answers as any other does, and changes nothing: see ``store/beside.py``.
+It has no network, answers as any other does, and changes nothing: see ``store/readonly.py``.
 """
 
 import os
@@ -14,10 +14,10 @@ from lichen.node.home import Home, Settings, load_identity
 from lichen.node.keyring import Keyring
 from lichen.node.migration.predecessor import Predecessors
 from lichen.node.service import LocalApi, Service
-from lichen.store.beside import StoreBeside
 from lichen.store.binding import Binding, read_binding, refuse_other
 from lichen.store.errors import WrongIdentity
-from lichen.store.keeping.files import refuse_unfinished_restore
+from lichen.store.maintenance.files import refuse_unfinished_restore
+from lichen.store.readonly import ReadOnlyStore as StoreBeside
 from lichen.store.store import Store
 from lichen.words import N_
 

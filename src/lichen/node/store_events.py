@@ -7,9 +7,9 @@ from typing import Any
 
 from lichen.node.context import Context
 from lichen.node.private.memberships import Memberships
-from lichen.store.audit.auditor import AuditNews
+from lichen.store.auditor import AuditNews
 from lichen.store.errors import StoreWriteFailed
-from lichen.store.keeping.trouble import Trouble
+from lichen.store.maintenance.trouble import Trouble
 from lichen.words import phrase_of
 
 

@@ -165,8 +165,8 @@ def _run_pub(run: _Run, home: Home, settings: Settings) -> None:
 
     @asynccontextmanager
     async def face(service: Service) -> AsyncIterator[None]:
-        assert service.doors is not None, "it is listening"
-        run.save_site(service.keyring.id, service.doors.port)
+        assert service.listeners is not None, "it is listening"
+        run.save_site(service.keyring.id, service.listeners.port)
         async with aclosing(Pub(run.db, service)) as pub, run.website(pub):
             yield
 

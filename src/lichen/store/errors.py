@@ -1,8 +1,7 @@
-"""What can go wrong with the data on disk.
+"""The errors of the store.
 
-``message`` is one sentence for a person, ``hint`` the next step, empty where there is none. Both
-are phrases: English, and to be told in another language.
-Messages that are refused are not errors but values (``lichen.feed.message.Rejected``).
+``message`` is one sentence for a person, and ``hint`` the next step, if any. Both are translatable
+phrases. Rejected messages are not errors but values (``lichen.feed.message.Rejected``).
 """
 
 # ruff: noqa: N818 (each name says what is the case)
@@ -25,7 +24,7 @@ THIS_BRANCH = N_("continue this branch")
 
 
 class StoreError(Exception):
-    """Something the store cannot do, in words, with the next step in ``hint``."""
+    """A failure of the store, with a ``message`` and the next step in ``hint``."""
 
     def __init__(self, message: str, hint: str = "") -> None:
         super().__init__(message)
@@ -76,7 +75,7 @@ class WrongNetwork(StoreError):
 
 
 class WrongIdentity(StoreError):
-    """The log was written by another identity than the secret file's."""
+    """The log belongs to another identity than the secret file."""
 
     def __init__(self, bound: FeedId, given: FeedId) -> None:
         super().__init__(
@@ -91,7 +90,7 @@ class WrongIdentity(StoreError):
 
 
 class Unreadable(StoreError):
-    """A file that cannot be derived from others is damaged, or is no database of ours."""
+    """A file that cannot be rebuilt is damaged, or is not one of our databases."""
 
     def __init__(self, path: Path, reason: str) -> None:
         super().__init__(
@@ -117,20 +116,20 @@ class NotWritable(StoreError):
 
 
 class StoreWriteFailed(StoreError):
-    """Nothing of a write is on disk; ``reason`` says why in a few words, e.g. ``disk full``."""
+    """A write failed completely; ``reason`` says why in a few words, e.g. ``disk full``."""
 
     def __init__(self, reason: str, hint: str = "") -> None:
         super().__init__(N_("Nothing was written: {reason}.", reason=reason), hint)
         self.reason = reason
 
     def given_up(self) -> "StoreWriteFailed":
-        """Return the fault for a write that does not wait for room."""
+        """Return this error with the hint for a write that will not be retried."""
         again = N_("Free up disk space, then try again.")
-        return StoreWriteFailed(self.reason, again if self.hint == MAKE_ROOM else self.hint)
+        return StoreWriteFailed(self.reason, again if self.hint == FREE_SPACE_HINT else self.hint)
 
 
 class NotSaved(StoreWriteFailed):
-    """A local fact counts, but is in memory alone until the disk takes it."""
+    """A local change is in effect, but only in memory until it can be written."""
 
     def __init__(self, cause: StoreWriteFailed) -> None:
         words = N_(
@@ -147,7 +146,7 @@ class StoreReadFailed(StoreError):
     def __init__(self, reason: str) -> None:
         super().__init__(
             N_("The data on disk cannot be read: {reason}.", reason=phrase_of(reason)),
-            HEAL if reason in DAMAGES else "",
+            REPAIR_HINT if reason in DAMAGES else "",
         )
         self.reason = reason
 
@@ -173,7 +172,7 @@ class PublishGuarded(StoreError):
 
 
 class OwnFeedUnaudited(StoreError):
-    """The signatures of own messages in the log are not all checked: nothing is built on them."""
+    """Own messages in the log are still unaudited, so none can be published after them."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -234,7 +233,7 @@ def _allowing(sentence: str, directory: Path) -> str:
 
 
 class RestoreUnfinished(StoreError):
-    """A backup is being restored into the data directory, or that was interrupted."""
+    """A restore into the data directory is running, or was interrupted."""
 
     def __init__(self, directory: Path) -> None:
         super().__init__(
@@ -266,7 +265,7 @@ class ForeignTable(StoreError):
 
 
 class DraftRefused(StoreError):
-    """A draft is too long to be kept on this machine."""
+    """A draft is too long to be stored."""
 
     def __init__(self, bytes_max: int) -> None:
         super().__init__(
@@ -279,22 +278,22 @@ class DraftRefused(StoreError):
 
 
 class BlobMissing(StoreError):
-    """A blob is not here, or no longer: a file whose bytes were not the blob's is thrown away."""
+    """A blob is not stored, or its file was corrupt and has been deleted."""
 
     def __init__(self, blob: BlobId) -> None:
         super().__init__(N_("The blob {id} is not available here.", id=blob))
 
 
 class BlobRefused(StoreError):
-    """Bytes that cannot be kept as the blob they are meant to be."""
+    """Data is too large, or does not match the expected blob id."""
 
 
 class BackupRefused(StoreError):
-    """No backup can be made there, or put back from there."""
+    """A backup cannot be made in, or restored from, this place."""
 
 
 class BackupDamaged(BackupRefused):
-    """A backup is not what was written."""
+    """A backup has changed since it was written."""
 
     def __init__(self, path: Path) -> None:
         super().__init__(
@@ -308,22 +307,22 @@ DAMAGED = N_("the database is damaged")
 NO_DATABASE = N_("it is not a database")
 DISK_FAULT = N_("the disk reports an input or output error")
 DAMAGES = frozenset({DAMAGED, NO_DATABASE, DISK_FAULT})
-"""Reasons that do not pass by themselves."""
-HEAL = N_(
+"""Reasons that persist until a repair."""
+REPAIR_HINT = N_(
     "Repair it with: lichen fsck --heal. This keeps all valid data; a running peer pauses "
     "meanwhile, and resumes afterwards."
 )
 READ_ONLY = N_("the disk or the file is read-only")
 NO_LOCKS = N_("this disk has no file locks or no shared memory, and a database needs both")
-"""Some network file systems are so."""
-_LOCK_FAULTS = frozenset({
+"""This applies to some network file systems."""
+_LOCK_ERRORS = frozenset({
     apsw.SQLITE_IOERR_LOCK, apsw.SQLITE_IOERR_SHMLOCK, apsw.SQLITE_IOERR_SHMMAP,
     apsw.SQLITE_IOERR_SHMOPEN,
 })  # fmt: skip
 _FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 _UNWRITABLE_ERRNOS = frozenset({errno.EROFS, errno.EACCES, errno.EPERM})
 _UNWRITABLE = (apsw.ReadOnlyError, apsw.CantOpenError, apsw.PermissionsError)
-MAKE_ROOM = N_("Free up disk space; what is waiting will be tried again.")
+FREE_SPACE_HINT = N_("Free up disk space; what is waiting will be tried again.")
 _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
     (apsw.FullError, DISK_FULL),
     (apsw.ReadOnlyError, READ_ONLY),
@@ -339,13 +338,13 @@ _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
 
 
 def reason_of(error: Exception) -> str:
-    """Say in a few words what a database or system error means."""
+    """Return a short description of a database or system error."""
     if isinstance(error, UnicodeDecodeError | msgspec.MsgspecError):
-        return DAMAGED  # a text in the database is none any more
+        return DAMAGED  # a stored text is corrupt
     extended = getattr(error, "extendedresult", 0)
     if extended == apsw.SQLITE_IOERR_SHMSIZE:
-        return DISK_FULL  # there was no room for the index of a write-ahead log
-    if extended in _LOCK_FAULTS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
+        return DISK_FULL  # no space for the index of a write-ahead log
+    if extended in _LOCK_ERRORS or (isinstance(error, OSError) and error.errno == errno.ENOLCK):
         return NO_LOCKS
     for kind, words in _REASONS:
         if isinstance(error, kind):
@@ -370,8 +369,8 @@ def reading() -> Iterator[None]:
         raise StoreReadFailed(reason_of(error)) from error
 
 
-def opening_fault(path: Path, error: Exception) -> StoreError:
-    """Return what an error means that came while a file was being opened."""
+def opening_error(path: Path, error: Exception) -> StoreError:
+    """Convert an error from opening a file to a ``StoreError``."""
     reason = reason_of(error)
     if reason == DISK_FULL:
         hint = N_("Free up space on the disk of {path}, and start again.", path=path)
@@ -384,11 +383,11 @@ def opening_fault(path: Path, error: Exception) -> StoreError:
 
 @contextmanager
 def opening(path: Path) -> Iterator[None]:
-    """Turn database and system errors into ``Unreadable``, or say why nothing can be written."""
+    """Turn errors from opening into ``Unreadable``, ``NotWritable`` or ``StoreWriteFailed``."""
     try:
         yield
     except (apsw.Error, OSError, UnicodeDecodeError, msgspec.MsgspecError) as error:
-        raise opening_fault(path, error) from error
+        raise opening_error(path, error) from error
     except StoreReadFailed as error:
         raise Unreadable(path, phrase_of(error.reason)) from error
 
@@ -402,9 +401,9 @@ def writing() -> Iterator[None]:
         reason = reason_of(error)
         hint = ""
         if reason == DISK_FULL:
-            hint = MAKE_ROOM
+            hint = FREE_SPACE_HINT
         elif reason in DAMAGES:
-            hint = HEAL
+            hint = REPAIR_HINT
         raise StoreWriteFailed(reason, hint) from error
     except StoreReadFailed as error:
         raise StoreWriteFailed(error.reason) from error

@@ -1,9 +1,8 @@
-"""The store: one data directory, its files opened together, its writer thread, its questions.
+"""The store: the files of one data directory, and the thread that writes them.
 
-``log.db`` holds messages as they came, ``local.db`` facts of this machine, ``views.db`` what is
-folded from the log. The directory belongs to one process, one network and one identity at a time.
-Nothing that fails to be written is believed: the answer is an error, the clock in memory stays,
-and the next batch is tried as usual.
+``log.db`` holds the messages, ``local.db`` local state, and ``views.db`` tables folded from the
+log. The directory belongs to one process, one network and one identity at a time. A failed write
+returns an error and leaves the in-memory clock unchanged; the next batch is tried as usual.
 """
 
 import math
@@ -20,8 +19,7 @@ from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import Candidate, FeedId, Message, MsgId
 from lichen.store import origin
-from lichen.store.audit.auditor import AuditNews, Auditor
-from lichen.store.audit.register import AuditRegister
+from lichen.store.auditor import AuditNews, Auditor, AuditRegister
 from lichen.store.binding import (
     LOG_FILE,
     Binding,
@@ -32,8 +30,6 @@ from lichen.store.binding import (
     read_binding,
 )
 from lichen.store.blobs import BLOBS_FOLDER, Blobs
-from lichen.store.checking.chainer import Chainer
-from lichen.store.checking.signatures import SignatureThreads
 from lichen.store.compaction import compact
 from lichen.store.disk import make_folder
 from lichen.store.errors import (
@@ -49,34 +45,38 @@ from lichen.store.errors import (
     writing,
 )
 from lichen.store.ingest import Claimed, IngestResult, decide
-from lichen.store.keeping.files import (
+from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
+from lichen.store.lock import DirectoryLock
+from lichen.store.log import LOG_SCHEMA, Log, LogWriter
+from lichen.store.log.times import wall_clock_ms
+from lichen.store.maintenance.files import (
     LOCAL_FILE,
     VIEWS_FILE,
     refuse_newer_files,
     refuse_unfinished_restore,
 )
-from lichen.store.keeping.trouble import Trouble, TroubleWatch
-from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
-from lichen.store.lock import DirectoryLock
-from lichen.store.log import LOG_SCHEMA, Log, LogWriter
-from lichen.store.log.times import wall_clock_ms
+from lichen.store.maintenance.trouble import Trouble, TroubleWatch
 from lichen.store.publish import Publication, publish_all
 from lichen.store.schema import Readers, is_absent, open_for_writing
+from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.signatures import SignatureThreads
+from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
-from lichen.store.views.folding import Folding
 from lichen.store.views.queries import Views
-from lichen.store.views.rows import View
-from lichen.store.views.sources import ViewsFile
+from lichen.store.views.rows import View, ViewsFile
 from lichen.store.writer import Job, Lane, Task, Writer, do_jobs
 
 __all__ = ["Binding", "Store", "read_binding"]
 
 OWN_FORMAT = "classic"
 TOGETHER_MAX = 2_000
-"""Messages of several waiting batches decided in one transaction: some 30 ms of work, 100 ms if all
-their signatures are checked. With half as many a first sync takes 5 % longer."""
+"""Messages of queued batches that share one transaction.
+
+That is about 30 ms of work, or 100 ms if all signatures are verified. With half as many, a first
+sync takes 5 % longer.
+"""
 NEWEST_ROWS = 200
-"""How many messages are the newest ones, for whoever waits to see what was just written."""
+"""How many of the newest messages ``wait_newest`` waits for."""
 ABANDONED = "abandoned-branches"
 """The setting with the time up to which other branches of the own feed prove no fork."""
 
@@ -85,10 +85,10 @@ Verify = Literal["chain", "all"]
 
 
 class Store:
-    """All that is kept, behind one door: ``log``, ``views``, ``local``, ``blobs`` answer."""
+    """One open data directory. Read through ``log``, ``views``, ``local`` and ``blobs``."""
 
     def __init__(self, directory: Path, formats: Mapping[str, FeedFormat]) -> None:
-        """Made by ``open``."""
+        """Use ``open`` instead."""
         self.directory = directory
         self.log: Log
         self.views: Views
@@ -105,7 +105,7 @@ class Store:
         self._verifies_all = self._is_deciding = self._is_copy = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
-        self._folding = Folding(lambda: self._engine, self._submit)
+        self._folding = FoldCoordinator(lambda: self._engine, self._submit)
         self._threads: SignatureThreads
         self._auditor: Auditor
         self._publishing = Lane(self._publish, weight_max=TOGETHER_MAX)
@@ -132,12 +132,13 @@ class Store:
         clock_ms: Callable[[], float] = wall_clock_ms,
         signature_threads: int | None = None,
     ) -> "Store":
-        """Open or create a data directory. Raises ``StoreError`` in words.
+        """Open or create a data directory. Raises ``StoreError``.
 
-        ``verify="all"`` leaves no signature to the audit from now on. ``on_audit`` is told from
-        the writer thread what the audit has come to, once it is written; ``on_notice``, what was
-        repaired without asking; ``on_trouble``, when writing begins to fail, and when it works
-        again (None). ``signature_threads`` check beside the writer: by default one a further core.
+        ``further`` are extra files of views. ``verify="all"`` defers no signature to the audit.
+        ``on_audit`` gets the audit's results in the writer thread, once they are written.
+        ``on_notice`` reports automatic repairs. ``on_trouble`` is called when writes start to fail,
+        and with None when they work again. ``signature_threads`` defaults to one for each
+        additional core.
         """
         store = cls(directory, formats)
         store._clock_ms = clock_ms
@@ -181,10 +182,10 @@ class Store:
         source: FeedId | None = None,
         verifies_all: bool = True,
     ) -> Future[IngestResult]:
-        """Check and keep messages, in order. The future fails with ``StoreWriteFailed``.
+        """Validate and store messages, in order. The future may raise ``StoreWriteFailed``.
 
-        Without ``verifies_all`` the signatures that a later one binds are left to the audit, and
-        ``source``, the peer that sent these messages, answers for them.
+        Without ``verifies_all``, signatures covered by a later one are left to the audit, which
+        blames ``source``, the sending peer, for invalid ones.
         """
         verifies_all = verifies_all or self._verifies_all
         return self.chainer.pass_on(
@@ -195,11 +196,11 @@ class Store:
         )
 
     def is_receiving(self) -> bool:
-        """Tell whether messages are being decided, or wait for it."""
+        """Return whether received messages are queued or being validated."""
         return self._is_deciding or self._ingesting.since is not None
 
     def wait_audited(self) -> Future[None]:
-        """Return a future for when every signature in the log now is checked."""
+        """Return a future that resolves once all signatures now in the log are verified."""
         return self._auditor.when_audited()
 
     def publish(
@@ -215,7 +216,7 @@ class Store:
 
     @property
     def pause(self) -> PublishPaused | None:
-        """Return why nothing is published until the owner decides; None if there is no reason."""
+        """Why publishing is paused until the owner decides; None if it is not."""
         own = self._own
         fork = self.log.fork(own) if own is not None and self.log.is_forked(own) else None
         if fork is not None:
@@ -223,7 +224,7 @@ class Store:
         return DataDirCopied(self.directory) if self._is_copy else None
 
     def confirm_only_copy(self) -> None:
-        """Take this directory for the original. Waits for the disk; raises ``StoreError``."""
+        """Record this directory as the original. Blocks; raises ``StoreError``."""
         if self._is_copy:
             with writing():
                 origin.adopt(self.directory, self.local)
@@ -237,8 +238,8 @@ class Store:
         fork = None if self._own is None else self.log.fork(self._own)
         if fork is None:
             return
-        rival = parse_json(fork.second)
-        signed_ms = rival.get("timestamp") if isinstance(rival, dict) else None
+        other = parse_json(fork.second)
+        signed_ms = other.get("timestamp") if isinstance(other, dict) else None
         times = (self._clock_ms(), signed_ms, self._abandoned_ms())
         until_ms = max(each for each in times if isinstance(each, int | float))
         self.confirm_only_copy()
@@ -258,19 +259,19 @@ class Store:
         return self._own
 
     def relations(self) -> None:
-        """Leave it to the views whom the owner follows and blocks."""
+        """Return None, so that follows and blocks are read from the views."""
         return
 
     def known_facts(self) -> None:
-        """Know no facts of the person: a store has no key."""
+        """Return None: a store has no key to decrypt private facts."""
         return
 
     def home_types(self) -> tuple[str, ...]:
-        """Know no types but posts: a store has no apps."""
+        """Return no types: a store has no apps."""
         return ()
 
     def bind_own(self, feed: FeedId) -> None:
-        """Bind the directory to the own feed, for good. Raises ``WrongIdentity``."""
+        """Bind the directory to the own feed permanently. Raises ``WrongIdentity``."""
         if self._own != feed:
             self._submit(lambda: self._bind(feed)).result()
 
@@ -280,13 +281,13 @@ class Store:
         return self.faults.now
 
     def follow_clock(self) -> None:
-        """Put times of receipt right if the clock went back, though nothing has come since."""
+        """Correct receive times if the clock went back, even without new messages."""
         now_ms, log = self._clock_ms(), self._log_writer
         if log.is_ahead(now_ms):
             self._submit_write(lambda: log.follow_clock(now_ms, self._folding.fold_again))
 
     def compact(self) -> Future[None]:
-        """Give the free pages of log and views back to the disk. Other writes wait meanwhile."""
+        """Return the free pages of log and views to the disk. Other writes wait meanwhile."""
 
         def work() -> None:
             self._folding.rebuild(())  # ends the open transactions of the views
@@ -302,35 +303,35 @@ class Store:
         return self.views.contacts()
 
     def contacts_of(self, messages: Iterable[Message]) -> tuple[Contact, ...]:
-        """Return what messages say of following and blocking."""
+        """Return the follows and blocks in these messages."""
         return tuple(filter(None, map(parse_contact, messages)))
 
     def wait_folded(self, *names: str) -> Future[None]:
-        """Return a future for when these views, or all of views.db, show all that is in the log."""
+        """Return a future for when these views, or all of views.db, cover the whole log."""
         return self._folding.wait_for(names, (1, self.log.last_no))
 
     def wait_newest(self, *names: str) -> Future[None]:
-        """Return one for when they show what came last: soon, however much else is not folded."""
+        """Return a future for when they cover the newest messages, whatever else is pending."""
         self.follow_clock()
         last_no = self.log.last_no
         return self._folding.wait_for(names, (max(1, last_no - NEWEST_ROWS + 1), last_no))
 
     def add_view(self, view: View, file: str | None = None) -> Future[None]:
-        """Add a late view (``views/rows.py``) to views.db, or to a further file."""
+        """Add a late view (``views/rows.py``) to views.db, or to an extra file."""
         return self._submit_write(lambda: self._folding.add(view, file))
 
     def rebuild(self, names: Sequence[str]) -> Future[None]:
-        """Empty these views, so that they are folded anew from the whole log."""
+        """Empty these views, so that they are rebuilt from the whole log."""
         return self._submit(lambda: self._folding.rebuild(names))
 
     def read_again(
         self, file: str, numbers: Iterable[int], note: Note | None = None
     ) -> Future[None]:
-        """Fold these ``received_no`` of a further file again; ``note`` writes down why, there."""
+        """Fold these ``received_no`` into an extra file again; ``note`` records why there."""
         return self._submit(lambda: self._folding.read_again(file, numbers, note))
 
     def hold_folding(self, is_held: bool = True) -> None:
-        """Leave folding for later, but for what somebody waits for; or take it up again."""
+        """Pause folding except for what is awaited, or resume it."""
         self._submit(lambda: self._folding.hold(is_held))
 
     # In the writer thread
@@ -352,7 +353,7 @@ class Store:
             self.faults.note(None)
         self._auditor.grew(len(decided.messages), decided.doubted)
         if any(log.is_audited(feed, sequence) for feed, sequence in decided.doubted):
-            self.faults.note_fault(StoreReadFailed(DAMAGED))  # it held once
+            self.faults.note_error(StoreReadFailed(DAMAGED))  # it was valid when audited
         for task, result in zip(tasks, decided.results, strict=True):
             task.future.set_result(result)
 
@@ -378,7 +379,7 @@ class Store:
             self.local.note_published(LogEnd(self.log.last_no, made[-1].key))
 
     def _now_ms(self) -> float:
-        """Return the time. If the clock was ahead and is right again, so are times of receipt."""
+        """Return the time, after correcting receive times if the clock went back."""
         now_ms = self._clock_ms()
         with writing():
             self._log_writer.follow_clock(now_ms, self._folding.fold_again)
@@ -412,17 +413,17 @@ class Store:
         on_notice: Callable[[str], None],
         opened: ExitStack,
     ) -> None:
-        directory, on_fault = self.directory, self.faults.note_fault
+        directory, on_error = self.directory, self.faults.note_error
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)
         refuse_unfinished_restore(directory)
-        # Before anything is brought forward: an older version could not go back to half of it.
+        # Before any migration: an older version could not open a half-migrated directory.
         refuse_newer_files(directory)
         with opening(directory / LOG_FILE):
             db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
             opened.callback(db.close, True)
-            self.log = Log(directory / LOG_FILE, on_fault)
+            self.log = Log(directory / LOG_FILE, on_error)
             opened.callback(self.log.close)
             self._log_writer = LogWriter(db, self.log)
             check_binding(directory, self._log_writer, binding)
@@ -431,7 +432,7 @@ class Store:
         with opening(directory / LOCAL_FILE):
             db = open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)
             opened.callback(db.close, True)
-            readers = Readers(directory / LOCAL_FILE, on_fault)
+            readers = Readers(directory / LOCAL_FILE, on_error)
             opened.callback(readers.close)
             self.local = Local(db, readers, self._submit_write, self._flush_log)
         with opening(directory / BLOBS_FOLDER):
@@ -440,13 +441,13 @@ class Store:
             if is_other_log(self.log, self.local.log_end, is_local_new=is_local_new):
                 on_notice("This log is not the one this folder had; publishing waits for peers.")
                 self.local.note_replaced_log()
-            # What goes wrong with views.db itself is mended, so that a fault here is the log's.
+            # Damage in views.db is repaired automatically, so an error here is the log's.
             self._engine = FoldEngine(
-                directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_fault
+                directory / VIEWS_FILE, self.log, views, on_notice, self.own, on_error
             )
             opened.callback(self._engine.close)
             for file in further:
-                engine = self._folding.open(directory, file, self.log, on_notice, on_fault)
+                engine = self._folding.open(directory, file, self.log, on_notice, on_error)
                 opened.callback(engine.close)
                 self.further[file.name] = Views(self.log, engine, self._folding.fold_soon)
             if self.log.last_no:
@@ -461,4 +462,4 @@ class Store:
 
 
 def _drop_notice(_news: object) -> None:
-    """Nobody asked to be told."""
+    """Ignore a notification."""

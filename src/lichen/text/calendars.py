@@ -20,10 +20,10 @@ def encode_text(text: str) -> str:
 
 
 def encode_line(line: str) -> str:
-    """Return a line with its end, in pieces that are split between characters."""
+    """Return a line with its terminator, folded between characters."""
     pieces, start = [], 0
-    room = LINE_BYTES_MAX - 1  # a space begins each further piece
+    width = LINE_BYTES_MAX - 1  # each continuation starts with a space
     while start < len(line):
-        pieces.append(line[start : start + room].encode()[:room].decode(errors="ignore"))
+        pieces.append(line[start : start + width].encode()[:width].decode(errors="ignore"))
         start += len(pieces[-1])
     return "\r\n ".join(pieces) + "\r\n"

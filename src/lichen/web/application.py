@@ -23,7 +23,7 @@ from lichen.node.app import App
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Upload, Visit
 from lichen.store.errors import StoreError
-from lichen.store.saving import saving
+from lichen.store.pending_writes import track_writes
 from lichen.web import limits
 from lichen.web.access import Access
 from lichen.web.data.api import api_routes
@@ -139,9 +139,9 @@ class Application:
         cookie = request.cookies.get(self._access.cookie)
         if fields.get("others"):
             try:
-                with saving() as writes:
+                with track_writes() as writes:
                     self._access.end_others(cookie)
-                await writes.done(with_desk=False)
+                await writes.done(with_drafts=False)
             except StoreError as error:
                 visit = self._frames.visit(request)
                 return await self._show(_error_page(error, visit), visit, request)
@@ -392,10 +392,10 @@ async def _handle_form(page: Page, visit: Visit) -> Answer:
 
     A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
     """
-    with saving() as writes:
+    with track_writes() as writes:
         answer = await page.function(visit)
     if not isinstance(answer, Shown):
-        await writes.done(with_desk=isinstance(answer, Sent))
+        await writes.done(with_drafts=isinstance(answer, Sent))
     return answer
 
 
@@ -403,7 +403,7 @@ def _as_api_error(error: ApiError | StoreError, visit: OwnVisit) -> ApiError:
     """Convert an error to ApiError. A store error is also recorded by the store."""
     if isinstance(error, ApiError):
         return error
-    visit.service.store.faults.note_fault(error)
+    visit.service.store.faults.note_error(error)
     return store_fault(error)
 
 

@@ -11,7 +11,6 @@ import msgspec
 from starlette.requests import Request
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.moving.predecessor import fork_warning
 from lichen.node.page import OwnVisit, Shown, Upload, Visit, Watch
 from lichen.node.service import Service
 from lichen.people.faces import NOBODY, Face, faces

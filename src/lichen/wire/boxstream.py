@@ -82,11 +82,11 @@ class Boxer:
 class Unboxer:
     """The receiving side of one direction.
 
-    ``fault`` is set once something did not open: what was returned before it is genuine, nothing
-    is read after it.
+    ``error`` is set once a box fails to open. Data returned before that is authentic, and nothing
+    is read afterwards.
     """
 
-    __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "fault", "is_ended")
+    __slots__ = ("_body_bytes", "_body_tag", "_buffer", "_key", "_nonce", "error", "is_ended")
 
     def __init__(self, key: bytes, nonce: bytes) -> None:
         self._key = _checked(key)
@@ -95,16 +95,16 @@ class Unboxer:
         self._body_bytes = 0
         self._body_tag = b""
         self.is_ended = False
-        self.fault: RemoteProtocolError | None = None
+        self.error: RemoteProtocolError | None = None
 
     @property
     def is_between_boxes(self) -> bool:
-        """Nothing of a next box has come yet."""
+        """Whether no part of the next box has arrived."""
         return not (self._buffer or self._body_bytes)
 
     def receive_data(self, data: bytes) -> bytes:
-        """Take bytes in, return what opened. Look at ``fault`` and ``is_ended`` afterwards."""
-        if self.is_ended or self.fault is not None:
+        """Consume bytes and return the plaintext. Check ``error`` and ``is_ended`` afterwards."""
+        if self.is_ended or self.error is not None:
             return b""
         if self._buffer:
             self._buffer += data
@@ -116,7 +116,7 @@ class Unboxer:
             data = bytes(data)
         bodies: list[bytes] = []
         offset = self._open_boxes(data, bodies)
-        if not self.is_ended and self.fault is None:
+        if not self.is_ended and self.error is None:
             self._buffer += memoryview(data)[offset:]
         return b"".join(bodies)
 
@@ -147,4 +147,4 @@ class Unboxer:
         return offset
 
     def _fail(self, reason: str, words: str) -> None:
-        self.fault = RemoteProtocolError(reason, words)
+        self.error = RemoteProtocolError(reason, words)

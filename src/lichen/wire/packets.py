@@ -1,10 +1,10 @@
-"""Frames: how muxrpc's packets stand in a byte stream, and the few JSON bodies of fixed form.
+"""Frames: muxrpc's packets in a byte stream, and the few JSON bodies of fixed form.
 
 Rules: packet-stream-codec; muxrpc. A frame is nine bytes of header (flags, body length, request
 number) and a body. The JavaScript decoder takes any frame without body as the goodbye, so an empty
 item is never sent. A received one is skipped: ssb-blobs sends it after a multiple of 64 KiB.
 
-Refused before anything of it is kept: a frame longer than the limit, a body of the fourth type.
+A frame above the size limit, or with the unused fourth body type, is refused at its header.
 """
 
 import struct
@@ -40,7 +40,7 @@ pack_header = _header.pack
 
 
 class Frame(msgspec.Struct, frozen=True, gc=False):
-    """One frame: flags, request number as it stands on the wire, body (never empty)."""
+    """One frame: flags, request number as on the wire, and a non-empty body."""
 
     flags: int
     number: int
@@ -48,19 +48,19 @@ class Frame(msgspec.Struct, frozen=True, gc=False):
 
 
 class FrameReader:
-    """Cuts a byte stream into frames. ``fault`` and ``is_ended`` are looked at after reading."""
+    """Splits a byte stream into frames. Check ``error`` and ``is_ended`` after reading."""
 
-    __slots__ = ("_buffer", "_needed_bytes", "fault", "is_ended")
+    __slots__ = ("_buffer", "_needed_bytes", "error", "is_ended")
 
     def __init__(self) -> None:
         self._buffer = bytearray()
         self._needed_bytes = HEADER_BYTES
-        self.fault: RemoteProtocolError | None = None
+        self.error: RemoteProtocolError | None = None
         self.is_ended = False
 
     @property
     def unread_bytes(self) -> int:
-        """Bytes kept of a frame that is not whole yet."""
+        """Buffered bytes of an incomplete frame."""
         return len(self._buffer)
 
     @property
@@ -73,12 +73,12 @@ class FrameReader:
 
     @property
     def is_between_frames(self) -> bool:
-        """Nothing of a next frame has come yet."""
+        """Whether no part of the next frame has arrived."""
         return not self._buffer
 
     def receive_data(self, data: bytes) -> list[Frame]:
-        """Take bytes in, return the frames that are whole."""
-        if self.is_ended or self.fault is not None:
+        """Consume bytes and return the complete frames."""
+        if self.is_ended or self.error is not None:
             return []
         if self._buffer:
             self._buffer += data
@@ -88,7 +88,7 @@ class FrameReader:
             self._buffer.clear()
         frames: list[Frame] = []
         offset = self._cut(data, frames)
-        if not self.is_ended and self.fault is None:
+        if not self.is_ended and self.error is None:
             self._buffer += memoryview(data)[offset:]
         return frames
 
@@ -106,10 +106,10 @@ class FrameReader:
                 break
             if length > FRAME_BYTES_MAX:
                 words = f"a frame of {length} bytes, more than {FRAME_BYTES_MAX}"
-                self.fault = RemoteProtocolError("frame-too-long", words)
+                self.error = RemoteProtocolError("frame-too-long", words)
                 break
             if flags & BODY_TYPE_MASK == BODY_TYPE_UNUSED:
-                self.fault = RemoteProtocolError("frame-body-type", "a frame of no known type")
+                self.error = RemoteProtocolError("frame-body-type", "a frame of no known type")
                 break
             start = offset + HEADER_BYTES
             end = start + length

@@ -1,6 +1,6 @@
 """The real peer, killed at random instants: a short campaign; the long one is in the Makefile.
 
-It runs as a program of its own, for it forks: a process with threads must not.
+It runs as a separate program, because it forks, which a process with threads must not.
 """
 
 import os
@@ -17,9 +17,9 @@ KILLS_UNTIL_FOUND = 60
 BUGS = (
     "a_run_is_not_marked",
     "the_lock_stays",
-    "own_messages_are_told_before_they_are_written",
+    "own_messages_are_acknowledged_unwritten",
 )
-"""Those that need no power cut to be seen, and are seen soon."""
+"""The bugs that show quickly and without a power cut."""
 
 
 def kill(kills: int, *options: str) -> subprocess.CompletedProcess[str]:

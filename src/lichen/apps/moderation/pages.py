@@ -11,7 +11,7 @@ from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import feed_of
 from lichen.node.peer import Peer
 from lichen.node.values import finish
-from lichen.people.hiding.rules import threshold
+from lichen.people.mutes import threshold
 from lichen.sdk.moderation.mutes import terms_of
 from lichen.words import N_
 

@@ -9,8 +9,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.peer import Peer
 from lichen.node.private.facts import FactsView
 from lichen.people.circle import BLOCKS, Circle, circle_of, public_blockers
-from lichen.people.hiding.choices import Mute
-from lichen.people.hiding.rules import BLOCK, CIRCLE, LIST, MUTE, Cause, hidden_people
+from lichen.people.mutes import BLOCK, CIRCLE, LIST, MUTE, Cause, Mute, hidden_people
 from lichen.sdk.moderation.blocks import said_by_owner, said_publicly
 from lichen.store.views.private import PrivateView
 from lichen.store.views.rows import decode_row

@@ -9,7 +9,7 @@ from lichen.node.app import Call, Method, answer, source
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
 from lichen.node.values import to_json
-from lichen.people.hiding.rules import threshold
+from lichen.people.mutes import threshold
 
 
 async def settings(call: Call) -> JsonValue:

@@ -10,11 +10,11 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posts import Said, encode_said
+from lichen.feed.posts import PostContent, encode_post_content
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, resolve, was_typed_as
+from lichen.people.mentions import Choices, Resolved, linked_in, resolve, was_typed_as
 from lichen.sdk.mentions import SeveralFit
 from lichen.sdk.size_limits import check_sealed
 from lichen.store.log import Stored
@@ -78,7 +78,9 @@ async def prepare(
     )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text)
     mentions = (*linked_in(said.text), *files)
-    prepared = Prepared(encode_said(Said(said.text, root, branch, warning, mentions)), recps, said)
+    prepared = Prepared(
+        encode_post_content(PostContent(said.text, root, branch, warning, mentions)), recps, said
+    )
     _check(peer, prepared)
     return prepared
 

@@ -18,7 +18,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import Flaw, FriendLink, SignIn, parse_invite, text_of_file
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.node.errors import ApiError
-from lichen.node.meeting.qr import qr_lines, qr_svg
+from lichen.node.invites.qr import qr_lines, qr_svg
 from lichen.text.lines import clean_line
 
 NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
@@ -49,7 +49,7 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool) 
     Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
     pub you follow each other, which is public. The peer must be running.
     """
-    from lichen.node.meeting.joining import outcome  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
 
     text = _read(" ".join(words))
     invite = parse_invite(text)

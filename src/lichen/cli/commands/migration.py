@@ -30,7 +30,7 @@ from lichen.node.home import (
 )
 from lichen.node.migration.config import read_config, served_folder
 from lichen.node.migration.folder import can_import, is_ssb_folder, without_server
-from lichen.node.migration.predecessor import WAITING, never_again, owner_of
+from lichen.node.migration.predecessor import WAITING, fork_warning, never_again, owner_of
 from lichen.node.service import Service
 from lichen.store.binding import LOG_FILE
 

@@ -13,8 +13,8 @@ from lichen.node import limits
 from lichen.node.context import Context
 from lichen.node.migration.lines import READ_FAULTS, Batch, Block
 from lichen.node.values import finish
-from lichen.store.checking.work import Chained, chain_block, chain_records
 from lichen.store.ingest import IngestResult
+from lichen.store.verification.worker import Chained, chain_block, chain_records
 from lichen.words import N_
 
 REJECTED_TOLD_MAX = 100

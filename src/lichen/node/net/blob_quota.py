@@ -22,8 +22,7 @@ from lichen.node.net.blobs import ADDED, BEGUN, PINNED, SENT, SORTED
 from lichen.node.private.memberships import Memberships
 from lichen.node.replication import held_blobs
 from lichen.store.log import link_mark
-from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.private_files import PrivateFilesView
+from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
 
 QUOTA_SETTING = "blob_quota"
 QUOTA_BYTES = 5_000_000_000

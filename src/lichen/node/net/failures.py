@@ -1,6 +1,6 @@
 """Why a connection failed or ended, and what the user can do about it."""
 
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import room_of
 from lichen.words import N_
 
 FAILURES = {

@@ -22,9 +22,8 @@ from lichen.node.private.facts import Facts
 from lichen.people.view import PrivateNamesView, private_name_in
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored, feed_mark
-from lichen.store.views.limited import LimitedViews
 from lichen.store.views.private import PRIVATE_FILE, private_base_views
-from lichen.store.views.queries import Page, Views
+from lichen.store.views.queries import LimitedViews, Page, Views
 from lichen.store.views.rows import decode_value
 from lichen.words import N_
 

@@ -15,7 +15,7 @@ import msgspec
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError, store_fault
 from lichen.node.page import Moved, Sent, Visit, digest_of
-from lichen.people.mentioning import Resolved
+from lichen.people.mentions import Resolved
 from lichen.sdk.mentions import choices_in
 from lichen.sdk.posts.asking import Options
 from lichen.sdk.posts.linking import resolve_names

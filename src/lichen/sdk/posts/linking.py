@@ -7,7 +7,7 @@ import msgspec
 from lichen.feed.canonical import JsonValue
 from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Choices, Resolved, linked_in, name_key, resolve
+from lichen.people.mentions import Choices, Resolved, linked_in, name_key, resolve
 from lichen.sdk.mentions import SeveralFit, check_choices, parse_choices
 from lichen.sdk.posts.asking import Options
 from lichen.text.pieces import readable_pieces, split_text

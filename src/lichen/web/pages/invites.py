@@ -9,7 +9,7 @@ from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.invites import join, rendezvous
+from lichen.node.invites import join, joining, rendezvous
 from lichen.node.invites.friend_links import GivenLink
 from lichen.node.invites.qr import qr_svg
 from lichen.node.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of

@@ -10,7 +10,7 @@ from lichen.api.invites import REASONS, Attendant, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
-from lichen.feed.tunnels import room_of
+from lichen.feed.rooms import room_of
 from lichen.node.errors import ApiError
 from lichen.node.invites.friend_links import GivenLink
 from lichen.node.invites.join import joined_in, outcome

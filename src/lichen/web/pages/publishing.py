@@ -2,13 +2,12 @@
 
 A key that was used elsewhere cannot publish until two peers have been asked for its latest message.
 The core enforces that. Here the user can watch the progress, or confirm that no newer message
-exists. A pause (``node/pause.py``) is explained and ended here, too.
+exists. A pause (``api/pause.py``) is explained and ended here, too.
 """
 
 from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES, method_for
 from lichen.node.page import Answer, Moved, OwnVisit, Shown
-from lichen.node.pause import SENTENCES, method_for
 from lichen.web.frame import waiting_state
 
 OVERRIDE_WORDS = SENTENCES["guard"]

@@ -4,6 +4,7 @@ from lichen.api.client import OfflineClient
 from lichen.api.doctor import TITLES, examine
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.version import __version__
 from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 

@@ -94,17 +94,17 @@ async def _show_items(
         out.value(each, _item_lines(each, names, out))
     out.flush()
     if not items:
-        out.words(_("There is no such activity."))
+        out.info(_("There is no such activity."))
     elif len(items) == options["limit"]:
-        out.words(_("For older items add: --before {n}").format(n=member(items[-1], "receivedNo")))
+        out.info(_("For older items add: --before {n}").format(n=member(items[-1], "receivedNo")))
     counts = {kind: int(number_member(answer, "unread", kind)) for kind in KINDS}
     if is_marking:
         await client.call(
             "activity.markRead", {"kind": options["kind"], "upTo": member(answer, "upTo")}
         )
     elif any(counts.values()):
-        out.words(_("Unread: {summary}").format(summary=telling.summary(WORDS, counts)))
-        out.words(_("Next: lichen activity --mark-read"))
+        out.info(_("Unread: {summary}").format(summary=telling.summary(WORDS, counts)))
+        out.info(_("Next: lichen activity --mark-read"))
     await warn_if_incomplete(out, client)
 
 
@@ -113,7 +113,7 @@ async def _show_threads(out: Output, client: "Client") -> None:
     for each in threads:
         out.value(each, _thread_lines(each))
     if not threads:
-        out.words(_("You have not followed or muted a thread."))
+        out.info(_("You have not followed or muted a thread."))
 
 
 def _item_lines(item: JsonValue, names: Names, out: Output) -> str:

@@ -48,11 +48,11 @@ async def notify_command(
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:
-        session.out.words(_failure_words(failure))
+        session.out.info(_failure_words(failure))
     elif is_test:
-        session.out.words(_("The program ran without an error."))
+        session.out.info(_("The program ran without an error."))
     elif arguments:
-        session.out.words(_("Next: lichen notify --test"))
+        session.out.info(_("Next: lichen notify --test"))
     return Exit.FAILED if is_test and failure is not None else Exit.DONE
 
 

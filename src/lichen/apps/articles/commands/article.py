@@ -47,7 +47,7 @@ async def list_command(session: Session, since: Since) -> None:
     for article in found:
         session.out.value(article, _head(article, names))
     if not found:
-        session.out.words(since.if_empty(_("No articles yet. Publish one: lichen article publish")))
+        session.out.info(since.if_empty(_("No articles yet. Publish one: lichen article publish")))
 
 
 @command(
@@ -68,7 +68,7 @@ async def show_command(session: Session, message: str) -> None:
         blob = text_member(article, "blob")
         hint = _("To get its file: lichen blob get '{id}'").format(id=blob) if blob else ""
         raise ApiError(fault[0].slug, fault[1], hint)
-    session.out.words(_head(article, names))
+    session.out.info(_head(article, names))
     session.out.value(found, clean_block(text_member(found, "text")).rstrip("\n"))
 
 

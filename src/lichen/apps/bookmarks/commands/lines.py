@@ -35,4 +35,4 @@ async def show_lines(session: Session, method: str, options: JsonValue, since: S
         parts = (short_id(text_member(line, "id")), author and names.name(author), title)
         session.out.value(line, "  ".join(filter(None, parts)))
     if not lines:
-        session.out.words(_("This list is empty"))
+        session.out.info(_("This list is empty"))

@@ -28,7 +28,7 @@ async def list_command(session: Session, message: str | None) -> None:
         name, count = clean_line(text_member(tag, "name")), int(number_member(tag, "count"))
         session.out.value(tag, f"{text_member(tag, 'id')}  {name} ({count})")
     if not found:
-        session.out.words(_("This list is empty"))
+        session.out.info(_("This list is empty"))
 
 
 @command("show", examples=("lichen tag show recipes",), exits=FINDS)

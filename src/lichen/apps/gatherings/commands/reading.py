@@ -44,12 +44,12 @@ async def list_command(
         await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
-        session.out.words(_("No gatherings in this list. Announce one: lichen gathering new"))
+        session.out.info(_("No gatherings in this list. Announce one: lichen gathering new"))
     elif len(found) == limit:
         more = _("There may be more: lichen gathering list {list} --after {id}")
         if since.ms is not None:
             more = _("There may be more. Add: --after {id}")
-        session.out.words(more.format(list=which, id=text_member(found[-1], "id")))
+        session.out.info(more.format(list=which, id=text_member(found[-1], "id")))
 
 
 @command("show", examples=("lichen gathering show %Kwa6Ey",), exits=FINDS)
@@ -108,7 +108,7 @@ async def reminders_command(session: Session, before: str | None, dismiss: bool)
         await warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
-        session.out.words(_("No reminder is due."))
+        session.out.info(_("No reminder is due."))
 
 
 @command(

@@ -121,7 +121,7 @@ def _tell_time(out: Output, contents: list[JsonValue]) -> None:
     for fields in (dict(parse_fields(each)) for each in contents if isinstance(each, dict)):
         if start := fields.get(START):
             end_ms = fields[END].epoch_ms if END in fields else None
-            out.words(f"{_('When')}: {times.tell_span(WORDS, start.epoch_ms, end_ms, start.text)}")
+            out.info(f"{_('When')}: {times.tell_span(WORDS, start.epoch_ms, end_ms, start.text)}")
 
 
 async def _write(
@@ -151,9 +151,9 @@ async def _write(
         _tell_time(out, contents)
         size = sum(len(encode_compact(content).encode()) for content in contents)
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
-        out.words(words.format(count=WORDS.number(size)))
+        out.info(words.format(count=WORDS.number(size)))
     else:
         key = text_member(written, "id")
         out.value(written, key)
         _tell_time(out, contents)
-        out.words(_("Published. Show it: lichen gathering show {id}").format(id=key))
+        out.info(_("Published. Show it: lichen gathering show {id}").format(id=key))

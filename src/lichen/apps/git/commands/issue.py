@@ -121,9 +121,9 @@ async def list_command(
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
-        out.words(_("Nothing found."))
+        out.info(_("Nothing found."))
     if len(found) == asked["limit"]:
-        out.words(_("For more, add: --before {number}").format(number=found[-1]["receivedNo"]))
+        out.info(_("For more, add: --before {number}").format(number=found[-1]["receivedNo"]))
 
 
 @command("show", examples=("lichen git issue show %Kwa6Ey",), exits=EXITS)

@@ -36,7 +36,7 @@ def written(session: Session, asked: dict[str, Any], hint: str, start: str = "")
     try:
         yield text
     except ApiError:
-        session.out.words(_("Your text was:") + f"\n\n{text}\n")
+        session.out.info(_("Your text was:") + f"\n\n{text}\n")
         raise
 
 

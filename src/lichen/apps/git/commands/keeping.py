@@ -52,7 +52,7 @@ async def sync_command(
             raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))
         asked["authors"] = [await resolve_id(client, each, FEED) for each in authors]
         if replicas:
-            session.out.words(_("Waiting for other peers to confirm their copies…"))
+            session.out.info(_("Waiting for other peers to confirm their copies…"))
         state: Any = None
         async for state in client.source("git.sync", asked):
             tell(session, state, "progress")
@@ -65,7 +65,7 @@ async def sync_command(
     )
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
     if len(holders) < replicas:
-        session.out.words(
+        session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )
     return Exit.DONE if state["isComplete"] and len(holders) >= replicas else Exit.PARTLY_DONE

@@ -105,14 +105,14 @@ def _announce(session: Session, repo: JsonValue, remote: str | None) -> None:
         remote = url
     elif session.named_home:
         local_git("config", "lichen.home", str(session.home.directory))
-    session.out.words(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
+    session.out.info(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
     _check_path(session)
 
 
 def _check_path(session: Session) -> None:
     if shutil.which("git-remote-ssb") is None:
         words = _("Git cannot find git-remote-ssb. Add this folder to PATH: {path}")
-        session.out.words(words.format(path=sysconfig.get_path("scripts")))
+        session.out.info(words.format(path=sysconfig.get_path("scripts")))
 
 
 @command("clone", examples=("lichen git clone notes", "lichen git clone %Kwa6Ey work"), exits=EXITS)

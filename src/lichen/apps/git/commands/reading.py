@@ -42,9 +42,9 @@ async def _read(
 
 def _end_page(session: Session, items: list[Any], limit: int, if_empty: str) -> None:
     if not items:
-        session.out.words(if_empty)
+        session.out.info(if_empty)
     elif len(items) == limit:
-        session.out.words(
+        session.out.info(
             _("For more, add: --before {number}").format(number=items[-1]["receivedNo"])
         )
 
@@ -166,7 +166,7 @@ async def who_command(
     session.out.value(who, "\n".join(lines))
     for feed in who["withheld"]:
         words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
-        session.out.words(words.format(who=names.name(feed), id=feed))
+        session.out.info(words.format(who=names.name(feed), id=feed))
 
 
 COMMANDS = (list_command, forks_command, log_command, who_command)

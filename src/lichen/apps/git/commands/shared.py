@@ -53,6 +53,6 @@ def tell(session: Session, answer: JsonValue, name: str) -> None:
     """Say the phrases in a member of an answer, and replace them there by their texts."""
     texts = [WORDS.tell(parse_phrase(each) or str(each)) for each in listed(member(answer, name))]
     for text in texts:
-        session.out.words(text)
+        session.out.info(text)
     if texts and isinstance(answer, dict):
         answer[name] = [*texts]

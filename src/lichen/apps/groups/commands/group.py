@@ -8,13 +8,12 @@ import click
 import msgspec
 
 from lichen.apps.groups import api
-from lichen.cli.again import giving_back
-from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
+from lichen.cli.command import DATA_EXITS, command, command_group, limit_option, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.folding import tell_missing
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
-from lichen.cli.naming import mention_option
-from lichen.cli.private_groups import called, find_group, find_invitation, write_to_group
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.mentions import mention_option
+from lichen.cli.notices import warn_if_incomplete
+from lichen.cli.private_groups import find_group, find_invitation, group_label, write_to_group
 from lichen.cli.publishing import (
     attach_option,
     check_files,
@@ -24,6 +23,7 @@ from lichen.cli.publishing import (
     read_stdin,
 )
 from lichen.cli.rendering import first_words, indented, local_time
+from lichen.cli.retry import offer_retry
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 LIMIT_DEFAULT = 10
-CHANGES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+CHANGES = (*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
 
 text_option = click.option(
     "--text", metavar="TEXT", default="", help=_("A few words for those whom you invite.")
@@ -69,7 +69,7 @@ async def new_command(session: Session, name: str, people: tuple[str, ...], text
         group = await api.CreateGroup(name, await _feeds(client, people), text).call(client)
         session.out.value(group, group.id)
         await _print_members(session, client, group)
-    session.out.words(_("Next: lichen group write GROUP TEXT"))
+    session.out.info(_("Next: lichen group write GROUP TEXT"))
 
 
 @command(
@@ -121,7 +121,7 @@ async def decline_command(session: Session, group: str) -> None:
     async with session.client() as client:
         ref = await _find_invited(client, group)
         session.out.value(await api.DeclineInvitation(ref).call(client), ref)
-    session.out.words(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
+    session.out.info(_("To join later: lichen group accept {id}").format(id=short_id(ref)))
 
 
 @command("leave", examples=("lichen group leave family --for-good",), exits=CHANGES)
@@ -141,14 +141,14 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
         unsettled = await api.ListUnsettled(ref).call(client)
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
-            session.out.words(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
+            session.out.info(clean_line(WORDS.tell(parse_phrase(each.phrase) or each.text)))
         if not is_sure:
             raise usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),
                 _("If you are sure, add: --for-good"),
             )
         session.out.value(await api.LeaveGroup(ref, anyway).call(client), ref)
-    session.out.words(_("You have left this group."))
+    session.out.info(_("You have left this group."))
 
 
 async def _find(client: "Client", text: str) -> api.GroupSummary:
@@ -160,19 +160,19 @@ async def _find_invited(client: "Client", text: str) -> str:
 
 
 def _title(group: api.GroupSummary, names: Names) -> str:
-    return called(msgspec.to_builtins(group), names)
+    return group_label(msgspec.to_builtins(group), names)
 
 
 async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
-    return [FeedId(await resolve(client, who, FEED)) for who in people]
+    return [FeedId(await resolve_id(client, who, FEED)) for who in people]
 
 
 async def _print_members(session: Session, client: "Client", group: api.GroupSummary) -> None:
     names = Names(client)
     await names.learn(group.members)
-    session.out.words(_title(group, names))
+    session.out.info(_title(group, names))
     people = ", ".join(map(names.name, group.members))
-    session.out.words(_("Members: {people}").format(people=people))
+    session.out.info(_("Members: {people}").format(people=people))
 
 
 @command(
@@ -196,9 +196,9 @@ async def list_command(session: Session, declined: bool) -> None:
         for group in groups:
             session.out.value(group, _summary(group, names))
         if not groups and not invitations:
-            session.out.words(_("You are in no group yet."))
-            session.out.words(_("Next: lichen group new NAME"))
-        await tell_missing(session.out, client)
+            session.out.info(_("You are in no group yet."))
+            session.out.info(_("Next: lichen group new NAME"))
+        await warn_if_incomplete(session.out, client)
 
 
 def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
@@ -230,7 +230,7 @@ def _summary(group: api.GroupSummary, names: Names) -> str:
         "lichen group show family %Kwa6Ey       # one thread",
         "lichen group show family --json | jq -r .messages[0].text",
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("thread", metavar="[ID]", required=False)
@@ -254,15 +254,15 @@ async def show_command(
             request = api.ListThreads(found.id, limit)
             is_empty = await _show_threads(session, client, request, names, since)
         else:
-            root, is_empty = MsgId(await resolve(client, thread, MESSAGE)), True
+            root, is_empty = MsgId(await resolve_id(client, thread, MESSAGE)), True
             async for message in api.ReadGroupThread(found.id, root, limit).stream(client):
                 is_empty = False
                 await names.learn([message.author])
-                if since.holds(message.timestamp):
+                if since.includes(message.timestamp):
                     session.out.value(message, _message(message, names, session))
         if is_empty:
-            session.out.words(_("Nothing is written there yet."))
-        await tell_missing(session.out, client)
+            session.out.info(_("Nothing is written there yet."))
+        await warn_if_incomplete(session.out, client)
     return Exit.NOT_FOUND if is_empty else Exit.DONE
 
 
@@ -271,13 +271,13 @@ async def _show_members(
 ) -> None:
     members = await api.ListMembers(group.id).call(client)
     await names.learn(feed for each in members for feed in (each.id, each.invited_by) if feed)
-    session.out.words(_title(group, names))
+    session.out.info(_title(group, names))
     for each in members:
         line = names.name(each.id)
         if each.invited_by:
             line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
-        session.out.words(indented(line))
-    session.out.words("")
+        session.out.info(indented(line))
+    session.out.info("")
 
 
 async def _show_threads(
@@ -288,7 +288,7 @@ async def _show_threads(
     async for thread in request.stream(client):
         is_empty = False
         messages = thread.messages
-        if since.ms is not None and not any(since.holds(each.timestamp) for each in messages):
+        if since.ms is not None and not any(since.includes(each.timestamp) for each in messages):
             continue
         await names.learn(each.author for each in messages)
         left_out = thread.count - len(messages)
@@ -320,7 +320,7 @@ def _message(message: api.GroupMessage, names: Names, session: Session) -> str:
         'lichen group write family --root %Kwa6Ey "I will be late"   # reply',
         'lichen group write family --attach oven.jpg --describe "A clay oven"',
     ),
-    exits=(*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
 )
 @click.argument("group", metavar="GROUP")
 @click.argument("text", default="")
@@ -363,7 +363,7 @@ async def write_command(
     words += [word for each in descriptions for word in ("--describe", each)]
     words += ["-"] if is_piped else ["--", body] if body.startswith("-") else [body]
     piped = body if is_piped else None
-    with giving_back(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
+    with offer_retry(session, "group", *words, piped=piped, is_dry_run=is_dry_run):
         await write_to_group(
             session,
             group,

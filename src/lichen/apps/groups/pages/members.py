@@ -11,7 +11,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.peer import Peer
 from lichen.node.private.groups import INVITED_MAX
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
 from lichen.words import Phrase
 

@@ -9,7 +9,7 @@ import asyncio
 from lichen.apps.groups.actions import folded
 from lichen.apps.groups.queries import Group, find_group, read_thread
 from lichen.feed.message import MsgId
-from lichen.feed.posts import parse_said
+from lichen.feed.posts import parse_post_content
 from lichen.node.errors import ApiError
 from lichen.node.page import Visit
 from lichen.node.paths import message_of, segment_of
@@ -29,7 +29,7 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
-    key, said = opened.stored.key, parse_said(opened.content)
+    key, said = opened.stored.key, parse_post_content(opened.content)
     if said is None:
         return path_of(info.root)
     thread = read_thread(peer, Group(info, ""), said.root or key)

@@ -20,11 +20,11 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
-from lichen.people.mentioning import Resolved
+from lichen.people.mentions import Resolved
 from lichen.sdk.forms import WORD_CHARACTERS_MAX, FormDrafts, Typed, new_word, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError
-from lichen.text.beginning import first_words
+from lichen.text.excerpts import first_words
 
 
 class Form(msgspec.Struct, frozen=True):

@@ -1,5 +1,7 @@
 """The ``market account`` commands."""
 
+from lichen.cli.ids import resolve_id
+
 from collections.abc import Iterator
 from decimal import Decimal
 
@@ -12,7 +14,7 @@ from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
 from lichen.cli.command import DATA_EXITS, command, command_group, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
+from lichen.cli.ids import FEED, MESSAGE, Names
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.private_groups import find_group
 from lichen.cli.session import Session, text_member
@@ -52,9 +54,9 @@ async def list_command(session: Session) -> None:
         accounts = await api.ListAccounts().call(client)
         own, names = FeedId(text_member(await client.call("whoami"), "id")), Names(client)
         await names.learn(feed for each in accounts for feed in each.balances)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     if not accounts:
-        session.out.words(_("No accounts yet. Propose one: lichen market account new"))
+        session.out.info(_("No accounts yet. Propose one: lichen market account new"))
     elif session.out.is_json:
         for account in accounts:
             session.out.line_of_json(account)
@@ -84,10 +86,10 @@ async def show_command(
 ) -> None:
     """Show the balances and the statement of an account."""
     async with session.client() as client:
-        key = await resolve(client, key, MESSAGE)
-        after = await resolve(client, after, MESSAGE) if after else ""
+        key = await resolve_id(client, key, MESSAGE)
+        after = await resolve_id(client, after, MESSAGE) if after else ""
         statement = await api.GetStatement(key, after, limit).call(client)
-        shown = [each for each in statement.entries if since.holds(each.at_ms)]
+        shown = [each for each in statement.entries if since.includes(each.at_ms)]
         if shown != statement.entries:  # they are sorted by time, so later pages have none
             statement = replace(statement, entries=shown, older=None)
         account, names, out = statement.account, Names(client), session.out
@@ -109,7 +111,7 @@ async def show_command(
     for line in _warnings(statement, names):
         out.warning(line)
     if statement.older:
-        out.words(f"{_('Older entries')}: --after {statement.older}")
+        out.info(f"{_('Older entries')}: --after {statement.older}")
 
 
 @command(
@@ -132,7 +134,7 @@ async def new_command(
     LIMIT is the most that anybody may owe. Its unit becomes the unit of the account.
     """
     async with session.client() as client:
-        feeds = [FeedId(await resolve(client, each, FEED)) for each in people]
+        feeds = [FeedId(await resolve_id(client, each, FEED)) for each in people]
         group = text_member(await find_group(client, group), "id") if group else ""
         request = api.ProposeAccount(limit, feeds, group, name or "", WORDS.language)
         published = await request.call(client)
@@ -205,15 +207,15 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
 async def _publish(session: Session, request: _Change) -> None:
     """Send a request whose ids are still as they were typed, and print the result."""
     async with session.client() as client:
-        request = replace(request, id=await resolve(client, request.id, MESSAGE))
+        request = replace(request, id=await resolve_id(client, request.id, MESSAGE))
         if isinstance(request, api.EntryRequest) and request.person:
-            request = replace(request, person=await resolve(client, request.person, FEED))
+            request = replace(request, person=await resolve_id(client, request.person, FEED))
         published = await request.call(client)
     session.out.value(published, published.id)
     if isinstance(published, api.Correction) and published.state == "confirmed":
-        session.out.words(_("The other person had written the same correction. It is confirmed."))
+        session.out.info(_("The other person had written the same correction. It is confirmed."))
     elif isinstance(request, api.EntryRequest | api.CorrectEntry):
-        session.out.words(_("An entry counts once the other person confirms it."))
+        session.out.info(_("An entry counts once the other person confirms it."))
 
 
 def _warnings(statement: Statement, names: Names) -> Iterator[str]:

@@ -16,7 +16,7 @@ from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
 from lichen.node.peer import Peer
 from lichen.node.private.messages import Opened
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in
 from lichen.words import N_
 

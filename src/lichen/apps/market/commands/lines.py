@@ -5,7 +5,7 @@ from lichen.cli.app import Content, NameLookup
 from lichen.cli.words import _
 
 
-def market_offer_line(content: Content, _author: str, _names: Naming) -> str:
+def market_offer_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Return whether the author offers or needs something, and the title on a second line."""
     terms = parse_offer(content)
     if terms is None:

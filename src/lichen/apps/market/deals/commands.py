@@ -9,9 +9,9 @@ from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.deals import api, wording
 from lichen.apps.market.deals.content import Terms
 from lichen.apps.market.deals.things import Move
-from lichen.cli.command import OPENS_DATA, command, usage_error
+from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, MESSAGE, Names, resolve
+from lichen.cli.ids import FEED, MESSAGE, Names, resolve_id
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
@@ -61,14 +61,14 @@ async def accept_command(
     The deal is private. It binds you both when the other person agrees.
     """
     async with session.client() as client:
-        key = await resolve(client, offer, MESSAGE)
-        feeds = [FeedId(await resolve(client, each, FEED)) for each in witnesses]
+        key = await resolve_id(client, offer, MESSAGE)
+        feeds = [FeedId(await resolve_id(client, each, FEED)) for each in witnesses]
         request = api.AcceptOffer(
             key, quantity or "", price, due or "", text or "", feeds, public, WORDS.language
         )
         deal = await request.call(client)
     session.out.value(deal, deal.id)
-    session.out.words(_("Show the deal: lichen market deal {id}").format(id=deal.id))
+    session.out.info(_("Show the deal: lichen market deal {id}").format(id=deal.id))
 
 
 @command(
@@ -105,16 +105,16 @@ async def deal_command(
     if due and not act:
         raise usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
-        key, names = await resolve(client, deal, MESSAGE), Names(client)
+        key, names = await resolve_id(client, deal, MESSAGE), Names(client)
         if act and (await api.TakeStep(key, act, text or "", due or "").call(client)).already:
-            session.out.words(_("Nothing to change; nothing was published."))
+            session.out.info(_("Nothing to change; nothing was published."))
         case = await api.GetDeal(key).call(client)
         await names.learn(case.deal.terms.people)
     session.out.value(case, "\n".join(_deal_lines(case, names)))
     for each in case.acts:
         label = WORDS.tell(wording.STEP_LABELS[each])
         more = " --due DATE" if each == "extend" else ""
-        session.out.words(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
+        session.out.info(f"lichen market deal {key[:12]} {each + more:8}  # {label}")
 
 
 @command("pay", examples=("lichen market pay %p3Rt0c",), exits=PUBLISHES)
@@ -126,8 +126,8 @@ async def deal_command(
 async def pay_command(session: Session, deal: str, account: str | None, may_round: bool) -> None:
     """Enter the price of a deal in an account, or confirm that entry."""
     async with session.client() as client:
-        key = await resolve(client, deal, MESSAGE)
-        account = await resolve(client, account, MESSAGE) if account else None
+        key = await resolve_id(client, deal, MESSAGE)
+        account = await resolve_id(client, account, MESSAGE) if account else None
         entry = await api.PayForDeal(key, account, may_round).call(client)
     session.out.value(entry, _entry(entry))
 
@@ -142,7 +142,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
             [each async for each in api.ListDeals(has_past).stream(client)],
             Names(client),
         )
-        cases = [each for each in cases if any(since.holds(s.at_ms) for s in each.deal.steps)]
+        cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
         await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
         deal, section = case.deal, WORDS.tell(wording.SECTIONS[case.section])
@@ -150,7 +150,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
         head = f"{short_id(deal.id)}  {clean_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
     if not cases:
-        session.out.words(_("No deals here"))
+        session.out.info(_("No deals here"))
 
 
 @command("history", examples=("lichen market history %Kwa6Ey",), exits=FINDS)
@@ -159,8 +159,8 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
 async def history_command(session: Session, since: Since, offer: str) -> None:
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
-        thing = await api.GetThing(await resolve(client, offer, MESSAGE)).call(client)
-        moves, names = [each for each in thing.moves if since.holds(each.at_ms)], Names(client)
+        thing = await api.GetThing(await resolve_id(client, offer, MESSAGE)).call(client)
+        moves, names = [each for each in thing.moves if since.includes(each.at_ms)], Names(client)
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
     for move in moves:

@@ -1,16 +1,17 @@
 """The ``market export`` command."""
 
+from lichen.cli.ids import resolve_id
+
 import os
 from pathlib import Path
 
 import click
 
 from lichen.apps.market.export.api import ExportMarket
-from lichen.cli.command import OPENS_DATA, command
-from lichen.cli.commands.files import refuse_existing, whole_file
+from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.files import atomic_file, refuse_existing
-from lichen.cli.ids import MESSAGE, resolve_id
+from lichen.cli.ids import MESSAGE
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
@@ -41,7 +42,7 @@ async def export_command(
     if file and not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
-        key = "" if account is None else await resolve(client, account, MESSAGE)
+        key = "" if account is None else await resolve_id(client, account, MESSAGE)
         pieces = ExportMarket(what, key, WORDS.language).stream(client)
         if file:
             with atomic_file(file) as opened:
@@ -54,7 +55,7 @@ async def export_command(
         else:
             async for piece in pieces:
                 session.out.document(piece)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
 
 
 COMMANDS = (export_command,)

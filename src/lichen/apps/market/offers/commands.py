@@ -1,5 +1,7 @@
 """``market nearby``, ``offer``, ``have``, ``need``, ``renew`` and ``withdraw``."""
 
+from lichen.cli.ids import resolve_id
+
 import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -12,9 +14,9 @@ from msgspec.structs import asdict, replace
 from lichen.apps.market.offers import api
 from lichen.apps.market.offers.content import KINDS, WAYS, Offer
 from lichen.apps.market.offers.wording import describe_offer
-from lichen.cli.command import OPENS_DATA, command, limit_option
+from lichen.cli.command import DATA_EXITS, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import MESSAGE, Names, resolve_id
+from lichen.cli.ids import MESSAGE, Names
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.publishing import check_files, dry_run_option
 from lichen.cli.session import Session, text_member
@@ -88,23 +90,23 @@ async def nearby_command(
     """List what people in your circles have and need, the newest first."""
     out = session.out
     async with session.client() as client:
-        key = "" if after is None else await resolve(client, after, MESSAGE)
+        key = "" if after is None else await resolve_id(client, after, MESSAGE)
         request = api.ListOffers(words=" ".join(words), after=key, **_given(options))
         page = await since.page(client, request.METHOD, asdict(request), "createdMs")
         found, names = msgspec.convert(page, list[api.ListedOffer]), Names(client)
         due = [each async for each in api.ListExpiring().stream(client)]
         await names.learn([each.author for each in found])
-        await tell_missing(out, client)
+        await warn_if_incomplete(out, client)
     for each in found:
         out.value(each, _summary(each, names))
     if not found:
         empty = _('Nothing in this list. Add something: lichen market have "A ladder"')
-        out.words(since.if_empty(empty))
+        out.info(since.if_empty(empty))
     elif len(found) == request.limit:
-        out.words(_("There may be more. Add: --after {id}").format(id=found[-1].id))
+        out.info(_("There may be more. Add: --after {id}").format(id=found[-1].id))
     for offer in due:
         reminder = _("“{title}” has the end date {day}. Keep it listed: lichen market renew {id}")
-        out.words(reminder.format(title=offer.title, day=_describe(offer)["end"], id=offer.id))
+        out.info(reminder.format(title=offer.title, day=_describe(offer)["end"], id=offer.id))
 
 
 @command("offer", examples=("lichen market offer %Kwa6Ey",), exits=FINDS)
@@ -112,10 +114,10 @@ async def nearby_command(
 async def offer_command(session: Session, key: str) -> None:
     """Show an offer or need, and what matches it."""
     async with session.client() as client:
-        offer = await api.GetOffer(await resolve(client, key, MESSAGE)).call(client)
+        offer = await api.GetOffer(await resolve_id(client, key, MESSAGE)).call(client)
         matches, names = offer.matches, Names(client)
         await names.learn([each.author for each in (offer, *matches)])
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     texts = _describe(offer)
     facts = {
         _("Category"): texts["kind"],
@@ -168,7 +170,7 @@ async def need_command(session: Session, line: Sequence[str], **options: Any) ->
 async def renew_command(session: Session, key: str, days: str | None, is_dry_run: bool) -> None:
     """List your offer or need for longer, or again."""
     async with session.client() as client:
-        request = api.RenewOffer(await resolve(client, key, MESSAGE), days or "", is_dry_run)
+        request = api.RenewOffer(await resolve_id(client, key, MESSAGE), days or "", is_dry_run)
         _report(session, await request.call(client), is_dry_run)
 
 
@@ -178,7 +180,7 @@ async def renew_command(session: Session, key: str, days: str | None, is_dry_run
 async def withdraw_command(session: Session, key: str, is_dry_run: bool) -> None:
     """Take your offer or need off the lists. What you promised still stands."""
     async with session.client() as client:
-        request = api.WithdrawOffer(await resolve(client, key, MESSAGE), is_dry_run)
+        request = api.WithdrawOffer(await resolve_id(client, key, MESSAGE), is_dry_run)
         _report(session, await request.call(client), is_dry_run)
 
 
@@ -192,7 +194,7 @@ async def _add(
         check_files([Path(request.image)], ())
     async with session.client() as client:
         if options["replaces"] is not None:
-            request = replace(request, replaces=await resolve(client, request.replaces, MESSAGE))
+            request = replace(request, replaces=await resolve_id(client, request.replaces, MESSAGE))
         if request.image:
             attached = await client.call("blobs.attach", {"path": str(Path.cwd() / request.image)})
             request = replace(request, image=text_member(attached, "link"))
@@ -210,10 +212,10 @@ def _report(session: Session, change: api.OfferChange, is_dry_run: bool) -> None
     elif is_dry_run:
         out.value(change, "\n".join(contents))
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
-        out.words(words.format(count=WORDS.number(len("".join(contents).encode()))))
+        out.info(words.format(count=WORDS.number(len("".join(contents).encode()))))
     else:
         out.value(change, str(change.id))
-        out.words(_("Published. Show it: lichen market offer {id}").format(id=change.id))
+        out.info(_("Published. Show it: lichen market offer {id}").format(id=change.id))
 
 
 def _describe(offer: Offer) -> dict[str, str]:

@@ -74,9 +74,9 @@ async def list_command(session: Session, who: str | None) -> None:
         session.out.value(entry, "\n".join([title, *map(indented, lines)]))
     session.out.flush()
     if not entries:
-        session.out.words(_("No feeds are listed."))
+        session.out.info(_("No feeds are listed."))
     if not owner:
-        session.out.words("\n".join(telling.status_lines(WORDS, status)))
+        session.out.info("\n".join(telling.status_lines(WORDS, status)))
 
 
 @command(
@@ -116,7 +116,7 @@ async def copies_command(session: Session, who: str | None) -> None:
         lines.append(indented("  ".join(parts)))
     session.out.value(copies, "\n".join(lines))
     session.out.flush()
-    session.out.words(_("Copies elsewhere are claims from published lists. They are not verified."))
+    session.out.info(_("Copies elsewhere are claims from published lists. They are not verified."))
 
 
 @command("quota", examples=("lichen mirror quota --total 20000 --per-feed 500",), exits=EXITS)

@@ -13,7 +13,7 @@ from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.people.hiding.rules import BLOCK, NAMED_MAX, Cause
+from lichen.people.mutes import BLOCK, NAMED_MAX, Cause
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -91,9 +91,9 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
         session.out.value(each, _line(each, name, effect))
     session.out.flush()
     if listed:
-        session.out.words(_("This is a preview. To apply it, add: --subscribe"))
+        session.out.info(_("This is a preview. To apply it, add: --subscribe"))
     else:
-        session.out.words(_("No public blocks by them are known here."))
+        session.out.info(_("No public blocks by them are known here."))
 
 
 async def _show_hidden(session: Session, client: "Client", feed: str | None) -> None:

@@ -1,13 +1,15 @@
 """The ``private`` command, which lists and shows conversations."""
 
+from lichen.cli.ids import resolve_id
+
 from typing import TYPE_CHECKING
 
 import click
 
 from lichen.apps.private import api
-from lichen.cli.command import OPENS_DATA, PAGE_MAX, command, limit_option
+from lichen.cli.command import DATA_EXITS, PAGE_MAX, command, limit_option
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import FEED, Names
 from lichen.cli.notices import warn_if_incomplete
 from lichen.cli.rendering import first_words, indented, local_time
 from lichen.cli.session import Session
@@ -54,28 +56,28 @@ async def private_command(
     each message, as private.messages does. Code 4: this conversation has no messages.
     """
     async with session.client() as client:
-        feeds = [FeedId(await resolve(client, who, FEED)) for who in people]
+        feeds = [FeedId(await resolve_id(client, who, FEED)) for who in people]
         if feeds:
             found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
         else:
             found = await _show_all(session, client, limit, since)
         if found and is_marking:
             await api.MarkRead(feeds or None).call(client)
-        await tell_missing(session.out, client)
+        await warn_if_incomplete(session.out, client)
     return Exit.DONE if found else Exit.NOT_FOUND
 
 
 async def _show_all(session: Session, client: "Client", limit: int, since: Since) -> bool:
     most = limit if since.ms is None else max(limit, PAGE_MAX)  # old unread ones come first
     listed = await api.ListConversations(most).call(client)
-    listed = [each for each in listed if since.holds(_written_ms(each.last))][:limit]
+    listed = [each for each in listed if since.includes(_written_ms(each.last))][:limit]
     names = Names(client)
     await names.learn(ref for each in listed for ref in each.people)
     for each in listed:
         session.out.value(each, _summary(each, names))
     if not listed:
-        session.out.words(since.if_empty(_("You have no private conversations yet.")))
-        session.out.words(_("Next: lichen post --to NAME TEXT"))
+        session.out.info(since.if_empty(_("You have no private conversations yet.")))
+        session.out.info(_("Next: lichen post --to NAME TEXT"))
     return True
 
 
@@ -85,7 +87,7 @@ async def _show_one(
     out, names, is_empty = session.out, Names(client), True
     async for message in request.stream(client):
         is_empty = False
-        if not since.holds(_written_ms(message)):
+        if not since.includes(_written_ms(message)):
             continue
         await names.learn([message.author])
         head = (
@@ -96,7 +98,7 @@ async def _show_one(
         text = indented(clean_block(message.text).strip("\n"))
         out.value(message, f"{'  '.join(head)}\n{text}\n")
     if is_empty:
-        out.words(_("This conversation has no messages."))
+        out.info(_("This conversation has no messages."))
     return not is_empty
 
 

@@ -21,7 +21,7 @@ from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Sent, Shown, Visit
 from lichen.node.paths import message_of, segment_of
-from lichen.people.mentioning import Resolved, resolve
+from lichen.people.mentions import Resolved, resolve
 from lichen.sdk.forms import WORD_CHARACTERS_MAX, new_word, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.store.errors import StoreError

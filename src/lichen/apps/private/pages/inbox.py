@@ -10,7 +10,7 @@ from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.node.page import Answer, Moved, Shown, Visit
-from lichen.people.choosing import people_called
+from lichen.people.suggestions import people_called
 from lichen.sdk.forms import CHOSEN, NAME_TYPED_MAX, chosen_in, number_in
 
 DRAFTS_LISTED_MAX = 20

@@ -16,7 +16,7 @@ from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.people.hiding.rules import Cause
+from lichen.people.mutes import Cause
 
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
@@ -107,9 +107,9 @@ async def _reason_line(thread: JsonValue, names: Names, own: str) -> str:
 def _end(out: Output, answer: JsonValue, *, is_empty: bool) -> None:
     out.flush()
     if before := member(answer, "olderBefore"):
-        out.words(_("For older items add: --before {n}").format(n=before))
+        out.info(_("For older items add: --before {n}").format(n=before))
     elif is_empty:
-        out.words(_("Nothing here yet"))
+        out.info(_("Nothing here yet"))
 
 
 def _listed(value: JsonValue, name: str) -> list[JsonValue]:

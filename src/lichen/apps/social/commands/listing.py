@@ -112,6 +112,6 @@ def _render(person: JsonValue, names: Names) -> str:
 def _say_what_else(session: Session, answer: JsonValue, *, has_people: bool) -> None:
     before = member(answer, "before")
     if isinstance(before, int):
-        session.out.words(_("For more, add: --before {number}").format(number=before))
+        session.out.info(_("For more, add: --before {number}").format(number=before))
     elif not has_people:
-        session.out.words(_("Nobody."))
+        session.out.info(_("Nobody."))

@@ -61,7 +61,7 @@ async def name_command(
             )
     if is_private and is_dry_run and not member(answer, "already"):
         session.out.value(answer, encode_compact(member(answer, "content")))
-        session.out.words(_("Nothing was published."))
+        session.out.info(_("Nothing was published."))
     else:
         report_published(session.out, answer, _("Readable by you alone.") if is_private else "")
 
@@ -89,9 +89,9 @@ async def names_command(session: Session, who: str) -> int:
             session.out.text(f"{clean_line(text_member(each, 'name'))}: {_users(each, names)}")
         for twin in twins:
             words = _("Somebody else has almost the same name: {name}")
-            session.out.words(words.format(name=names.name(twin)))
+            session.out.info(words.format(name=names.name(twin)))
         if not found:
-            session.out.words(_("Nobody has given a name yet."))
+            session.out.info(_("Nobody has given a name yet."))
     return Exit.DONE if found else Exit.NOT_FOUND
 
 

@@ -77,7 +77,7 @@ async def history_command(session: Session, since: Since, message: str) -> None:
     async with session.client() as client:
         key, version = await resolve_id(client, message, MESSAGE), None
         async for version in client.source("social.history", {"id": key}):
-            if not since.holds(number_member(version, "timestamp")):
+            if not since.includes(number_member(version, "timestamp")):
                 continue
             time, by = local_time(number_member(version, "timestamp")), text_member(version, "key")
             head = f"{time}  {_('original') if by == key else _('edited')}  {short_id(by)}"
@@ -85,4 +85,4 @@ async def history_command(session: Session, since: Since, message: str) -> None:
             session.out.value(version, f"{head}\n{text}\n")
         await warn_if_incomplete(session.out, client)
     if version is None:
-        session.out.words(_("There is no history: the message is deleted, or not a public post."))
+        session.out.info(_("There is no history: the message is deleted, or not a public post."))

@@ -93,16 +93,16 @@ def _say_what_else(out: Output, answer: JsonValue) -> None:
     for plain in _list(answer, "notes"):
         phrase = parse_phrase(plain)
         if phrase is not None:
-            out.words(WORDS.tell(phrase))
+            out.info(WORDS.tell(phrase))
     folded, total = (int(number_member(answer, name)) for name in ("folded", "total"))
     if folded < total:
         words = _("Searched so far: {folded} of {total} messages. The rest is being indexed.")
-        out.words(words.format(folded=WORDS.number(folded), total=WORDS.number(total)))
+        out.info(words.format(folded=WORDS.number(folded), total=WORDS.number(total)))
     after = text_member(answer, "after")
     if after:
-        out.words(_("For more, add: --after {cursor}").format(cursor=after))
+        out.info(_("For more, add: --after {cursor}").format(cursor=after))
     elif not _list(answer, "found") and not member(answer, "hasPrivate"):
-        out.words(_("No results."))
+        out.info(_("No results."))
 
 
 def _list(value: JsonValue, key: str) -> list[JsonValue]:

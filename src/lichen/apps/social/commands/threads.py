@@ -33,7 +33,7 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
         async for item in client.source(
             "social.thread", {"id": key, "hidden": True} if hidden else key
         ):
-            if not since.holds(written_ms(item)):
+            if not since.includes(written_ms(item)):
                 continue
             if member(item, "isMissing"):
                 gap = _("··· {id} is missing").format(id=short_id(text_member(item, "key")))

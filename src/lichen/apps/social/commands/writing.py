@@ -202,11 +202,11 @@ async def _report_private(session: Session, client: "Client", answer: JsonValue)
         session.out.value(answer, text_member(message, "key"))
         sequence = int(number_member(message, "value", "sequence"))
         words = _("Encrypted and published as message {sequence} of your feed.")
-        session.out.words(words.format(sequence=sequence))
+        session.out.info(words.format(sequence=sequence))
     if readers:
         called = ", ".join(map(names.name, readers))
-        session.out.words(_("Readable by you and: {people}").format(people=called))
+        session.out.info(_("Readable by you and: {people}").format(people=called))
     else:
-        session.out.words(_("Readable by you alone."))
+        session.out.info(_("Readable by you alone."))
     if message is None:
-        session.out.words(_("Nothing was published."))
+        session.out.info(_("Nothing was published."))

@@ -102,7 +102,7 @@ class _Run:
         self._printing = [asyncio.get_running_loop().create_task(self._print_events(service))]
 
     async def _print_events(self, service: "Service") -> None:
-        from lichen.node.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
+        from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
 
         try:
             await _introduce(self._out, service)
@@ -150,7 +150,7 @@ async def _introduce(out: Output, service: "Service") -> None:
         warn_at_start(out, service)
     pause = pause_json(service.store.pause)
     warn_if_paused(out, {"paused": pause})
-    addresses = service.doors.addresses() if service.doors is not None else []
+    addresses = service.listeners.addresses() if service.listeners is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {
             "topic": "started",

@@ -1,1 +1,0 @@
-"""Checking what came, on more cores than one."""

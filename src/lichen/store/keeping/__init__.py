@@ -1,1 +1,0 @@
-"""Keeping: a data directory is checked, healed, copied away and put back."""

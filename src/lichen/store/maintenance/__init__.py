@@ -1,0 +1,1 @@
+"""Maintenance of a data directory: check, repair, backup and restore."""

@@ -1,0 +1,1 @@
+"""Parsing and signature verification on several cores."""
