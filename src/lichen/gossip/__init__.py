@@ -1,1 +1,1 @@
-"""The core: what peers decide to exchange. It is told events and answers with effects."""
+"""The replication core: a state machine that takes events and returns effects."""

@@ -1,4 +1,4 @@
-"""One entry of the address book: how its dials went, and how it is described to people."""
+"""An entry of the address book, with its dial history and its status."""
 
 from typing import Literal
 
@@ -9,27 +9,27 @@ from lichen.gossip.events import Address
 from lichen.gossip.limits import DIAL_S_MAX, NEXT_ADDRESS_S
 
 Trial = Literal["new", "turn"] | None
-"""Why a peer gets a place for a while unearned: it is the day's new one, or it is its turn."""
+"""Why a peer gets a temporary slot: it is the day's new neighbour, or it is its turn."""
 
 
 class AddressStatus(msgspec.Struct, frozen=True):
-    """One known address. ``next_at`` is on the clock that ``Node.handle`` is given."""
+    """The status of an address. ``next_at`` is on the clock passed to ``Node.handle``."""
 
     address: str
     peer: FeedId
     source: str
-    """How the peer was met: ``address`` (a person typed it), ``lan``, ``room`` or ``invite``."""
+    """Where the address came from: ``address`` (the user), ``lan``, ``room`` or ``invite``."""
     autoconnect: bool
     failures: int
     next_at: float | None
-    """When it is dialled next; None while it is being dialled, is not needed or not wanted."""
+    """The time of the next dial; None if it is being dialled, not needed or not wanted."""
     is_dialling: bool
     last_error: str | None
     """The reason why the last dial or the last connection failed; None once connected."""
 
 
 class Entry:
-    """One address: how it went, and when it is tried next."""
+    """An address with its dial history and the time of the next attempt."""
 
     __slots__ = (
         "address",
@@ -60,16 +60,16 @@ class Entry:
         self.autoconnect = address.autoconnect
         self.source = address.source
         self.lot = lot
-        """Decides between equals, so that not all peers choose the same neighbours."""
+        """A random tie-breaker, so that not all peers choose the same neighbours."""
         self.failures = 0
-        """Failed dials and lost connections since a steady one; saved, and shown to people."""
+        """Failed dials and lost connections since a steady one; saved and shown to the user."""
         self.misses = 0
-        """Tries in a row that brought nothing new: they decide the wait."""
+        """Consecutive attempts that brought nothing new; they determine the backoff."""
         self.unanswered = 0
-        """Dials in a row that failed: they decide the order, also after waits were reset."""
+        """Consecutive failed dials; they determine the order, even after a backoff reset."""
         self.has_answered = False
         self.brought = 0
-        """New messages of the last connection with the peer."""
+        """New messages received on the last connection with the peer."""
         self.last_error: str | None = None
         self.next_at = next_at
         """When to dial; while dialling, when to give up."""
@@ -80,15 +80,15 @@ class Entry:
         """It gets the next turn: it has just come nearby, or its link broke after bringing news."""
         self.is_offered = False
         self.is_pinned = False
-        """A person asked for it in this run."""
+        """The user asked for it in this run."""
         self.is_asked = False
-        """A person waits for this peer."""
+        """The user is waiting for this peer."""
         self.is_dialling = False
         self.is_nearby = False
-        """On the local network or in a room just now, and to be dialled unasked."""
+        """Currently on the local network or in a room, and dialled automatically."""
 
     def begin(self, now: float) -> None:
-        """Note that it is being dialled."""
+        """Mark the address as being dialled."""
         self.is_dialling = True
         self.overdue_at, self.next_at = now + NEXT_ADDRESS_S, now + DIAL_S_MAX
 
@@ -98,7 +98,7 @@ class Entry:
             self.next_at = min(self.next_at, now)
 
     def status(self, *, may_dial: bool) -> AddressStatus:
-        """Describe the address for people."""
+        """Return the status of the address."""
         is_due = may_dial and not self.is_dialling
         return AddressStatus(
             address=self.address,

@@ -1,4 +1,4 @@
-"""Why each link exists and why each other peer is not dialled, as values for people."""
+"""Reports of why each link exists and why other peers are not dialled."""
 
 from collections.abc import Container
 from typing import Literal
@@ -16,30 +16,30 @@ from lichen.gossip.parts import Parts
 Why = Literal[
     # Of links.
     "room",  # a joined room
-    "asked",  # a person asked for it, now or in an earlier run
+    "asked",  # the user asked for it, in this or an earlier run
     "friend",  # the only link to somebody whom we follow
     "new",  # the new neighbour of the day
     "covers",  # it carries scarce feeds
-    "spare",  # there was a free place
+    "spare",  # there was a free slot
     "called-us",
     # Of candidates.
     "dialling",
     "failed",  # it waits because the last dial or connection failed
     "nothing-new",  # it waits because the last connection brought nothing
     "due",  # it is dialled as soon as it is its turn
-    "not-needed",  # all places are taken
+    "not-needed",  # all slots are taken
     "dismissed",
     "blocked",
 ]
 
 
 class Choice(msgspec.Struct, frozen=True):
-    """One link or candidate. ``next_at`` is on the clock that ``Node.handle`` is given."""
+    """A link or a candidate. ``next_at`` is on the clock passed to ``Node.handle``."""
 
     peer: FeedId
     address: str
     source: str
-    """How we met: ``address``, ``invite``, ``lan``, ``room``, ``pub`` or ``called-us``."""
+    """One of ``address``, ``invite``, ``lan``, ``room``, ``pub`` and ``called-us``."""
     why: Why
     is_friend: bool
     carries: int
@@ -49,15 +49,15 @@ class Choice(msgspec.Struct, frozen=True):
     is_estimate: bool
     """It has sent no notes yet: both numbers come from the follow graph."""
     brought: int
-    """New messages on this link; of a candidate, on its last one."""
+    """New messages on this link; for a candidate, on its last one."""
     misses: int = 0
-    """Tries in a row that brought nothing."""
+    """Consecutive attempts that brought nothing."""
     next_at: float | None = None
     last_error: str | None = None
 
 
 class Choices(msgspec.Struct, frozen=True):
-    """The neighbourhood at one moment."""
+    """A snapshot of the links and candidates."""
 
     links: tuple[Choice, ...] = ()
     candidates: tuple[Choice, ...] = ()
@@ -78,7 +78,7 @@ class Choices(msgspec.Struct, frozen=True):
 def explain(
     parts: Parts, neighbours: Neighbours, dismissed: Container[FeedId], now: float
 ) -> Choices:
-    """Describe the neighbourhood by the numbers that ``Neighbours`` decides by."""
+    """Report the links and candidates with the figures that ``Neighbours`` uses."""
     links = neighbours.links()
     cover = neighbours.cover(links)
     friends = [each for each in links if neighbours.is_friend(each.peer)]
@@ -124,7 +124,7 @@ def explain(
 def _why(
     parts: Parts, neighbours: Neighbours, link: Session, friends: list[Session], now: float
 ) -> Why | None:
-    """Return the reason for a link, unless it lies in what the peer carries."""
+    """Return the reason for a link, or None if it depends on the feeds that the peer carries."""
     if link.peer in parts.rooms:
         return "room"
     if not link.is_client:

@@ -1,4 +1,4 @@
-"""What the core wants done. Effects are imperatives; whoever performs one reports back an event.
+"""The effects that the core returns. The shell performs them and reports back with events.
 
 =================  ==========================================================================
 effect             comes back as
@@ -53,7 +53,7 @@ class SendMessages(msgspec.Struct, frozen=True):
 
 
 class AwaitRoom(msgspec.Struct, frozen=True):
-    """Report ``Drained`` as soon as the connection's pipe has room: now, if it has."""
+    """Report ``Drained`` as soon as the send buffer has space, which may be at once."""
 
     connection: ConnectionId
 
@@ -66,7 +66,7 @@ class Dial(msgspec.Struct, frozen=True):
 
 
 class Reached(msgspec.Struct, frozen=True):
-    """Tell whoever waits for a peer that its connection was in doubt, and that it has answered."""
+    """Notify those waiting for a peer that it has answered its probe."""
 
     peer: FeedId
 
@@ -79,7 +79,7 @@ class CallOpened(msgspec.Struct, frozen=True):
 
 
 class Relay(msgspec.Struct, frozen=True):
-    """Handle what came on a call whose content is for the shell, or serve a new one."""
+    """Handle data on a relayed call, or serve a new relayed call."""
 
     connection: ConnectionId
     event: MuxrpcEvent
@@ -93,19 +93,19 @@ class Close(msgspec.Struct, frozen=True):
 
 
 class PauseReading(msgspec.Struct, frozen=True):
-    """Read nothing more from a connection for now: its share of the queue is full."""
+    """Pause reading from a connection, because its share of the ingest queue is full."""
 
     connection: ConnectionId
 
 
 class ResumeReading(msgspec.Struct, frozen=True):
-    """Read again from a paused connection."""
+    """Resume reading from a paused connection."""
 
     connection: ConnectionId
 
 
 class Ingest(msgspec.Struct, frozen=True):
-    """Check and keep messages, in order. ``connection`` is whom to thank or to blame.
+    """Validate and store messages, in order. The result is attributed to ``connection``.
 
     ``verifies_all`` False: of a run of one author's messages the last one's signature will do for
     now, and the others' are checked later. ``source`` is whom to blame if one of them is wrong.
@@ -118,21 +118,21 @@ class Ingest(msgspec.Struct, frozen=True):
 
 
 class SaveClock(msgspec.Struct, frozen=True):
-    """Remember what a peer has (feed to sequence; -1: it does not replicate the feed)."""
+    """Save a peer's clock: feed to sequence, or -1 if it does not replicate the feed."""
 
     peer: FeedId
     clock: dict[FeedId, int]
 
 
 class SaveReceipt(msgspec.Struct, frozen=True):
-    """Remember up to which message a peer has the own feed."""
+    """Save the last own message that a peer has."""
 
     peer: FeedId
     sequence: int
 
 
 class SaveAddress(msgspec.Struct, frozen=True):
-    """Remember how a peer was reached, or how often it was not."""
+    """Save an address with its number of failures."""
 
     address: str
     peer: FeedId
@@ -142,19 +142,19 @@ class SaveAddress(msgspec.Struct, frozen=True):
 
 
 class ForgetAddress(msgspec.Struct, frozen=True):
-    """Take an address out of the address book."""
+    """Delete an address from the address book."""
 
     address: str
 
 
 class WakeAt(msgspec.Struct, frozen=True):
-    """Send ``Woke`` at this time, in seconds of the clock that ``handle`` is given."""
+    """Send ``Woke`` at this time, in seconds on the clock passed to ``handle``."""
 
     at: float
 
 
 class Notify(msgspec.Struct, frozen=True):
-    """Tell the people around what happened.
+    """Notify the user of something that happened.
 
     ``topic`` is ``connected``, ``disconnected``, ``dial-failed``, ``nearby``, ``nearby-gone``,
     ``room`` (its state or its attendants changed), ``introduced`` (a stranger told its name),
@@ -170,7 +170,7 @@ class Notify(msgspec.Struct, frozen=True):
 
 
 class SaveGuard(msgspec.Struct, frozen=True):
-    """Remember how far the own feed's recovery is: ``is_guarded`` False opens publishing."""
+    """Save the state of the publishing guard. ``is_guarded`` False allows publishing."""
 
     is_guarded: bool
     asked_peers: tuple[FeedId, ...]
@@ -187,7 +187,7 @@ class ReadBlob(msgspec.Struct, frozen=True):
 
 
 class WriteBlob(msgspec.Struct, frozen=True):
-    """Add bytes to the blob that comes on a call of ours; the first ones begin it."""
+    """Append received bytes to a download; the first ones create it."""
 
     connection: ConnectionId
     call: int
@@ -196,7 +196,7 @@ class WriteBlob(msgspec.Struct, frozen=True):
 
 
 class FinishBlob(msgspec.Struct, frozen=True):
-    """Keep what came on a call if it is the blob; else drop it."""
+    """Store a download if its hash matches, and discard it otherwise."""
 
     connection: ConnectionId
     call: int
@@ -204,14 +204,14 @@ class FinishBlob(msgspec.Struct, frozen=True):
 
 
 class DropBlob(msgspec.Struct, frozen=True):
-    """Drop what came on a call; nothing comes back."""
+    """Discard a download. No event follows."""
 
     connection: ConnectionId
     call: int
 
 
 class SavePush(msgspec.Struct, frozen=True):
-    """Remember who has a blob that others are to have; ``peers`` None: that is done."""
+    """Save which peers have a pushed blob. ``peers`` is None once the push is over."""
 
     blob: BlobId
     peers: tuple[FeedId, ...] | None

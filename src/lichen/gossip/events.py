@@ -1,4 +1,4 @@
-"""What the core is told. Events are facts, in the past tense; each is a frozen value."""
+"""The events that the core handles. Each is a frozen value, named in the past tense."""
 
 from collections.abc import Mapping
 from typing import NewType
@@ -12,38 +12,38 @@ from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
 ConnectionId = NewType("ConnectionId", int)
-"""One connection of this run; never used again after it has closed."""
+"""Identifies a connection within a run; never reused."""
 
 
 FROM_ADDRESS = "address"
-"""How a peer was met: a person typed its address."""
+"""The user entered the address."""
 FROM_LAN = "lan"
-"""How a peer was met: it announced itself on the local network."""
+"""The peer announced itself on the local network."""
 FROM_ROOM = "room"
-"""How a peer was met: it is in a room."""
+"""The peer is in a room."""
 FROM_INVITE = "invite"
-"""How a peer was met: a person used its invite."""
+"""The user accepted the peer's invite."""
 FROM_PUB = "pub"
-"""How a peer was met: a message names its address."""
+"""A message names the address."""
 FROM_IMPORT = "import"
-"""How a peer was met: another program had its address from a message."""
+"""The address was imported from another program, which had it from a message."""
 CALLED_US = "called-us"
-"""How a peer was met: it dialled."""
+"""The peer dialled us."""
 
 
 class Address(msgspec.Struct, frozen=True):
-    """An entry of the address book: where a peer was reachable, and how it was met."""
+    """An entry of the address book: where a peer was reachable, and how we learned of it."""
 
     address: str
     peer: FeedId
     autoconnect: bool = True
     source: str = FROM_ADDRESS
     failures: int = 0
-    """How often it failed before this run: who was there last time is dialled first."""
+    """Failures before this run. Peers that answered last time are dialled first."""
 
 
 class Started(msgspec.Struct, frozen=True):
-    """The replication set is folded, the address book read: the first event of a run."""
+    """The first event of a run, with the stored contacts and the address book."""
 
     contacts: tuple[Contact, ...]
     addresses: tuple[Address, ...]
@@ -53,17 +53,17 @@ class Started(msgspec.Struct, frozen=True):
     asked_peers: tuple[FeedId, ...] = ()
     """Peers already asked for the own feed in earlier runs under the same guard."""
     forked: tuple[FeedId, ...] = ()
-    """Feeds known to be forked: nothing more is asked of them."""
+    """Feeds known to be forked, which are not requested."""
     clock_ms: float = 0.0
-    """Milliseconds since 1970 at second 0 of the clock that ``handle`` is given; only for pings."""
+    """Unix time in milliseconds at second 0 of the clock passed to ``handle``; only for pings."""
     pushes: tuple[tuple[BlobId, tuple[FeedId, ...]], ...] = ()
-    """Blobs that others are to have, each with the peers that have it by now."""
+    """The blobs being pushed, each with the peers that have it."""
     distrusted: tuple[FeedId, ...] = ()
-    """Peers that once sent a message whose signature was found wrong after it was kept."""
+    """Peers that once sent a message that failed its audit."""
     members: tuple[FeedId, ...] = ()
     """As in ``MembersChanged``."""
     blob_limit: int = BLOB_BYTES_MAX
-    """Only blobs of fewer bytes are fetched."""
+    """Only blobs smaller than this are fetched."""
 
 
 class Connected(msgspec.Struct, frozen=True):
@@ -88,14 +88,14 @@ class Disconnected(msgspec.Struct, frozen=True):
 
 
 class FromPeer(msgspec.Struct, frozen=True):
-    """Something a remote peer said on an open connection."""
+    """A muxrpc event was received on an open connection."""
 
     connection: ConnectionId
     event: MuxrpcEvent
 
 
 class Drained(msgspec.Struct, frozen=True):
-    """The pipe to a peer has room again: ``queued_bytes`` are still waiting in it."""
+    """A connection's send buffer has space again; ``queued_bytes`` remain in it."""
 
     connection: ConnectionId
     queued_bytes: int
@@ -125,7 +125,7 @@ class Progress(msgspec.Struct, frozen=True):
 
 
 class Ingested(msgspec.Struct, frozen=True):
-    """A batch has been decided and what was accepted is in the log.
+    """A batch was validated, and the accepted messages are in the log.
 
     ``connection`` None: own messages, or an import. ``count`` is the size of the batch as given.
     """
@@ -141,13 +141,13 @@ class Ingested(msgspec.Struct, frozen=True):
 
 
 class Audited(msgspec.Struct, frozen=True):
-    """The signatures of kept messages were checked and hold: feed and up to where, for some."""
+    """Signatures of stored messages were verified: pairs of feed and last audited sequence."""
 
     progress: tuple[tuple[FeedId, int], ...]
 
 
 class AuditFailed(msgspec.Struct, frozen=True):
-    """A kept message was not what its author signed: the feed now ends before ``sequence``.
+    """A stored message had an invalid signature. The feed now ends before ``sequence``.
 
     ``source``: the peer that had sent it; None if it came in another way.
     """
@@ -158,7 +158,7 @@ class AuditFailed(msgspec.Struct, frozen=True):
 
 
 class IngestFailed(msgspec.Struct, frozen=True):
-    """A batch could not be written; nothing of it is in the log. ``reason`` e.g. ``disk full``."""
+    """A batch could not be written, and none of it is in the log; the disk may be full."""
 
     connection: ConnectionId | None
     count: int
@@ -166,33 +166,33 @@ class IngestFailed(msgspec.Struct, frozen=True):
 
 
 class DialFailed(msgspec.Struct, frozen=True):
-    """No connection came of a ``Dial``."""
+    """A ``Dial`` failed."""
 
     address: str
     reason: str
 
 
 class AddressAdded(msgspec.Struct, frozen=True):
-    """A person asked to connect to an address (now, and again later if it says so)."""
+    """The user asked to connect to an address: now, and again later with ``autoconnect``."""
 
     address: Address
 
 
 class AddressesOffered(msgspec.Struct, frozen=True):
-    """Addresses became known that nobody asked for: they may be dialled, and are not saved."""
+    """Addresses were discovered. They may be dialled, and are not saved."""
 
     addresses: tuple[Address, ...]
 
 
 class ClockRecalled(msgspec.Struct, frozen=True):
-    """A clock of an earlier run tells which feeds a peer carries. May precede ``Started``."""
+    """A saved clock shows which feeds a peer carries. May precede ``Started``."""
 
     peer: FeedId
     clock: dict[FeedId, int]
 
 
 class LinksChanged(msgspec.Struct, frozen=True):
-    """A setting for dialling has changed; None: as before. May precede ``Started``."""
+    """A dial setting has changed; None leaves one unchanged. May precede ``Started``."""
 
     is_metered: bool | None = None
     dials_all: bool | None = None
@@ -200,26 +200,26 @@ class LinksChanged(msgspec.Struct, frozen=True):
 
 
 class IntroductionWanted(msgspec.Struct, frozen=True):
-    """A person chose to connect to this peer. ``is_anew``: just now, so it is asked again."""
+    """The user chose to connect to this peer. With ``is_anew``, its profile is fetched again."""
 
     peer: FeedId
     is_anew: bool = False
 
 
 class AddressForgotten(msgspec.Struct, frozen=True):
-    """A person wants an address kept no longer; a connection over it stays."""
+    """The user deleted an address. An open connection to it remains."""
 
     address: str
 
 
 class PeerDismissed(msgspec.Struct, frozen=True):
-    """A person wants no connection with a peer until they ask for one, or the next run begins."""
+    """The user disconnected a peer, until they ask for it again or the next run starts."""
 
     peer: FeedId
 
 
 class PeerTrusted(msgspec.Struct, frozen=True):
-    """A person trusts a peer again that once sent what its author had not signed."""
+    """The user trusts a peer again that once failed an audit."""
 
     peer: FeedId
 
@@ -233,7 +233,7 @@ class PeerSeen(msgspec.Struct, frozen=True):
 
 
 class RoomsChanged(msgspec.Struct, frozen=True):
-    """The rooms that the person has joined, and those of them in which they have an alias."""
+    """The rooms that the user has joined, and those in which the user has an alias."""
 
     rooms: tuple[FeedId, ...]
     with_alias: tuple[FeedId, ...] = ()
@@ -263,36 +263,36 @@ class CallDropped(msgspec.Struct, frozen=True):
 
 
 class HopsChanged(msgspec.Struct, frozen=True):
-    """A person changed how far to replicate."""
+    """The user changed the hops limit."""
 
     hops_max: int
 
 
 class MembersChanged(msgspec.Struct, frozen=True):
-    """Who is in the private groups of the own feed, as far as is known; oldest members first."""
+    """The known members of the owner's private groups, oldest first."""
 
     feeds: tuple[FeedId, ...]
 
 
 class GuardLifted(msgspec.Struct, frozen=True):
-    """A person allowed publishing in words, although too few peers were asked."""
+    """The user explicitly allowed publishing, although too few peers were asked."""
 
 
 class ReceiptRecalled(msgspec.Struct, frozen=True):
-    """A new connection's peer had the own feed up to here; changes are to be reported."""
+    """The saved receipt of a new connection's peer was loaded; changes are to be reported."""
 
     connection: ConnectionId
     sequence: int
 
 
 class ReceiptsWanted(msgspec.Struct, frozen=True):
-    """The own feed has grown, or (``is_urgent``) a person wants every peer asked for it now."""
+    """The own feed has grown or, with ``is_urgent``, the user wants receipts right now."""
 
     is_urgent: bool = False
 
 
 class BlobRead(msgspec.Struct, frozen=True):
-    """A ``ReadBlob`` was performed up to ``end``; not as far as asked: the blob is here no more."""
+    """A ``ReadBlob`` was performed up to ``end``. A short read means that the blob is gone."""
 
     connection: ConnectionId
     call: int
@@ -302,7 +302,7 @@ class BlobRead(msgspec.Struct, frozen=True):
 
 
 class BlobStored(msgspec.Struct, frozen=True):
-    """A blob is here, durably. ``connection`` and ``call`` None: it was added by a person."""
+    """A blob is stored durably. ``connection`` and ``call`` are None if it was added locally."""
 
     blob: BlobId
     size: int
@@ -311,7 +311,7 @@ class BlobStored(msgspec.Struct, frozen=True):
 
 
 class BlobFailed(msgspec.Struct, frozen=True):
-    """A blob of a peer was not kept: its bytes were wrong, or (not its fault) the disk failed."""
+    """A download was not stored: its bytes were wrong, or the disk failed."""
 
     blob: BlobId
     connection: ConnectionId
@@ -321,32 +321,32 @@ class BlobFailed(msgspec.Struct, frozen=True):
 
 
 class BlobWanted(msgspec.Struct, frozen=True):
-    """A person would like to see a blob."""
+    """The user wants a blob."""
 
     blob: BlobId
 
 
 class BlobPushed(msgspec.Struct, frozen=True):
-    """A person wants others to have a blob that is here."""
+    """The user wants other peers to have a stored blob."""
 
     blob: BlobId
 
 
 class BlobRemoved(msgspec.Struct, frozen=True):
-    """A person threw a blob away."""
+    """The user deleted a blob."""
 
     blob: BlobId
 
 
 class BlobsNamed(msgspec.Struct, frozen=True):
-    """Further own messages name blobs: in public, or in private to these people."""
+    """New own messages link blobs: publicly, or privately for these recipients."""
 
     public: tuple[BlobId, ...]
     private: Mapping[BlobId, tuple[FeedId, ...]]
 
 
 class BlobsOffered(msgspec.Struct, frozen=True):
-    """A holder, such as an app, gives blobs to whoever asks for them, or has ceased to."""
+    """A holder, such as an app, started or stopped offering blobs to any peer that asks."""
 
     holder: str
     added: tuple[BlobId, ...]
@@ -354,16 +354,16 @@ class BlobsOffered(msgspec.Struct, frozen=True):
 
 
 class DisclosureChanged(msgspec.Struct, frozen=True):
-    """What strangers are told has changed; None: as before. May precede ``Started``."""
+    """A disclosure setting has changed; None leaves one unchanged. May precede ``Started``."""
 
     tells_all: bool | None = None
     """Every peer counts as a confidant."""
     offers_all: bool | None = None
-    """Every blob that is here is given to whoever asks for it."""
+    """Every stored blob is served to any peer that asks."""
 
 
 class Resumed(msgspec.Struct, frozen=True):
-    """This machine or this process stood still for a while: connections may have died meanwhile."""
+    """The machine or process was suspended, so connections may have died."""
 
 
 class NetworkChanged(msgspec.Struct, frozen=True):

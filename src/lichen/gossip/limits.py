@@ -1,6 +1,6 @@
-"""The bounds of the core: each has a unit in its name and one sentence why it is what it is.
+"""The limits of the core, each with its unit in its name and the reason for its value.
 
-The wire room has limits of its own for frames and calls; these are about what peers agree on.
+The package ``wire`` has its own limits for frames and calls.
 """
 
 # The replication set.
@@ -9,7 +9,7 @@ GRAPH_DEBOUNCE_S = 0.15
 """Follows arrive in bursts while feeds are fetched; the JavaScript peers wait as long."""
 
 HOPS_LIMIT = 10
-"""A person's setting beyond this means "everybody" and is cut to it."""
+"""A higher setting means "everybody" and is clamped to this."""
 
 MEMBERS_MAX = 2_000
 """Feeds fetched for being in a private group: any member can add others, who can add others."""
@@ -17,93 +17,97 @@ MEMBERS_MAX = 2_000
 # Epidemic broadcast trees.
 
 STALL_S = 3.0
-"""A peer that promised messages and sent none for so long loses the feed to another peer."""
+"""A peer that claims messages and sends none for this long loses the feed to another peer."""
 
 FEED_STALL_S = 20.0
 """The same for one feed while the peer sends other feeds: it may only be waiting for its turn."""
 
 BROKEN_PROMISES_MAX = 3
-"""A peer that broke its word on a feed so often is asked for it only when nobody else can be."""
+"""After this many failures to send a feed, a peer is asked for it only as a last resort."""
 
 LIAR_RETRY_S = 60.0
-"""How long such a peer is left alone before it is asked once more."""
+"""The wait before such a peer is asked again."""
 
 RESYNC_S_MIN = 1.0
-"""Between two notes that ask for a feed anew after a gap, so that a peer cannot make us chatter."""
+"""The interval between repeated requests after a gap, so that a peer cannot make us flood it."""
 
 UNKNOWN_FEEDS_MAX = 5_000
 """Feeds a peer may mention that we do not replicate; more of them are not remembered."""
 
 NOTES_PER_FRAME_MAX = 2_000
-"""About 130 kB of JSON: every peer's frame limit allows it, and it is written at one go."""
+"""About 130 kB of JSON, which fits every peer's frame limit and is written at once."""
 
 NOTE_BYTES_MAX = 4 * 1024 * 1024
 """A longer object of notes is not read: it would name some 60,000 feeds in one frame."""
 
 EBT_ANSWER_S_MAX = 15.0
-"""Without the other's first notes after so long, feeds are asked for one by one instead."""
+"""Without the peer's first notes after this long, feeds are requested one by one instead."""
 
 EBT_NOTES_S_MAX = 600.0
-"""The same while first notes are under way: at 1,200 bit/s those of 200 feeds take 80 s."""
+"""The same while first notes are arriving: at 1,200 bit/s those of 200 feeds take 80 s."""
 
 EBT_NOTE_S = 1.0
 """The time that one of our first notes may take to reach the peer, which cannot answer before."""
 
 EBT_SESSIONS_MAX = 20
-"""Times a peer may begin ebt.replicate anew on one connection: each one costs a whole clock."""
+"""Times a peer may restart ebt.replicate on one connection: each costs a whole clock."""
 
 EBT_RETRY_S = 10.0
-"""An ended ebt.replicate call of ours is opened again after so long."""
+"""The delay before an ended ebt.replicate call of ours is reopened."""
 
 EBT_RETRIES_MAX = 5
-"""And no more often than this on one connection: the remote peer seems not to like it."""
+"""Such retries on one connection; after that the peer evidently refuses EBT."""
 
 SAVE_CLOCK_S = 60.0
-"""How often a peer's clock is written down during a session: losing it costs only bandwidth."""
+"""How often a peer's clock is saved during a session: losing it costs only bandwidth."""
 
 # Invalid messages.
 
 FAULTS_MAX = 10
-"""Feeds with invalid messages on one connection, after which nothing more is taken from it."""
+"""Feeds with invalid messages on one connection, after which it is closed."""
 
 MALFORMED_MAX = 100
 """Items on one connection that are neither message nor notes, after which it is closed."""
 
-# The way in and the way out.
+# Flow control.
 
 PENDING_MESSAGES_HIGH = 4_000
-"""Messages of one connection waiting for the store; above it nothing is read from the peer. With
-half as many the store ran dry between two of its steps: a first sync took a tenth longer."""
+"""Messages of one connection waiting for the store, above which reading pauses.
+
+With half as many the store ran dry between steps, and a first sync took a tenth longer.
+"""
 
 PENDING_MESSAGES_LOW = 2_500
-"""Reading goes on below this."""
+"""Reading resumes at or below this."""
 
 PENDING_BYTES_HIGH = 4 * 1024 * 1024
-"""Their size: 4,000 of the longest messages would be 96 MB; above it nothing is read either."""
+"""The same in bytes, since 4,000 of the longest messages would be 96 MB."""
 
 PENDING_BYTES_LOW = PENDING_BYTES_HIGH // 2
-"""And reading goes on only from here down."""
+"""Reading resumes at or below this."""
 
 INGEST_BATCH_MAX = 1_000
 """Messages in one ``Ingest``: more would hold up the other peers' messages in the store."""
 
 INGEST_RETRY_S = 10.0
-"""After a failed write (a full disk) nothing is asked for anew for so long."""
+"""After a failed write, as on a full disk, nothing is requested again for this long."""
 
 MESSAGES_RUN_MAX = 200
-"""Messages in one ``SendMessages``: between two runs of a long feed, news get their turn."""
+"""Messages in one ``SendMessages``. New messages are sent between the runs of a long feed."""
 
 QUEUED_BYTES_LOW = 128 * 1024
-"""Below this a pipe has room: the next run of messages may follow. Notes wait above it, too: they
-are merged meanwhile, so waiting costs no memory."""
+"""Below this the send buffer has space for the next run of messages.
+
+Above it notes wait too; they are merged meanwhile, so waiting costs no memory.
+"""
 
 DRAIN_S_MAX = 180.0
-"""A peer that reads less than a run of messages in so long holds memory for nothing."""
+"""A peer that reads less than one run in this time only ties up memory."""
 
 # createHistoryStream.
 
 HISTORY_ASKED_MAX = 256
-"""Streams we hold open at one peer; of these an eighth goes round among the feeds left over."""
+"""Streams we hold open at one peer; an eighth of them rotate among the remaining feeds."""
 
 HISTORY_ROUND_S = 60.0
 """Pause before a feed whose stream has ended is asked for again."""
@@ -126,32 +130,31 @@ HISTORY_KEPT_STRANGER_MAX = 1_000
 # Calls and connections.
 
 CALLS_BURST_MAX = 6_000
-"""Calls a peer may make at one go: an old peer asks for every feed it wants."""
+"""Calls a peer may make in a burst: a peer without EBT asks for every feed it wants."""
 
 CALLS_PER_S_MAX = 100.0
-"""And how many more per second; a peer that calls faster is closed."""
+"""The sustained rate of calls; a peer that exceeds it is disconnected."""
 
 PING_S = 300.0
-"""The ball of gossip.ping is held so long; the JavaScript peers do the same."""
+"""The interval of gossip.ping, as in JavaScript peers."""
 
 PING_S_MIN = 10.0
-"""A caller may ask for a shorter time, but not shorter than this."""
+"""The shortest interval that a caller may ask for."""
 
 PING_S_MAX = 1_800.0
-"""Nor for a longer one than this."""
+"""The longest interval that a caller may ask for."""
 
 PING_ANSWER_S_MIN = 1.0
 """Pings that come faster than this are not answered."""
 
 IDLE_S_MAX = 600.0
-"""Nothing at all from a peer for so long: the connection is dead (the JavaScript timeout)."""
+"""A connection that is silent for this long is dead (the JavaScript timeout)."""
 
 TEST_S_MAX = 5.0
-"""A connection that may be dead is asked for a sign of life; without one for so long it is closed.
-A peer that is only busy loses little by it: it is dialled again at once."""
+"""A probed connection is closed after this time. A busy peer loses little: it is redialled."""
 
 CONNECTIONS_MAX = 128
-"""Connections in all; further callers are turned away in the handshake."""
+"""Connections in all; further callers are refused in the handshake."""
 
 SIMULTANEOUS_S = 5.0
 """Two peers that dialled each other within this time keep one connection by a fixed rule."""
@@ -162,19 +165,19 @@ DIAL_S_MAX = 30.0
 """A dial that has neither connected nor failed by then counts as failed."""
 
 DIALS_MAX = 8
-"""Dials under way at once, besides those that a person asked for. Offered addresses of strangers
-have as many of their own, so that they hold up nobody else."""
+"""Concurrent dials, besides those that the user asked for.
+
+Offered addresses of strangers have a separate allowance of this size, so they delay nobody else.
+"""
 
 ASKED_DIALS_MAX = 128
-"""Dials under way that a person asked for: a program that asks for more must not use up the sockets
-of this process."""
+"""Concurrent dials that the user asked for, so that a script cannot use up the sockets."""
 
 NEXT_ADDRESS_S = 1.0
 """A peer that has not answered at one address for so long is also dialled at the next one."""
 
 NO_WAY_RETRY_S = 60.0
-"""Wait after a dial that failed for want of a network. Its return is told, and then all is dialled
-at once; this is for a return that nobody noticed."""
+"""The wait after a dial without a network, in case the network's return goes unreported."""
 
 BACKOFF_S_MIN = 1.0
 """Wait after a first failure; doubled with each further one."""
@@ -183,7 +186,7 @@ BACKOFF_S_MAX = 3 * 3600.0
 """The longest wait: an address that brings nothing costs about nine dials a day."""
 
 FRIEND_WAIT_S_MAX = 600.0
-"""The same for friends, joined rooms and whom a person asked for in this run."""
+"""The same for friends, joined rooms and peers that the user asked for in this run."""
 
 SCOUT_WAIT_S_MIN = 30.0
 """First wait of a stranger's offered address, four times longer each time: most are dead."""
@@ -192,7 +195,7 @@ SCOUT_S = 100.0
 """Average time between dials to such addresses, however many there are: 864 a day."""
 
 SCOUTS_BURST_MAX = 256
-"""And how many may be dialled at one go: the whole short list."""
+"""How many of them may be dialled in a burst: the whole shortlist."""
 
 LASTING_S = 3600.0
 """A connection that lasted so long resets the wait although it brought nothing: it was cheap."""
@@ -212,16 +215,16 @@ LINKS_METERED_MAX = 4
 """The same on a metered line: half the notes, and still two carriers for most feeds."""
 
 CHOSEN_LINKS_MIN = 2
-"""Places left however many links a person asked for: one for a friend, and one to take turns."""
+"""Slots left however many links the user asked for: one for a friend, one for taking turns."""
 
 NEW_NEIGHBOUR_S = 24 * 3600.0
 """Between two unknown peers that replace a link: with 10,000 feeds each costs 1.2 MB of notes."""
 
 TRIAL_S = 3600.0
-"""Such a peer is the last to lose its place for so long, so that it can bring what it has."""
+"""Such a peer is the last to lose its slot for this long, so that it can deliver what it has."""
 
 TURN_S = 600.0
-"""Between two turns of friends and saved addresses that have no place and brought nothing new."""
+"""Between turns of friends and saved addresses that have no slot and brought nothing new."""
 
 TURN_S_PER_EMPTY_FEED = 10.0
 """Feeds of which we hold nothing are noted on every connection: this keeps turns at 1 MB a day."""
@@ -233,7 +236,7 @@ COMPARE_S_MIN = 1.0
 """Between two comparisons of all candidates with the weakest link, however often peers call."""
 
 REVIEW_S = 10.0
-"""Candidates are judged anew so long after a change: follows and notes come in bursts."""
+"""The delay before candidates are ranked again, since follows and notes come in bursts."""
 
 MASS_FAILURE_S = 10.0
 """Half of the neighbours lost within this time have a common cause."""
@@ -242,10 +245,10 @@ SEARCH_S = 30.0
 """How long more dials are allowed after that, after sleep and in a new network."""
 
 SEARCH_DIALS_MAX = 48
-"""Dials under way then: enough to fill all places if four of five addresses stay silent."""
+"""Concurrent dials then: enough to fill all slots if four of five addresses stay silent."""
 
 SILENT_S = 1.5
-"""A tested connection without a sign of life for so long is dialled anew while the test goes on."""
+"""A peer that has not answered its probe for this long is redialled while the probe continues."""
 
 OFFERS_LISTED_MAX = 256
 """Offered addresses of friends, and of others, that are compared: about a millisecond of work."""
@@ -254,13 +257,13 @@ OFFERS_PER_PEER_MAX = 4
 """Offered addresses of one peer: anybody may publish wrong ones."""
 
 CLOCKS_KEPT_MAX = 1_000
-"""Peers of which it is remembered what they carry: 1.3 MB with 10,000 feeds."""
+"""Peers whose carried feeds are remembered: 1.3 MB with 10,000 feeds."""
 
 ESTIMATE_FEEDS_MAX = 1_000
-"""With more wanted feeds an estimate goes through our friends alone, or it would read all edges."""
+"""With more wanted feeds, estimates go only through our friends, or they would read all edges."""
 
 CANDIDATES_SHOWN_MAX = 50
-"""Candidates that are explained: more than a person reads."""
+"""Candidates that are listed: more than a user reads."""
 
 # Peers nearby.
 
@@ -268,7 +271,7 @@ STAGED_S_MAX = 10.0
 """A peer that was not announced for so long has left; peers announce themselves every 1 or 2 s."""
 
 STAGED_PEERS_MAX = 200
-"""Peers shown as nearby: more than a large room holds; of a flood of made-up ones no more count."""
+"""Peers listed as nearby: more than a large hall holds, and a bound on fake announcements."""
 
 STAGED_ADDRESSES_MAX = 4
 """Addresses of one of them: a machine has few interfaces, and anybody may announce wrong ones."""
@@ -282,11 +285,13 @@ GUARD_QUIET_S = 10.0
 """And nothing new may have come for the own feed for so long."""
 
 GUARD_GONE_S = 24 * 3600.0
-"""A peer that claims more of the own feed than came, and left, is waited for this long: an honest
-one is back within a day as a rule, and a liar shall not forbid us to write for ever."""
+"""How long a disconnected peer's unmet claim on the own feed holds the guard.
+
+An honest peer is usually back within a day, and a liar must not block publishing forever.
+"""
 
 CLOSE_REASONS_MAX = 200
-"""Different reasons that are counted; peers and operating systems word some of them."""
+"""Distinct close reasons that are counted; some are texts of peers or the operating system."""
 
 OTHER_CALLS_MAX = 64
 """Calls besides createHistoryStream that a peer may have open: ebt, pings, and what it tries."""
@@ -294,7 +299,7 @@ OTHER_CALLS_MAX = 64
 # Blobs.
 
 BLOB_BYTES_MAX = 5 * 1024 * 1024
-"""A blob is smaller than this, as JavaScript peers want it, unless the owner raises the limit."""
+"""Blobs must be smaller than this, as in JavaScript peers, unless the owner raises the limit."""
 
 BLOB_FRAME_BYTES = 64 * 1024
 """Bytes of a blob in one frame, as JavaScript peers send them."""
@@ -303,25 +308,25 @@ BLOB_RUN_BYTES = 2 * BLOB_FRAME_BYTES
 """Bytes in one ``ReadBlob``: messages and other blobs take their turn after it."""
 
 SYMPATHY_HOPS_MAX = 3
-"""A blob is looked for on behalf of others only this many hops away from who wants it."""
+"""Wants of other peers are forwarded up to this many hops from their origin."""
 
 PUSH_PEERS_MIN = 3
-"""So many peers that we replicate must have a pushed blob; then others can get it without us."""
+"""A push ends once this many replicated peers have the blob; others can then get it from them."""
 
 PUSHES_MAX = 1_000
-"""Blobs that are being pushed; the oldest gives way."""
+"""Blobs being pushed; the oldest is dropped."""
 
 WANTS_OWN_MAX = 1_000
-"""Blobs wanted by the people here; the oldest is forgotten: it is wanted again when shown again."""
+"""Blobs wanted by the user. The oldest is dropped, and wanted again when it is shown again."""
 
 WANTS_FORWARDED_MAX = 500
-"""Blobs looked for on behalf of one peer at once."""
+"""Blobs wanted on behalf of one peer at once."""
 
 FORWARDED_BYTES_MAX = 256 * 1024 * 1024
 """Size of the blobs fetched on behalf of one peer in one run: its friends cannot fill our disk."""
 
 WANTS_REMEMBERED_FRIEND_MAX = 5_000
-"""Wants of a peer that we replicate, remembered in order to tell it when the blob is here."""
+"""Wants of a replicated peer that are remembered, to notify it when the blob arrives."""
 
 WANTS_REMEMBERED_STRANGER_MAX = 100
 """The same for a stranger."""
@@ -339,18 +344,16 @@ BLOBS_PER_HAS_MAX = 1_000
 """Ids in one blobs.has or blobs.size."""
 
 BLOBS_SERVED_FRIEND_MAX = 1_000
-"""Blobs a peer may ask for before it has the first: JavaScript peers ask for all at once. They
-are served one after the other."""
+"""Outstanding blob requests of a peer, served in turn: JavaScript peers ask for all at once."""
 
 BLOBS_SERVED_STRANGER_MAX = 32
 """The same for a stranger."""
 
 DOWNLOADS_MAX = 8
-"""Blobs fetched at once, one from each peer: so many times ``BLOB_BYTES_MAX`` may wait for the
-disk, of each peer one."""
+"""Concurrent downloads, one per peer. Each may have ``BLOB_BYTES_MAX`` waiting for the disk."""
 
 DOWNLOAD_STALL_S = 20.0
-"""A blob of which nothing came for so long is asked of another peer."""
+"""A download that receives nothing for this long moves to another peer."""
 
 DOWNLOAD_S_MAX = 600.0
 """The time for each ``BLOB_BYTES_MAX`` of a blob, after which it is given up: some 9 kB/s."""
@@ -359,10 +362,10 @@ BLOB_LIES_MAX = 3
 """Blobs with wrong bytes on one connection, after which no blob is taken from it."""
 
 BLOB_RETRY_S = 60.0
-"""A peer that failed to give a blob, or a disk that failed to take one, is tried again later."""
+"""The delay before retrying a peer that failed to deliver a blob, or a disk that failed."""
 
 BLOB_FRESH_S = 3_600.0
-"""A blob that came within this time is thrown away after all others: it may be on an open page."""
+"""A blob that arrived within this time is evicted last: it may be on an open page."""
 
 # Rooms
 
@@ -373,13 +376,13 @@ ATTENDANCE_REPORT_S = 1.0
 """Changes in rooms are reported together, because open pages are drawn again for each report."""
 
 METADATA_BYTES_MAX = 64 * 1024
-"""What a room says of itself: a name, a description and a few features."""
+"""The size of a room's metadata: a name, a description and a few features."""
 
 NOTICE_BYTES_PER_CALL = 8 * 1024
-"""So much of a room's list counts as one call: ssb-room sends the whole list at every change."""
+"""This much of a room's list counts as one call: ssb-room sends the whole list at every change."""
 
 REFUSED_TUNNELS_MAX = 20
 """Strangers shown as having tried to connect through one room; the oldest is dropped."""
 
 ROOM_QUIET_S_MAX = 60.0
-"""Between tests of a quiet room. Routers drop idle connections, and then nobody can reach us."""
+"""Between probes of a quiet room. Routers drop idle connections, and then nobody can reach us."""

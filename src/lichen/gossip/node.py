@@ -1,10 +1,10 @@
-"""The core: it is told what happened and answers with what is to be done.
+"""The core of a peer: a state machine that takes events and returns effects.
 
-``Node.handle(event, now)`` is the only entrance, a pure function of the node's state: no clock, no
-socket, no chance of its own. Everything about time is one deadline: ``WakeAt`` names the next, and
-whatever is due is done at any event, so that a lost ``Woke`` loses nothing.
+``Node.handle(event, now)`` is the only entry point. It uses no clock, socket or randomness of its
+own. All timers share one deadline, which ``WakeAt`` reports. Due timers run at any event, so a lost
+``Woke`` is harmless.
 
-The same machine runs on sockets and in the lab's virtual world.
+The same code runs on sockets and in the lab's simulations.
 """
 
 from collections.abc import Callable, Mapping
@@ -57,7 +57,7 @@ class Node:
     def __init__(
         self, own: FeedId, log: Log, rng: Random, parse: Parse, blobs: Blobs | None = None
     ) -> None:
-        """Without ``blobs`` the node keeps none, and offers no calls about them."""
+        """Without ``blobs`` the node stores none and offers no blob methods."""
         self._parts = Parts(own, log, parse, blobs)
         self._neighbours = neighbours = Neighbours(self._parts, rng)
         self._calls = Calls(self._parts, neighbours.schedule)
@@ -118,7 +118,7 @@ class Node:
         }
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Take in what happened; return what is to be done, in order."""
+        """Handle an event; return the effects to perform, in order."""
         parts = self._parts
         out: list[Effect] = []
         parts.out = out
@@ -142,13 +142,13 @@ class Node:
 
     def _do_what_is_due(self, now: float) -> None:
         sessions, handlers = self._parts.sessions, self._timer_handlers
-        for _ in range(2):  # what is due may make a dial due
+        for _ in range(2):  # a timer may make a dial due
             for kind, connection in self._parts.timers.take_due(now):
                 if not connection or connection in sessions:
                     handlers[kind](ConnectionId(connection), now)
 
     def _tidy(self, now: float) -> None:
-        """Close whom we had enough of, and see to blobs."""
+        """Close the connections marked for it, start downloads and save pushes."""
         parts = self._parts
         while parts.doomed:
             connection, reason = parts.doomed.popitem()
@@ -160,7 +160,7 @@ class Node:
             self._calls.blobs.save_pushes()
 
     def _flush(self, now: float) -> None:
-        """Send what has collected, and arm what watches over it."""
+        """Flush the dirty sessions, and arm their drain timers."""
         parts, blobs = self._parts, self._calls.blobs
         dirty, sessions = parts.ebt.dirty, parts.sessions
         for connection in list(dirty):
@@ -174,24 +174,24 @@ class Node:
                     parts.timers.set_if_unset("drain", at, connection)
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Tell whether to accept a peer that dials us: not blocked, and there is room."""
+        """Return whether to accept an incoming peer: it is not blocked, and a slot is free."""
         return self._lifecycle.may_connect(peer)
 
     def may_tunnel(self, room: FeedId, peer: FeedId) -> bool:
-        """Tell whether to accept a peer through a room: followed, asked for, or by an alias."""
+        """Return whether to accept a peer through a room: followed, asked for, or by an alias."""
         return self._calls.rooms.may_tunnel(room, peer)
 
     def room(self, room: FeedId) -> RoomStatus:
-        """Describe a room. It is not in ``snapshot``, because its list may be long."""
+        """Return a room's status. It is not in ``snapshot``, because its list may be long."""
         return (self._parts.rooms.get(room) or Room()).status()
 
     def limit_connections(self, connections_max: int) -> None:
-        """Set how many peers are accepted from now on: a pub takes more, and dials all it saved."""
+        """Set the connection limit of a pub, which also dials all its saved addresses."""
         self._neighbours.is_server = True
         self._lifecycle.connections_max = connections_max
 
     def is_reached(self, peer: FeedId) -> bool:
-        """Tell whether a peer is connected and not being tested: ``Reached`` ends a test."""
+        """Return whether a peer is connected and not being probed. ``Reached`` ends a probe."""
         session = self._lifecycle.session_with(peer)
         return session is not None and not session.test_call
 
@@ -202,17 +202,17 @@ class Node:
         return kept + OTHER_CALLS_MAX
 
     def is_member(self, feed: FeedId) -> bool:
-        """Tell whether a feed is kept for being in a private group, however far it is."""
+        """Return whether a feed is replicated as a member of a private group."""
         return self._parts.replication.is_member(feed)
 
     @property
     def is_guarded(self) -> bool:
-        """Tell whether publishing has to wait."""
+        """Whether publishing has to wait."""
         return self._parts.own_feed.is_guarded
 
     @property
     def graph(self) -> FollowGraph:
-        """Who follows and blocks whom, as far as the log tells."""
+        """The follows and blocks in the log."""
         return self._parts.replication.graph
 
     def wanted(self) -> list[FeedId]:
@@ -220,25 +220,25 @@ class Node:
         return list(self._parts.replication.wanted)
 
     def exchanges(self) -> list[Exchange]:
-        """Return how far the exchange with each connected peer is."""
+        """Return the progress of replication with each connected peer."""
         return self._calls.receipts.exchanges()
 
     def ebt_sessions(self) -> list[EbtSession]:
-        """Return what is agreed with each peer that speaks EBT, to be read only."""
+        """Return the EBT sessions, which must not be modified."""
         return list(self._parts.ebt.sessions.values())
 
     def blob_wants(self) -> dict[BlobId, int]:
-        """Return the blobs that are wanted or pushed, with negative hops as peers are told."""
+        """Return the wanted and pushed blobs, with negative hops as they are announced."""
         blobs = self._parts.blobs
         wants = {blob: -want.hops for blob, want in blobs.wants.items()}
         return wants | dict.fromkeys(blobs.pushes, -1)
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
-        """Return the ``name`` and ``image`` that strangers have told. From any thread."""
+        """Return the ``name`` and ``image`` of introduced strangers. Safe from any thread."""
         return self._calls.introductions.known
 
     def hops(self) -> Mapping[FeedId, float]:
-        """Return how far away each known feed is; negative: blocked, or followed no longer."""
+        """Return the distance of each known feed; negative if it is blocked or unfollowed."""
         return self._parts.replication.hops
 
     def choices(self, now: float) -> Choices:
@@ -246,7 +246,7 @@ class Node:
         return self._lifecycle.choices(now)
 
     def snapshot(self) -> NodeStatus:
-        """Describe the node for people."""
+        """Return the status of the node."""
         parts, sources = self._parts, self._parts.ebt.sources
         lacking = [count for count in map(sources.lacking, sources.behind) if count]
         return NodeStatus(
@@ -346,7 +346,7 @@ class Node:
         return {session.peer: judge(session.peer) for session in self._parts.sessions.values()}
 
     def _act_on(self, judged: Mapping[FeedId, Changes], now: float) -> None:
-        """Tell connected peers what they may now know, and cease to tell them the rest."""
+        """Apply changes in what is withheld from each connected peer."""
         parts = self._parts
         for peer, changes in judged.items():
             session = self._lifecycle.session_with(peer)
@@ -360,7 +360,7 @@ class Node:
             parts.blobs.review(session.connection, is_helped=parts.fetches_for(peer))
 
     def _refuse(self, author: FeedId, peer: FeedId, now: float) -> None:
-        """Act on a block: give a feed no longer to a peer, or close the connection with it."""
+        """Apply a block: stop serving a feed to a peer, or disconnect it if the block is ours."""
         parts = self._parts
         if author == parts.own:
             self._lifecycle.unstage(peer)
@@ -380,7 +380,7 @@ class Node:
         sources.check_stalls(now, busy)
         self._guard.check_liars()
 
-    # What peers say and take
+    # Traffic of peers
 
     def _on_from_peer(self, event: events.FromPeer, now: float) -> None:
         session = self._parts.sessions.get(event.connection)

@@ -1,6 +1,6 @@
-"""What the parts of the core share, and the steps that more than one of them takes.
+"""The state that the parts of the core share, and their common operations.
 
-``Parts`` belongs to one ``Node``; effects collect in ``out`` while one event is handled.
+A ``CoreState`` belongs to one ``Node``. Effects accumulate in ``out`` during an event.
 """
 
 from collections.abc import Callable
@@ -20,7 +20,7 @@ from lichen.gossip.ports import Blobs, Log
 from lichen.gossip.timers import Timers
 
 Parse = Callable[[bytes], RawMessage | Rejected]
-"""Reads the claims of one message, as ``FeedFormat.parse`` does."""
+"""Parses one message without verifying it, as ``FeedFormat.parse`` does."""
 
 
 class Parts:
@@ -62,16 +62,16 @@ class Parts:
         self.rooms: dict[FeedId, Room] = {}
         self.close_reasons: dict[str, int] = {}
         self.distrusted: dict[FeedId, None] = {}
-        """Peers that sent what its author had not signed: all that they send is checked at once."""
+        """Peers that once failed an audit. All their messages are verified at once."""
         self.doomed: dict[ConnectionId, str] = {}
         """Connections to close, with the reason."""
 
     def mark_dirty(self, session: Session) -> None:
-        """Have a session flushed at the end of this event."""
+        """Flush a session at the end of this event."""
         self.ebt.dirty[session.connection] = None
 
     def doom(self, session: Session, reason: str) -> None:
-        """Have a connection closed at the end of this event."""
+        """Close a connection at the end of this event."""
         self.doomed.setdefault(session.connection, reason)
 
     def count_close(self, reason: str) -> None:
@@ -80,7 +80,7 @@ class Parts:
             self.close_reasons[reason] = self.close_reasons.get(reason, 0) + 1
 
     def ingest(self, session: Session, batch: list[RawMessage]) -> None:
-        """Have messages of a peer checked and kept."""
+        """Pass a peer's messages to the store, within the quotas of extra feeds."""
         if further := self.replication.further:
             taken = [raw for raw in batch if raw.author not in further or self.quotas.take(raw)]
             if len(taken) < len(batch):
@@ -92,29 +92,29 @@ class Parts:
         session.ingest(self.out, batch, session.peer, verifies_all=verifies_all)
 
     def is_stranger(self, peer: FeedId) -> bool:
-        """Tell whether a peer is neither replicated nor a room of ours."""
+        """Return whether a peer is neither replicated nor a room of ours."""
         return not self.replication.is_wanted(peer) and peer not in self.rooms
 
     def is_trusted(self, peer: FeedId) -> bool:
-        """Tell whether signatures of what a peer sends may be checked later.
+        """Return whether the signatures of a peer's messages may be verified later.
 
         Strangers are not: what is found wrong later costs more than what is refused at once.
         """
         return self.replication.is_friend(peer) and peer not in self.distrusted
 
     def fetches_for(self, peer: FeedId) -> bool:
-        """Tell whether blobs are looked for on behalf of a peer: it would also be given them."""
+        """Return whether we fetch blobs on a peer's behalf, which requires that it may get them."""
         disclosure = self.blobs.disclosure
         may_have_any = disclosure.offers_all or peer in disclosure.confidants
         return may_have_any and self.replication.is_friend(peer)
 
     def hear_own_feed(self, session: Session, claim: int, now: float) -> None:
-        """Tell the guard how much of the own feed a peer says it has."""
+        """Report to the guard how much of the own feed a peer claims."""
         if claim >= 0:
             self.own_feed.answered(session.peer, claim, self.log.received(self.own), now)
 
     def tell_guard(self) -> None:
-        """Write down what is new about the guard, and arm its timer."""
+        """Save changes of the guard, and arm its timer."""
         guard = self.own_feed
         self.ebt.mentions_own = guard.is_guarded
         if guard.is_news:

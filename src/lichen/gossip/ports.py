@@ -1,4 +1,4 @@
-"""What the core may look at: clock and blob sizes, in memory, and chance. Nothing else."""
+"""The core's only inputs besides events: feed lengths, blob sizes and random numbers."""
 
 from typing import Protocol
 
@@ -13,7 +13,7 @@ class Log(Protocol):
         ...
 
     def audited(self, feed: FeedId) -> int:
-        """Return up to where every signature of a feed was checked. Never blocks.
+        """Return the last sequence up to which every signature is verified. Never blocks.
 
         It never falls within a run, and is ``received`` but for a feed that still has messages
         of which only the chain was checked.
@@ -25,7 +25,7 @@ class Blobs(Protocol):
     """The blobs as the core sees them."""
 
     def size(self, blob: BlobId) -> int | None:
-        """Return the size of a blob, None if it is not here. Never blocks."""
+        """Return the size of a stored blob, or None. Never blocks."""
         ...
 
 

@@ -1,4 +1,4 @@
-"""What a node tells people about itself: the whole core at one moment, as values."""
+"""The status of a node, as plain values."""
 
 import msgspec
 
@@ -9,7 +9,7 @@ from lichen.gossip.connections.staging import StagedPeer
 
 
 class NodeStatus(msgspec.Struct, frozen=True):
-    """The whole core at one moment."""
+    """A snapshot of the core."""
 
     peers: tuple[PeerStatus, ...]
     staged: tuple[StagedPeer, ...]
@@ -21,14 +21,14 @@ class NodeStatus(msgspec.Struct, frozen=True):
     feeds_behind: int
     """Wanted feeds of which a connected peer claims more than we have."""
     messages_behind: int
-    """How many messages that is: claimed by connected peers, wanted, and not here yet."""
+    """The number of messages missing in those feeds."""
     feeds_forked: int
     is_guarded: bool
     asked_peers: tuple[FeedId, ...]
     close_reasons: dict[str, int]
     """How often connections ended for each reason, in this run."""
     distrusted: tuple[FeedId, ...] = ()
-    """Peers that once sent what its author had not signed."""
+    """Peers that once sent a message that failed its audit."""
     blobs_wanted: int = 0
     blobs_fetching: int = 0
     blob_faults: int = 0

@@ -1,17 +1,17 @@
-"""Deadlines by name: a heap with lazy removal, so that setting one again costs nothing.
+"""Named deadlines in a heap with lazy removal, so that resetting one is cheap.
 
-The machine keeps one ``WakeAt`` armed for the earliest; whoever is late still gets every name.
+The core keeps one ``WakeAt`` armed for the earliest. A late wake-up still fires every timer.
 """
 
 from heapq import heappop, heappush
 
 NEVER = float("inf")
 TimerName = tuple[str, int]
-"""What is due, and for which connection (0: for the whole node)."""
+"""The kind of a timer and its connection, or 0 for the whole node."""
 
 
 class Timers:
-    """Named deadlines on the clock that ``Node.handle`` is given."""
+    """Named deadlines on the clock passed to ``Node.handle``."""
 
     __slots__ = ("_at", "_count", "_heap", "earliest", "is_changed")
 
@@ -20,12 +20,12 @@ class Timers:
         self._heap: list[tuple[float, int, TimerName]] = []
         self._count = 0
         self.earliest = NEVER
-        """Nothing is due before: the next deadline, or an overtaken one that comes earlier."""
+        """A lower bound of the next deadline; it may be that of a replaced timer."""
         self.is_changed = False
-        """``next_at`` may be another than when it was asked for last."""
+        """``next_at`` may have changed since it was last called."""
 
     def set(self, kind: str, at: float, connection: int = 0) -> None:
-        """Make a name due at a time, whatever it was due at before."""
+        """Set a timer, replacing any earlier setting."""
         name = (kind, connection)
         if self._at.get(name) == at:
             return
@@ -36,12 +36,12 @@ class Timers:
         self.earliest = min(self.earliest, at)
 
     def set_if_unset(self, kind: str, at: float, connection: int = 0) -> None:
-        """Make a name due at a time unless it is due already."""
+        """Set a timer unless it is already set."""
         if (kind, connection) not in self._at:
             self.set(kind, at, connection)
 
     def cancel(self, kind: str, connection: int = 0) -> None:
-        """Forget a name; it need not be set."""
+        """Cancel a timer if it is set."""
         if self._at.pop((kind, connection), None) is not None:
             self.is_changed = True
 

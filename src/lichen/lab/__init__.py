@@ -1,1 +1,1 @@
-"""It runs in virtual time, or makes up what a real run needs: the laboratory."""
+"""The lab: simulated peers in virtual time, and generated data for tests."""

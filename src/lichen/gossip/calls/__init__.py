@@ -1,1 +1,1 @@
-"""The calls of remote peers and ours to them: a file for each part of the protocol, and a table."""
+"""Incoming and outgoing muxrpc calls: a module for each part of the protocol, and a table."""

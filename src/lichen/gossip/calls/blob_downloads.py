@@ -1,7 +1,7 @@
-"""Blobs on their way to us: asked of one peer at a time, cut off at the first byte too many.
+"""Blob downloads: from one peer at a time, aborted at the first byte over the expected size.
 
-What comes goes to the disk piece by piece; the disk has the word on the hash. A peer that gives
-nothing for a while, or something else than it said, loses the download to another one.
+Data is written to disk as it arrives, and the store checks the hash. If a peer stalls or sends
+something other than it announced, another peer is asked.
 """
 
 from lichen.gossip.calls.part import CallPart
@@ -22,7 +22,7 @@ BLOBS_GET = ("blobs", "get")
 
 
 class BlobDownloads(CallPart):
-    """Deals with the blobs.get calls of ours."""
+    """Handles our blobs.get calls."""
 
     __slots__ = ("_blobs", "_listener")
 
@@ -34,7 +34,7 @@ class BlobDownloads(CallPart):
         self.events = {BlobStored: self._on_stored, BlobFailed: self._on_failed}
 
     def start(self, now: float) -> None:
-        """Ask for what is wanted and somebody has."""
+        """Request the wanted blobs that a peer has."""
         for peer, blob, size in self._blobs.choose():
             session = self._parts.sessions[peer.connection]
             args = b'[{"key":"%s","max":%d}]' % (blob.encode(), self._blobs.limit)
@@ -50,7 +50,7 @@ class BlobDownloads(CallPart):
         return download
 
     def receive(self, session: Session, event: ItemsReceived, now: float) -> None:
-        """Pass on what came of a blob; more than was said, or no bytes, is a lie."""
+        """Write received chunks. Excess or non-binary data counts as a lie."""
         download = self._find(session)
         download.received += sum(map(len, event.items))
         download.heard_at = now
@@ -62,7 +62,7 @@ class BlobDownloads(CallPart):
         self._parts.out.append(WriteBlob(session.connection, download.call, download.blob, items))
 
     def receive_end(self, session: Session, event: CallEnded, now: float) -> None:
-        """Have a blob kept that has come to its end, if it has."""
+        """Finish a download whose stream has ended, or abandon it if it is incomplete."""
         download = self._find(session)
         is_short = download.received < (download.expected or 1)
         if event.error is not None or is_short:
@@ -74,7 +74,7 @@ class BlobDownloads(CallPart):
     def _give_up(
         self, session: Session, download: Download, reason: str | None, now: float, *, is_lie: bool
     ) -> None:
-        """Drop a download; with a reason its call is still to be ended."""
+        """Abandon a download. With a ``reason``, also end its call."""
         parts = self._parts
         if reason is not None:
             session.end_call(parts.out, download.call, reason)
@@ -84,14 +84,14 @@ class BlobDownloads(CallPart):
         parts.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
 
     def check_stall(self, connection: ConnectionId, now: float) -> None:
-        """Look whether a blob still comes."""
+        """Abandon a download that has stalled or is taking too long."""
         session = self._parts.sessions[connection]
         peer = self._blobs.peers.get(connection)
         download = None if peer is None else peer.download
         if download is None or download.is_finishing:
             return
         if session.is_paused:
-            download.heard_at = now  # we do not read, so silence is no sign
+            download.heard_at = now  # reading is paused, so silence means nothing
         allowed_s = DOWNLOAD_S_MAX * (1 + download.received // BLOB_BYTES_MAX)
         due_at = min(download.heard_at + DOWNLOAD_STALL_S, download.since + allowed_s)
         if due_at <= now:
@@ -100,7 +100,7 @@ class BlobDownloads(CallPart):
             self._parts.timers.set("blob", due_at, connection)
 
     def _on_stored(self, event: BlobStored, now: float) -> None:
-        """Tell everybody who wants to know that a blob is here."""
+        """Notify interested peers and the user that a blob is stored."""
         parts = self._parts
         download, is_wanted = self._blobs.stored(event.blob, event.size)
         if download is not None and not download.is_finishing:

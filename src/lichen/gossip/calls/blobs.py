@@ -1,8 +1,8 @@
-"""The calls about blobs, theirs and ours: each peer calls createWants on the other.
+"""Blob calls in both directions. Each peer calls createWants on the other.
 
-What is decided stands in ``exchange.blobs``; here it becomes calls, answers and effects. A peer
-that refuses createWants is asked the old way, by blobs.has and blobs.changes. Blobs that are here
-are served one after the other and in short runs, so that messages get through between them.
+``exchange.blobs`` makes the decisions; this module turns them into calls, answers and effects. A
+peer that refuses createWants is asked with the legacy blobs.has and blobs.changes. Blobs are served
+one at a time and in short runs, so that messages can pass in between.
 """
 
 from collections.abc import Collection
@@ -62,7 +62,7 @@ _GET_SLICE = ("blobs", "getSlice")
 
 
 class BlobCalls(CallPart):
-    """Deals with what peers say about blobs, and says what we have to."""
+    """Handles wants, haves and blob requests."""
 
     __slots__ = (
         "_blobs",
@@ -112,7 +112,7 @@ class BlobCalls(CallPart):
             session.open_call(self._parts.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Forget what a peer wants and has, and drop what is only half here."""
+        """Forget a peer's wants and haves, and discard its partial download."""
         download = self._blobs.close(session.connection)
         if download is not None and download.received:
             self._parts.out.append(DropBlob(download.connection, download.call))
@@ -211,7 +211,7 @@ class BlobCalls(CallPart):
         del self._blobs.peers[session.connection].served[event.call]
         self._parts.mark_dirty(session)
 
-    # What is said of wants and haves
+    # Wants and haves
 
     def _hear_want(self, session: Session, peer: BlobPeer, blob: BlobId, hops: int) -> None:
         size = self._blobs.size_for(peer, blob)
@@ -238,7 +238,7 @@ class BlobCalls(CallPart):
                 if number < 0:
                     self._hear_want(session, peer, blob, -number)
                 else:
-                    # Still told when it is here: the peer may push it and count who has it.
+                    # Its want is retained: the peer may be pushing the blob and counting holders.
                     self._hear_claim(session, peer, blob, number)
         if session.malformed_count > MALFORMED_MAX:
             self._parts.doom(session, "malformed-items")
@@ -247,7 +247,7 @@ class BlobCalls(CallPart):
         self._blobs.claim(peer, blob, size, is_friend=self._is_friend(session))
 
     def _wants_ended(self, session: Session, event: CallEnded, _now: float) -> None:
-        """Ask a peer the old way that refuses createWants."""
+        """Fall back to the legacy calls if the peer refuses createWants."""
         peer = self._blobs.peers[session.connection]
         if event.error is None or peer.has_heard:
             return
@@ -271,7 +271,7 @@ class BlobCalls(CallPart):
                 self._hear_claim(session, peer, blob, None)
 
     def _old_way_ended(self, session: Session, event: CallEnded, _now: float) -> None:
-        """Ask a peer nothing more that refuses this, too."""
+        """Stop asking a peer that refuses the legacy calls too."""
         peer = self._blobs.peers[session.connection]
         peer.has_calls.pop(event.call, None)
         peer.is_legacy = False
@@ -279,7 +279,7 @@ class BlobCalls(CallPart):
     # Sending
 
     def _on_read(self, event: BlobRead, now: float) -> None:
-        """Go on with a blob that is served, or with the next one."""
+        """Continue with the blob being served, or with the next one."""
         session = self._parts.sessions.get(event.connection)
         peer = self._blobs.peers.get(event.connection)
         if session is None or peer is None:
@@ -300,7 +300,7 @@ class BlobCalls(CallPart):
             session.end_call(self._parts.out, event.call)
 
     def flush(self, session: Session, now: float) -> None:
-        """Send what there is to say and to serve, and room for."""
+        """Send pending wants, haves and blob data while the buffer has space."""
         peer = self._blobs.peers.get(session.connection)
         if peer is None:
             return
@@ -330,7 +330,7 @@ class BlobCalls(CallPart):
             peer.has_calls[call] = asked
 
     def save_pushes(self) -> None:
-        """Write down what is new about pushes."""
+        """Save the pushes that have changed."""
         unsaved = self._blobs.unsaved
         while unsaved:
             blob, _ = unsaved.popitem()

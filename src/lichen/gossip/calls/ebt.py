@@ -1,9 +1,9 @@
-"""ebt.replicate and ebt.clock: items become notes and messages for ``exchange.ebt``.
+"""ebt.replicate and ebt.clock: parses items into notes and messages for ``exchange.ebt``.
 
-The side that dialled calls, and speaks second. A peer that refuses, says nothing or ends the call
-too often is asked feed by feed instead; notes that are under way on a slow line are waited for.
-Refused, with the texts that JavaScript peers know: other versions and formats. Items that are
-neither message nor notes are counted, and too many of them end the connection.
+The side that dialled makes the call and sends its notes second. A peer that refuses, stays silent
+or ends the call too often is asked feed by feed instead; notes in transit on a slow link are waited
+for. Other versions and formats are refused with the error texts of JavaScript peers. Too many items
+that are neither messages nor notes close the connection.
 """
 
 from collections.abc import Mapping
@@ -47,11 +47,11 @@ EBT_REPLICATE = ("ebt", "replicate")
 _ARGS = b'[{"version":3,"format":"classic"}]'
 _VERSION = 3
 _RECONNECTED = "reconnected to peer"
-"""How a session ends that a newer one of the same peer replaces."""
+"""The error that ends a session when the same peer opens a newer one."""
 
 
 class EbtCalls(CallPart):
-    """Deals with EBT, one session on each connection."""
+    """Runs one EBT session on each connection."""
 
     __slots__ = ("_history", "_listener", "_mute", "_sharing")
 
@@ -81,7 +81,7 @@ class EbtCalls(CallPart):
     # Sessions
 
     def connected(self, session: Session, now: float) -> None:
-        """Call a peer that we dialled; expect the call of another."""
+        """Call a peer that we dialled, or wait for the call of one that dialled us."""
         if session.peer in self._parts.rooms and not self._parts.replication.is_wanted(
             session.peer
         ):
@@ -125,18 +125,18 @@ class EbtCalls(CallPart):
         self._expect(session, now)
 
     def _expect(self, session: Session, now: float) -> None:
-        """Give a peer time to say its first notes, and to receive ours if they go first."""
+        """Allow a peer time to send its first notes, and to receive ours if they go first."""
         sending_s = 0.0 if session.ebt is None else len(session.ebt.notes) * EBT_NOTE_S
         wait_s = min(max(EBT_ANSWER_S_MAX, sending_s), EBT_NOTES_S_MAX)
         self._parts.timers.set("ebt", now + wait_s, session.connection)
 
     def hear_arriving(self, session: Session, event: FrameArriving, now: float) -> None:
-        """Take note of bytes that are, or may be, part of an item."""
+        """Record the arrival of bytes that may be part of an item."""
         if session.ebt is not None and event.call in (0, session.ebt.call):
             session.ebt.arriving_at = now
 
     def _check(self, connection: ConnectionId, now: float) -> None:
-        """Call ebt.replicate again after it had ended, or do without it."""
+        """Retry an ebt.replicate call that has ended, or fall back to history streams."""
         session = self._parts.sessions[connection]
         if (ebt := session.ebt) is not None:
             if ebt.has_heard:
@@ -161,7 +161,7 @@ class EbtCalls(CallPart):
             self._parts.timers.set("ebt", now + EBT_RETRY_S, session.connection)
 
     def disconnected(self, session: Session, now: float) -> None:
-        """End the EBT session of a connection, if there is one, and keep the peer's clock."""
+        """End the connection's EBT session, if any, and save the peer's clock."""
         if session.ebt is not None:
             ended, session.ebt = session.ebt, None
             self._cancel_mute(session.connection)
@@ -184,7 +184,7 @@ class EbtCalls(CallPart):
             self._sharing.share_out(now)
 
     def _await_store(self, ebt: EbtSession, batch: list[RawMessage], now: float) -> None:
-        """Take note of what has come, so that nobody else is asked for it."""
+        """Record messages that await the store, so that no other peer is asked for them."""
         parts, sources = self._parts, self._parts.ebt.sources
         arrived = {raw.author: raw.sequence for raw in batch}
         sources.unstored.update(arrived)
@@ -196,7 +196,7 @@ class EbtCalls(CallPart):
     # Mute peers
 
     def _watch(self, ebt: EbtSession, item: bytes, notes: Mapping[str, object], now: float) -> None:
-        """Tell from notes whether a peer may be mute."""
+        """Check whether a peer's notes suggest that it is mute."""
         if ebt.announces:
             return
         if ebt.has_heard or not asks_for_all(ebt.peer, notes):
@@ -231,7 +231,7 @@ class EbtCalls(CallPart):
     # Clocks
 
     def _save_clocks(self, _connection: ConnectionId, _now: float) -> None:
-        """Write down the clocks of all peers that were heard of late: one waking for all."""
+        """Save all clocks that have changed, with one timer for all peers."""
         parts = self._parts
         for session in parts.sessions.values():
             ebt = session.ebt

@@ -1,6 +1,6 @@
-"""createHistoryStream, both ways: calls, items and ends for ``exchange.history``.
+"""createHistoryStream in both directions: the calls behind ``exchange.history``.
 
-A peer without EBT is asked for every feed by itself, and we serve whoever asks us so.
+A peer without EBT is asked for each feed separately, and any peer may ask us the same way.
 """
 
 from collections.abc import Iterable
@@ -25,7 +25,7 @@ _HISTORY = ("createHistoryStream",)
 
 
 class HistoryCalls(CallPart):
-    """Deals with the feeds that are exchanged one by one."""
+    """Replicates feeds with one createHistoryStream call each."""
 
     __slots__ = ("_asked", "_asking_back", "_served")
 
@@ -39,7 +39,7 @@ class HistoryCalls(CallPart):
             "history": lambda connection, now: self._pump(parts.sessions[connection], now)
         }
 
-    # What the peer asks of us
+    # Incoming calls
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         parts = self._parts
@@ -69,7 +69,7 @@ class HistoryCalls(CallPart):
             session.end_call(parts.out, event.call, "too many streams")
 
     def _leave_to_ebt(self, session: Session, request: HistoryRequest, now: float) -> bool:
-        """Offer a feed by EBT instead, if the peer would take it both ways; tell whether it would.
+        """Serve a feed by EBT only, if the peer would take it twice; return whether it would.
 
         Once asked for a receipt, ssb-replicate (npm) asks back for every feed, beside EBT. It is
         recognised by a call for a feed that it has noted. A feed that it declined and wants now is
@@ -93,10 +93,10 @@ class HistoryCalls(CallPart):
         session.server.remove(event.call)
         self._parts.mark_dirty(session)
 
-    # What we ask of the peer
+    # Outgoing calls
 
     def start(self, session: Session, now: float) -> None:
-        """Ask a peer without EBT for every feed by itself."""
+        """Request each feed separately from a peer without EBT."""
         if session.caller is not None or session.refuses_history:
             return
         replication = self._parts.replication
@@ -107,7 +107,7 @@ class HistoryCalls(CallPart):
         self._pump(session, now)
 
     def stop(self, session: Session) -> None:
-        """Ask no longer feed by feed: EBT has begun, or the peer refuses."""
+        """Stop the per-feed requests, because EBT has started or the peer refuses them."""
         if session.caller is not None:
             for call in session.caller.by_call:
                 session.end_call(self._parts.out, call)
@@ -115,7 +115,7 @@ class HistoryCalls(CallPart):
             self._parts.timers.cancel("history", session.connection)
 
     def ask_again(self, session: Session, feeds: Iterable[FeedId], at: float, now: float) -> None:
-        """Ask anew for those of some feeds that are streaming."""
+        """Restart the open streams of these feeds."""
         caller = session.caller
         again = [feed for feed in feeds if caller is not None and feed in caller.by_feed]
         if caller is None or not again:
@@ -126,12 +126,12 @@ class HistoryCalls(CallPart):
         self._pump(session, now)
 
     def reject(self, session: Session, feed: FeedId) -> None:
-        """Take a feed from a peer no more on this connection."""
+        """Stop accepting a feed on this connection."""
         if session.caller is not None:
             self._end(session, session.caller.reject(feed))
 
     def leave(self, session: Session, feed: FeedId) -> None:
-        """Exchange a feed with a peer no longer, in either direction."""
+        """Stop exchanging a feed with a peer, in both directions."""
         for call in session.server.streams_of(feed):
             session.end_history(self._parts.out, call)
         if session.caller is not None:
@@ -144,7 +144,7 @@ class HistoryCalls(CallPart):
             self._pump(session, now)
 
     def update(self, changes: Changes, now: float) -> None:
-        """Exchange other feeds from now on."""
+        """Apply changes of the replication set."""
         for session in self._parts.sessions.values():
             if session.server.streams or session.caller is not None:
                 for feed in changes.removed:

@@ -1,10 +1,10 @@
-"""Introductions: the name and picture of a stranger to whom a person has connected.
+"""Introductions: the name and picture of a stranger to whom the user has connected.
 
-The stranger is asked for the beginning of its own feed, and for the end of a long one, with
-``createHistoryStream``. Only what it says of itself is remembered, in memory. No message is stored
-or passed on, and no signature is checked: the handshake has proved who speaks.
+The start of the stranger's feed, and the end of a long one, are requested with
+``createHistoryStream``. Only its own profile is retained, in memory. No message is stored or
+forwarded, and no signature is checked, because the handshake has authenticated the sender.
 
-A stranger is asked once in a run, however often it is dialled, unless a person asks for it again.
+A stranger is asked once per run, however often it is dialled, unless the user asks again.
 """
 
 from collections.abc import Mapping
@@ -24,17 +24,17 @@ from lichen.wire.events import CallEnded, CallKind, ItemsReceived
 MESSAGES_MAX = 1_000
 """Messages asked for at each end of a feed: about 700 kB."""
 BYTES_MAX = 4 * 1024 * 1024
-"""Bytes after which a stranger is heard no longer."""
+"""Bytes after which the stream is ended."""
 ANSWER_S_MAX = 10.0
-"""Time for all answers; what has come by then counts."""
+"""Time limit for all answers; what has arrived by then is used."""
 WAIT_S = 0.25
-"""Time between two looks at whether EBT has begun."""
+"""Interval between checks of whether EBT has started."""
 WAIT_S_MAX = 2.0
-"""How long to wait for that: ssb-replicate (npm), asked earlier, takes every feed twice."""
+"""The longest wait for EBT. If asked earlier, ssb-replicate (npm) fetches every feed twice."""
 STRANGERS_MAX = 500
 """Introductions in memory, of at most a few kB each; the oldest is forgotten."""
 TEXT_CHARACTERS_MAX = 1_000
-"""Characters kept of a name: more than is ever shown."""
+"""Characters retained of a name: more than is ever shown."""
 
 
 class _About(msgspec.Struct):
@@ -53,7 +53,7 @@ _decode = msgspec.json.Decoder(_Message).decode
 
 
 class _Asking(msgspec.Struct):
-    """What has come from one stranger so far."""
+    """The state of the request to one stranger."""
 
     fields: dict[str, str] = {}
     call: int = 0
@@ -63,14 +63,14 @@ class _Asking(msgspec.Struct):
 
 
 class Introductions(CallPart):
-    """Asks strangers who they are, after ``IntroductionWanted``."""
+    """Fetches the profiles of strangers, on ``IntroductionWanted``."""
 
     __slots__ = ("_asking", "_listener", "known")
 
     def __init__(self, parts: Parts) -> None:
         super().__init__(parts)
         self.known: Mapping[FeedId, Mapping[str, str]] = {}
-        """``name`` and ``image`` by stranger. Replaced, never changed: any thread may read it."""
+        """``name`` and ``image`` by stranger. Never mutated, so any thread may read it."""
         self._asking: dict[ConnectionId, _Asking] = {}
         self._listener = Listener(items=self._receive, end=self._ended, expects_error=True)
         self.timers = {"introduction": self._look}
@@ -86,7 +86,7 @@ class Introductions(CallPart):
                 parts.timers.set("introduction", now + WAIT_S, connection)
 
     def disconnected(self, session: Session, _now: float) -> None:
-        """Keep what has come."""
+        """Retain the fields received so far."""
         asking = self._asking.pop(session.connection, None)
         if asking is not None and asking.size:
             self._remember(session.peer, asking.fields)
@@ -149,7 +149,7 @@ class Introductions(CallPart):
 
 
 def _said_of_itself(peer: FeedId, item: bytes) -> dict[str, str]:
-    """Return the name and picture that a message gives its author; empty texts take them back."""
+    """Return the name and picture that a message sets for its author; "" removes one."""
     try:
         message = _decode(item)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

@@ -1,7 +1,7 @@
-"""What a part of the protocol tells of itself: the calls it serves, its deadlines and its events.
+"""The base class of a protocol part, which declares its methods, timers and events.
 
-A part is one file with a subclass of ``CallPart``, and one line in ``table.Calls``. On calls that
-stay open, of either side, it is heard as the ``Listener`` that it puts into ``Session.calls``.
+A part is a module with a subclass of ``CallPart``, listed in ``table.Calls``. To receive data on an
+open call of either side, it puts a ``Listener`` into ``Session.calls``.
 """
 
 from collections.abc import Callable, Mapping
@@ -18,12 +18,12 @@ CallName = tuple[str, ...]
 
 
 class Method(NamedTuple):
-    """What remote peers may call: ``serve`` answers the call, ends it, or listens to it."""
+    """A method that remote peers may call. ``serve`` answers, ends or listens to the call."""
 
     kind: CallKind
     serve: Callable[[Session, CallReceived, float], None]
     is_sync: bool = False
-    """The manifest names it ``sync``, as JavaScript peers name what is answered at once."""
+    """Listed as ``sync`` in the manifest, as JavaScript peers do for immediate answers."""
 
 
 class CallPart:
@@ -35,15 +35,15 @@ class CallPart:
         self._parts = parts
         self.methods: Mapping[CallName, Method] = {}
         self.timers: Mapping[str, Callable[[ConnectionId, float], None]] = {}
-        """What is done when a deadline of this name is due; those of a connection end with it."""
+        """Handlers by timer name. A connection's timers are cancelled when it closes."""
         self.events: Mapping[type, Callable[..., None]] = {}
-        """What is done when the core is told such an event."""
+        """Handlers by event type."""
 
     def connected(self, session: Session, now: float) -> None:
-        """Call a peer that has just connected, if there is something to ask."""
+        """Make the initial calls on a new connection, if any."""
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Drop what was exchanged on a connection that is closed."""
+        """Drop the state of a closed connection."""
 
 
 def first_option(args: bytes) -> Mapping[str, object]:

@@ -1,6 +1,6 @@
 """gossip.ping: two peers send each other the time, which also keeps the connection alive.
 
-Rules of pull-ping (npm): whoever receives the ball holds it a while and serves it again.
+As in pull-ping (npm), the receiver of a ping replies, waits an interval and sends the next.
 """
 
 from lichen.gossip.calls.part import CallPart, Method, first_option
@@ -23,7 +23,7 @@ _ARGS = b'[{"timeout":%d}]' % (PING_S * 1000)
 
 
 class Pings(CallPart):
-    """Plays with every peer."""
+    """Exchanges pings with every peer."""
 
     __slots__ = ("_listener",)
 
@@ -39,7 +39,7 @@ class Pings(CallPart):
         self._parts.clock_ms = event.clock_ms
 
     def connected(self, session: Session, now: float) -> None:
-        """Start the game with a peer that we dialled."""
+        """Start pinging a peer that we dialled."""
         if session.is_client:
             call = session.open_call(
                 self._parts.out, _GOSSIP_PING, _ARGS, CallKind.DUPLEX, self._listener
@@ -48,7 +48,7 @@ class Pings(CallPart):
             self._serve_ball(session, ball, now)
 
     def _serve(self, session: Session, event: CallReceived, _now: float) -> None:
-        """Play on a call of the peer; a second one replaces the first."""
+        """Accept a ping call; a second one replaces the first."""
         for call in [call for call in session.pings if call < 0]:
             del session.pings[call]
             session.end_call(self._parts.out, call)
@@ -65,14 +65,14 @@ class Pings(CallPart):
         if stroke is Stroke.VOLLEY:
             self._send(session, ball, now)
         else:
-            wait_s *= 1.2  # the peer holds the ball, and may have dropped it
+            wait_s *= 1.2  # it is the peer's turn, and it may miss it
         self._parts.timers.set("ping", now + wait_s, session.connection)
 
     def _ended(self, session: Session, event: CallEnded, _now: float) -> None:
         del session.pings[event.call]
 
     def _serve_balls(self, connection: ConnectionId, now: float) -> None:
-        """Send the ball of each ping again."""
+        """Send the next ping on each call."""
         session = self._parts.sessions[connection]
         interval_s = PING_S
         for ball in session.pings.values():

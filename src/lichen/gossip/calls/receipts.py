@@ -1,14 +1,14 @@
 """Receipts: how much of the own feed each connected peer has.
 
-No peer acknowledges messages, and a sequence does not say which branch of a forked feed a peer has.
-So a peer is asked for one message, ``createHistoryStream({id, seq, limit: 1})``: the newest, or, if
-it lacks that, the last one that it claims. The store compares the answer with the log. The same
-message is a receipt; another one with the owner's signature proves a fork. A peer that gives no
-answer counts by the sequence that it claims. The question is repeated at growing intervals while
-the peer wants the feed and lacks the newest message.
+Peers do not acknowledge messages, and a sequence does not identify the branch of a forked feed. So
+a peer is asked for one message with ``createHistoryStream({id, seq, limit: 1})``: the newest, or
+else the last one that it claims. The store compares the answer with the log. The same message is a
+receipt; a different one with the owner's signature proves a fork. If a peer does not answer, the
+sequence that it claims is used. The request is repeated at growing intervals while the peer wants
+the feed and lacks the newest message.
 
-Nobody is asked without need: ssb-replicate (npm) answers the first such call of a connection with
-one of its own for every feed.
+Requests are made only when needed, because ssb-replicate (npm) answers the first one on a
+connection by requesting every feed.
 """
 
 import msgspec
@@ -29,31 +29,31 @@ from lichen.gossip.parts import Parts
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived
 
 ASK_S_MIN = 0.3
-"""Time for a peer to store what it was sent; messages in quick succession cost one question."""
+"""Time for a peer to store what it was sent; a burst of messages costs one request."""
 ASK_S_MAX = 300.0
-"""The longest wait between two looks at a peer that lacks the newest message."""
+"""The longest interval between checks of a peer that lacks the newest message."""
 ANSWER_S_MAX = 15.0
-"""A question that is not answered in this time is ended: it says nothing about the peer."""
+"""An unanswered request is ended after this time and proves nothing about the peer."""
 
 _HISTORY = ("createHistoryStream",)
 
 
 class Exchange(msgspec.Struct, frozen=True):
-    """How far the exchange with one connected peer is."""
+    """The progress of replication with one connected peer."""
 
     connection: ConnectionId
     peer: FeedId
     confirmed: int
-    """Up to which message the peer has shown on this connection that it has the own feed."""
+    """The last own message that the peer has confirmed on this connection."""
     keeps_feeds: bool
     """It has offered or asked for some feed. A room never does."""
     wants_own: bool
     is_asked: bool
-    """A question waits for its answer."""
+    """A receipt request is outstanding."""
     has_begun: bool
-    """It is known how feeds are exchanged with it, or that they are not."""
+    """The way of replicating with it is settled, or it does not replicate."""
     is_busy: bool
-    """Messages or blobs are under way, or still to come."""
+    """Messages or blobs are in transit or expected."""
     received: int
     sent: int
     is_other_branch: bool = False
@@ -61,19 +61,19 @@ class Exchange(msgspec.Struct, frozen=True):
 
 
 class _Receipt(msgspec.Struct):
-    """What is known of one peer, and the question that is open."""
+    """The receipt state of one peer, with the outstanding request."""
 
     saved: int
     confirmed: int = 0
     call: int = 0
     asked: int = 0
-    """The sequence that was asked for last, until a message comes."""
+    """The sequence last requested; reset when a message arrives."""
     claimed: int = 0
     """How much of that the peer had claimed when it was asked."""
     answered: int = 0
     """The sequence of the answer that the store is comparing."""
     compared: int = 0
-    """Up to here no further question would tell more."""
+    """Requests up to this sequence would add no information."""
     is_refuted: bool = False
     """It has sent an own message that is not the one in the log."""
     is_other_branch: bool = False
@@ -81,7 +81,7 @@ class _Receipt(msgspec.Struct):
 
 
 class Receipts(CallPart):
-    """Finds out who has the own feed, on connections for which ``ReceiptRecalled`` was told."""
+    """Finds out who has the own feed, on connections for which ``ReceiptRecalled`` came."""
 
     __slots__ = ("_listener", "_receipts")
 
@@ -105,7 +105,7 @@ class Receipts(CallPart):
                 self._ask(session, self._parts.log.received(self._parts.own), now)
 
     def expect(self, connection: ConnectionId, now: float) -> None:
-        """Look at a peer soon: it is about to have more of the own feed."""
+        """Check a peer soon, because it is about to have more of the own feed."""
         receipt = self._receipts.get(connection)
         if receipt is not None:
             if receipt.wait_s > ASK_S_MIN:
@@ -118,7 +118,7 @@ class Receipts(CallPart):
         self._receipts.pop(session.connection, None)
 
     def _look(self, connection: ConnectionId, now: float) -> None:
-        """Take what a peer has noted, and ask it if that is not all."""
+        """Apply a peer's claim, and request a receipt if one is still missing."""
         parts, receipt = self._parts, self._receipts[connection]
         session, newest = parts.sessions[connection], parts.log.received(parts.own)
         claim = self._claim(session)
@@ -160,7 +160,7 @@ class Receipts(CallPart):
         parts.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        """Have the store compare the answer. Its place in the feed is taken, so it is not kept."""
+        """Pass the answer to the store, which only compares it: its sequence is taken."""
         parts, receipt = self._parts, self._receipts[session.connection]
         raw = parts.parse(event.items[0]) if event.items and receipt.asked else None
         if (
@@ -195,7 +195,7 @@ class Receipts(CallPart):
         self._confirm(session, receipt.claimed)
 
     def ingested(self, session: Session, event: Ingested | IngestFailed) -> None:
-        """Learn what the store found of the own messages that a peer sent, asked for or not."""
+        """Handle the store's result for own messages from a peer, requested or not."""
         own, receipt = self._parts.own, self._receipts.get(session.connection)
         if receipt is None:
             return
@@ -229,7 +229,7 @@ class Receipts(CallPart):
             parts.out.append(SaveReceipt(session.peer, receipt.saved))
 
     def exchanges(self) -> list[Exchange]:
-        """Describe the exchange with each connected peer."""
+        """Return the progress of replication with each connected peer."""
         return [self._exchange(self._parts.sessions[each]) for each in self._receipts]
 
     def _exchange(self, session: Session) -> Exchange:
@@ -255,7 +255,7 @@ class Receipts(CallPart):
         )
 
     def _may_have_more(self, session: Session) -> bool:
-        """Tell whether a peer claims more than is here, or was not asked for every feed yet."""
+        """Return whether a peer claims more than is here, or was not asked for every feed yet."""
         if session.caller is not None:
             return 0.0 in session.caller.queue.values()
         claims = {} if session.ebt is None else session.ebt.claims

@@ -1,7 +1,7 @@
-"""Calls whose content is for the shell: tunnels, and what needs a signature.
+"""Calls relayed to the shell: tunnels, and calls that need a signature.
 
-The core numbers these calls and decides who may make them. What comes on them is handed on as
-``Relay``. Only a room that the person joined may open a tunnel or ask for a sign-in.
+The core numbers these calls and decides who may make them. Their data is passed on as ``Relay``
+effects. Only a joined room may open a tunnel or request a sign-in.
 """
 
 from lichen.feed.refs import is_feed_id

@@ -1,8 +1,8 @@
-"""Rooms 1 and 2 as a client: enter a room, keep its list of attendants, dial friends in it.
+"""The client of Rooms 1 and 2: enters a room, tracks its attendants and dials friends in it.
 
-Rules: the Rooms 2 specification and ssb-room-client. Each call of version 2 is tried first and
-replaced by that of version 1 if it fails; features do not tell the version, as go-ssb-room never
-lists ``room2``. Only rooms that the person joined are asked.
+Follows the Rooms 2 specification and ssb-room-client. Each version 2 call is tried first, with
+version 1 as the fallback. Features do not identify the version, since go-ssb-room never lists
+``room2``. Only joined rooms are called.
 """
 
 from collections.abc import Iterable
@@ -98,7 +98,7 @@ class RoomCalls(CallPart):
             room.presence, room.call = Presence.AWAY, 0
 
     def _keep_alive(self, connection: ConnectionId, now: float) -> None:
-        """Test a quiet room, and ask again for a list that has ended."""
+        """Probe a quiet room, and request its list again if that stream has ended."""
         session = self._parts.sessions[connection]
         if now - session.received_at >= ROOM_QUIET_S_MAX / 2:
             self._whoami.test(session, now)
@@ -137,7 +137,7 @@ class RoomCalls(CallPart):
         self._settle(session.peer, Presence.NO_ROOM, now)
 
     def _unlisted(self, session: Session, _event: CallEnded, now: float) -> None:
-        """Do without a list: a room may keep it from guests and still open their tunnels."""
+        """Continue without a list: a room may hide it from guests and still open their tunnels."""
         self._parts.rooms[session.peer].call = 0
         self._replace(session.peer, (), now)
         self._settle(session.peer, Presence.PRESENT, now)
@@ -189,7 +189,7 @@ class RoomCalls(CallPart):
         self._consider(room, peer, now)
 
     def _consider(self, room_id: FeedId, peer: FeedId, now: float) -> None:
-        """Dial a peer for as long as it is in a room and welcome."""
+        """Dial a peer while it is in a room and is followed or requested."""
         room, address = self._parts.rooms[room_id], tunnel_address(room_id, peer)
         if peer in room.attendants and self._is_welcome(peer):
             room.dialled[peer] = None
@@ -200,7 +200,7 @@ class RoomCalls(CallPart):
             self._schedule.left(address)
 
     def follows_changed(self, now: float) -> None:
-        """Dial attendants who are followed now, and stop dialling the others."""
+        """Start or stop dialling attendants after the follows have changed."""
         parts = self._parts
         for room in parts.rooms:
             for peer in parts.replication.graph.edges(parts.own):
@@ -210,7 +210,7 @@ class RoomCalls(CallPart):
         return self._parts.replication.is_followed(peer) or self._schedule.is_requested(peer)
 
     def may_tunnel(self, room_id: FeedId, peer: FeedId) -> bool:
-        """Tell whether a peer may connect through a room."""
+        """Return whether a peer may connect through a room."""
         room = self._parts.rooms.get(room_id)
         return room is not None and (room.has_alias or self._is_welcome(peer))
 
@@ -227,7 +227,7 @@ class RoomCalls(CallPart):
 
 
 def _parse_metadata(body: bytes) -> Metadata | None:
-    """Return what a room says of itself; None if the answer is not that of a room."""
+    """Parse a room's metadata; return None if the answer is not that of a room."""
     with suppress(ValueError, RecursionError):
         answer = _decode_metadata(body[:METADATA_BYTES_MAX])
         return Metadata() if answer is True else answer or None

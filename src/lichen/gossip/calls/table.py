@@ -1,8 +1,8 @@
-"""The table of calls: every part of the protocol has a line in it, and nothing else knows them all.
+"""The dispatch table for calls, and the only module that knows all protocol parts.
 
-What a peer calls is looked up by its name; what comes on an open call, by its number, in
-``Session.calls``. Refused, with the texts that JavaScript peers know: methods that are not offered,
-and methods called as another kind than they are. A peer that calls too fast is closed.
+New calls are looked up by name, and data on open calls by number in ``Session.calls``. Unknown
+methods and calls of the wrong kind are refused with the error texts of JavaScript peers. A peer
+that calls too fast is disconnected.
 """
 
 from collections.abc import Callable, Mapping
@@ -39,7 +39,7 @@ _NOBODY = Listener()
 
 
 class Calls:
-    """Gives what peers say to the part of the protocol that it belongs to."""
+    """Dispatches muxrpc events to the protocol parts."""
 
     __slots__ = (
         "_ebt",
@@ -90,21 +90,21 @@ class Calls:
             self.events |= part.events
 
     def connected(self, session: Session, now: float) -> None:
-        """Make the calls with which a connection begins."""
+        """Make the initial calls on a new connection."""
         for part in self._table:
             part.connected(session, now)
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Drop all that was exchanged on a connection."""
+        """Drop the state of a closed connection."""
         for part in self._table:
             part.disconnected(session, now)
         for kind in self.timers:
             self._parts.timers.cancel(kind, session.connection)
 
     def receive(self, session: Session, event: MuxrpcEvent, now: float) -> None:
-        """Deal with one event of a session."""
+        """Dispatch one muxrpc event of a session."""
         session.received_at = now
-        if type(event) is ItemsReceived:  # what there is most of
+        if type(event) is ItemsReceived:  # the most frequent event
             session.calls.get(event.call, _NOBODY).items(session, event, now)
         elif isinstance(event, CallReceived):
             self._serve(session, event, now)

@@ -1,7 +1,7 @@
-"""whoami: who we are, and the question that shows whether a connection is alive.
+"""whoami, which also serves as the liveness probe of a connection.
 
-The open ping is no such question. Whose turn it is to send there is not certain, and a peer that
-was not the one to be dialled may not have one. Most peers refuse whoami, and that is an answer.
+The ping is unsuitable as a probe: it is not certain whose turn it is, and a connection may have no
+ping at all. Most peers refuse whoami, but a refusal is an answer too.
 """
 
 import orjson
@@ -17,7 +17,7 @@ _WHOAMI = ("whoami",)
 
 
 class Whoami(CallPart):
-    """Says who we are, and asks peers the same."""
+    """Answers whoami, and probes peers with it."""
 
     __slots__ = ("_listener",)
 
@@ -30,7 +30,7 @@ class Whoami(CallPart):
         session.answer(self._parts.out, event.call, orjson.dumps({"id": self._parts.own}))
 
     def test(self, session: Session, now: float) -> None:
-        """Ask a peer for a sign of life, unless that is under way."""
+        """Probe a peer, unless a probe is outstanding."""
         if session.test_call:
             return
         session.test_call = session.open_call(

@@ -1,4 +1,4 @@
-"""What the core knows of a room: what it says of itself, and who is in it.
+"""The state of a joined room: its metadata and attendants.
 
 A room may lie about all of this. Its list only decides whom we try to reach; the handshake inside
 the tunnel proves who answers.
@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId
 
 
 class Presence(Enum):
-    """How far we are with a room."""
+    """Our presence in a room."""
 
     AWAY = "away"
     ENTERING = "entering"
@@ -30,7 +30,7 @@ class Metadata(msgspec.Struct, frozen=True):
 
 
 class RoomStatus(msgspec.Struct, frozen=True):
-    """One room at one moment."""
+    """A snapshot of a room."""
 
     presence: Presence
     metadata: Metadata
@@ -40,7 +40,7 @@ class RoomStatus(msgspec.Struct, frozen=True):
 
 
 class Room:
-    """One room that the person has joined."""
+    """A room that the user has joined."""
 
     __slots__ = ("attendants", "call", "dialled", "has_alias", "metadata", "presence", "refused")
 
@@ -57,5 +57,5 @@ class Room:
         """Our open call for its metadata or attendants; 0 for none."""
 
     def status(self) -> RoomStatus:
-        """Describe the room for people."""
+        """Return the status of the room."""
         return RoomStatus(self.presence, self.metadata, tuple(self.attendants), tuple(self.refused))

@@ -1,8 +1,9 @@
-"""Which connected peers learn of private matters: wanted and held blobs, and members of groups.
+"""Confidants: the peers that may learn of wanted and held blobs and of group members.
 
-Confidants are the people whom the own feed follows, the members of its private groups, and peers
-whose address a person gave, which includes joined pubs. Being replicated is not enough: a friend's
-follow says nothing of whom the owner trusts. Nor is being dialled for an announcement, or a room.
+They are the people whom the owner follows, the members of the owner's private groups, and peers
+whose address the user entered, including joined pubs. Being replicated is not enough, since a
+friend's follow says nothing about whom the owner trusts. Nor is being a room, or being dialled
+because of an announcement.
 """
 
 from lichen.feed.message import FeedId
@@ -22,10 +23,10 @@ class Confidants:
         self._schedule = schedule
         self._peers = parts.blobs.disclosure.confidants
         self.includes_all = False
-        """A person has chosen to tell strangers as much as anybody."""
+        """The user has chosen to treat every peer as a confidant."""
 
     def judge(self, peer: FeedId) -> Changes:
-        """Decide on a connected peer; return which feeds are withheld from it or released."""
+        """Classify a connected peer; return the feeds newly withheld from it or released."""
         is_confidant = self.includes_all or self._is_chosen(peer)
         if is_confidant:
             self._peers.add(peer)
@@ -34,7 +35,7 @@ class Confidants:
         return self._parts.replication.hide_members(peer, hides=not is_confidant)
 
     def forget(self, peer: FeedId) -> None:
-        """Drop a peer that is gone."""
+        """Forget a disconnected peer."""
         self._peers.discard(peer)
         self._parts.replication.hide_members(peer, hides=False)
 

@@ -1,8 +1,8 @@
 """Which of the wanted feeds each peer carries. A feed travels only between peers that carry it.
 
-Notes tell it of a connected peer, the saved clock of an earlier one. A peer that never sent notes
-is taken to carry what is within two hops of it. A set of feeds is an integer with one bit for each
-feed: 10,000 feeds take 1.3 kB, and two sets are compared in a microsecond.
+This is known from a peer's notes or its saved clock. A peer that never sent notes is assumed to
+carry the feeds within two hops of it. A set of feeds is an integer with one bit per feed: 10,000
+feeds take 1.3 kB, and two sets are compared in a microsecond.
 """
 
 from collections.abc import Iterable, Mapping
@@ -17,14 +17,14 @@ from lichen.gossip.parts import Parts
 
 
 class Cover(NamedTuple):
-    """The feeds that at least one, two and three of some peers carry."""
+    """The feeds carried by at least one, two and three peers of a set."""
 
     once: int = 0
     twice: int = 0
     thrice: int = 0
 
     def plus(self, feeds: int) -> "Cover":
-        """Return the cover with a further peer."""
+        """Return the cover with one more peer."""
         once, twice, thrice = self
         return Cover(once | feeds, twice | once & feeds, thrice | twice & feeds)
 
@@ -34,12 +34,12 @@ class Cover(NamedTuple):
         return Cover(once & ~feeds | twice, twice & ~feeds | thrice)
 
     def scarce(self, feeds: int) -> int:
-        """Count those of some feeds that fewer than two of the peers carry."""
+        """Count the given feeds that fewer than two of the peers carry."""
         return (feeds & ~self.twice).bit_count()
 
 
 class Coverage:
-    """What one node knows of the feeds of others. Sets are made when they are first needed."""
+    """Tracks the feeds that other peers carry. Sets are built on first use."""
 
     __slots__ = ("_bits", "_estimates", "_follows", "_parts", "_told", "_wanted", "_wanted_of")
 
@@ -61,7 +61,7 @@ class Coverage:
         return int.from_bytes(data, "little")
 
     def has(self, feeds: int, feed: FeedId) -> bool:
-        """Tell whether a feed is in a set."""
+        """Return whether a feed is in a set."""
         return feed in self._bits and bool(feeds >> self._bits[feed] & 1)
 
     def in_clock(self, clock: Mapping[FeedId, int]) -> int:
@@ -69,7 +69,7 @@ class Coverage:
         return self._set_of(feed for feed, claim in clock.items() if claim >= 0)
 
     def remember(self, peer: FeedId, feeds: int) -> None:
-        """Keep what a peer has said that it carries."""
+        """Record the feeds that a peer has reported."""
         self._told.pop(peer, None)
         self._told[peer] = feeds
         if len(self._told) > CLOCKS_KEPT_MAX:
@@ -87,11 +87,11 @@ class Coverage:
         return self._believed(session.peer, session.carried)
 
     def is_met(self, peer: FeedId) -> bool:
-        """Tell whether a peer said on an earlier connection what it carries."""
+        """Return whether a peer reported its feeds on an earlier connection."""
         return peer in self._told
 
     def forget_estimates(self) -> None:
-        """Have estimates made anew, because the follow graph has changed."""
+        """Discard the estimates, after the follow graph has changed."""
         self._estimates.clear()
         self._follows.clear()
 
@@ -100,7 +100,7 @@ class Coverage:
         feeds = self._told.get(peer, self._estimates.get(peer))
         if feeds is None:
             feeds = self._estimate(peer)
-            if feeds:  # strangers come and go, and leave nothing here
+            if feeds:  # do not cache strangers, who come and go
                 self._estimates[peer] = feeds
         return self._believed(peer, feeds)
 

@@ -1,6 +1,7 @@
-"""The guard on publishing among the connections: whom it hears, when it goes up and opens.
+"""Connects the publishing guard to peers and the log.
 
-The rule itself is ``exchange.own_feed``. Here it is told what peers say and what the log gets.
+The rule is in ``exchange.own_feed``. This module reports the claims of peers and new own messages
+to it.
 """
 
 from lichen.gossip.calls.history import HistoryCalls
@@ -11,7 +12,7 @@ from lichen.gossip.parts import Parts
 
 
 class Guard:
-    """Keeps the guard of one node."""
+    """Raises and lifts the publishing guard of a node."""
 
     __slots__ = ("_history", "_parts")
 
@@ -20,7 +21,7 @@ class Guard:
         self._history = history
 
     def open(self, now: float) -> None:
-        """Open the guard if it is time."""
+        """Lift the guard if its time has come."""
         guard = self._parts.own_feed
         opens_at = guard.opens_at
         if opens_at is not None and opens_at <= now:
@@ -30,7 +31,7 @@ class Guard:
             self._lift(words)
 
     def on_lifted(self, _event: GuardLifted, _now: float) -> None:
-        """Open the guard because a person says so; after a fork, the own feed goes on."""
+        """Lift the guard at the user's request, and unfreeze the own feed after a fork."""
         self._parts.ebt.sources.frozen.pop(self._parts.own, None)
         if self._parts.own_feed.is_guarded:
             self._lift("publishing was allowed by hand")
@@ -42,7 +43,7 @@ class Guard:
         parts.tell_guard()
 
     def grew(self, last: int, connection: ConnectionId | None, now: float) -> None:
-        """See what it means that the own feed has grown: a peer had more of it than this log."""
+        """Handle growth of the own feed. Raise the guard if the messages came from a peer."""
         parts = self._parts
         guard = parts.own_feed
         if guard.is_guarded:
@@ -57,7 +58,7 @@ class Guard:
             parts.tell_guard()
 
     def _ask(self, now: float) -> None:
-        """Hear those who are connected when the guard is raised: they will not say it again.
+        """Collect the claims of connected peers, which will not repeat them.
 
         EBT peers have told how much they hold; the others answer at the end of a new stream.
         """
@@ -68,7 +69,7 @@ class Guard:
             self._history.ask_again(session, (parts.own,), now, now)
 
     def check_liars(self) -> None:
-        """Believe no longer who broke its word on the own feed too often."""
+        """Disregard peers that repeatedly failed to send the own messages that they claimed."""
         parts = self._parts
         if not parts.own_feed.is_guarded:
             return

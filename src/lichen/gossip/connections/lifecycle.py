@@ -1,12 +1,12 @@
-"""The life of connections: dialled, opened, kept alive, closed, dialled again.
+"""The connection lifecycle: dialling, opening, timeouts, closing and redialling.
 
-One connection per peer. Of two that two peers opened at the same time, both keep the one that the
-greater id dialled; otherwise the newer one replaces the older, which may be dead without our
-knowing. A connection ends, with a counted reason, when its peer is blocked, silent for too long
-or does not read what it is sent.
+There is one connection per peer. If two peers dial each other at the same time, both keep the
+connection dialled by the greater id. Otherwise the newer one replaces the older, which may have
+died unnoticed. A connection is closed, and the reason counted, when its peer is blocked, stays
+silent for too long or stops reading.
 
-Who is nearby is dialled unasked only if we follow them, or carry their feed and have met before.
-Whom a person dismissed is not dialled at all until the person asks for it.
+A nearby peer is dialled automatically only if we follow it, or replicate it and have met it before.
+A peer that the user dismissed is not dialled until the user asks for it.
 """
 
 from lichen.feed.message import FeedId
@@ -71,7 +71,7 @@ class Lifecycle:
         self.confidants = Confidants(parts, self._schedule)
 
     def start(self, addresses: tuple[Address, ...], now: float) -> None:
-        """Begin to dial and to accept."""
+        """Start dialling and accepting."""
         self._is_open = True
         for address in addresses:
             if address.peer != self._parts.own and address.autoconnect:
@@ -83,7 +83,7 @@ class Lifecycle:
         return self._by_peer.get(peer)
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Tell whether to accept a peer that dials us: not blocked, and there is room."""
+        """Return whether to accept an incoming peer: it is not blocked, and a slot is free."""
         parts = self._parts
         if not self._is_open or parts.replication.is_blocked(peer) or peer == parts.own:
             return False
@@ -92,7 +92,7 @@ class Lifecycle:
         return self._giving_way_to(peer) is not None
 
     def _giving_way_to(self, peer: FeedId) -> Session | None:
-        """Return a stranger for a peer whose feed we carry; any caller for the first friend."""
+        """Return whom to evict: a stranger for a replicated peer, any caller for a first friend."""
         parts, is_friend = self._parts, self._neighbours.is_friend
         if parts.is_stranger(peer):
             return None
@@ -106,7 +106,7 @@ class Lifecycle:
     # Open and close
 
     def on_connected(self, event: Connected, now: float) -> None:
-        """Begin with a new connection, or refuse it."""
+        """Accept or refuse a new connection."""
         parts = self._parts
         if event.is_client:
             self._reached(event, now)
@@ -133,7 +133,7 @@ class Lifecycle:
         parts.timers.set("idle", now + IDLE_S_MAX, event.connection)
 
     def _find_place(self, session: Session, now: float) -> str | None:
-        """Refuse a dialled peer that came too late for a place, before it costs any notes."""
+        """Refuse a dialled peer for which no slot is left, before any notes are sent."""
         self._neighbours.arrived(session, now)
         if not session.is_client or session.peer in self._by_peer:
             return None
@@ -161,13 +161,13 @@ class Lifecycle:
         return "duplicate-connection" if old.is_client == we_dial else None
 
     def on_disconnected(self, event: Disconnected, now: float) -> None:
-        """Drop a connection that is gone."""
+        """Forget a connection that has ended."""
         session = self._parts.sessions.get(event.connection)
-        if session is not None:  # else we had closed it, and dropped it then
+        if session is not None:  # else we closed it, and it is already forgotten
             self._forget(session, event.reason, now)
 
     def close(self, session: Session, reason: str, now: float) -> None:
-        """Close a connection and drop it."""
+        """Close a connection and forget it."""
         if session.connection in self._parts.sessions:
             self._parts.out.append(Close(session.connection, reason))
             self._forget(session, reason, now)
@@ -195,7 +195,7 @@ class Lifecycle:
     # Dialling
 
     def on_address_added(self, event: AddressAdded, now: float) -> None:
-        """Dial an address now, and again later if it says so."""
+        """Dial an address now, and again later if it has ``autoconnect``."""
         address = event.address
         if address.peer == self._parts.own:
             return
@@ -207,7 +207,7 @@ class Lifecycle:
         if entry is not None and entry.source == FROM_IMPORT:
             entry.source = address.source
         self._save(entry, failures=0)
-        for place in places:  # a machine may have announced one that cannot be reached from here
+        for place in places:  # some announced addresses may be unreachable from here
             self._schedule.appeared(Address(place, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
         if session is not None:
@@ -217,7 +217,7 @@ class Lifecycle:
         self.dial(now)
 
     def on_address_forgotten(self, event: AddressForgotten, now: float) -> None:
-        """Dial an address no longer, and keep it no longer."""
+        """Stop dialling an address and delete it."""
         self._schedule.forget(event.address)
         self._neighbours.offers.forget(event.address)
         self._parts.out.append(ForgetAddress(event.address))
@@ -225,7 +225,7 @@ class Lifecycle:
         self.arm_dial(now)
 
     def on_peer_dismissed(self, event: PeerDismissed, now: float) -> None:
-        """Close the connection with a peer and do not dial it until a person asks for it."""
+        """Disconnect a peer and do not dial it until the user asks for it."""
         session = self._by_peer.get(event.peer)
         if session is None and not self._schedule.is_known(event.peer):
             return
@@ -235,7 +235,7 @@ class Lifecycle:
         self.arm_dial(now)
 
     def on_dial_failed(self, event: DialFailed, now: float) -> None:
-        """Try another time, later each time."""
+        """Schedule a retry with backoff."""
         entry = self._schedule.failed(event.address, event.reason, now)
         if entry is not None and not entry.is_offered:
             self._save(entry, failures=entry.failures)
@@ -247,7 +247,7 @@ class Lifecycle:
     def _reached(self, event: Connected, now: float) -> None:
         entry = self._schedule.connected(event.peer, event.address)
         if entry is not None and entry.failures:
-            self._save(entry, failures=0)  # the schedule forgets them when the connection lasts
+            self._save(entry, failures=0)  # the schedule resets them once the connection lasts
         self.arm_dial(now)
 
     def _save(self, entry: Entry | None, *, failures: int) -> None:
@@ -257,7 +257,7 @@ class Lifecycle:
             )
 
     def dial(self, now: float) -> None:
-        """Close the links that are too many, and dial those that are due and needed."""
+        """Close surplus links, and dial the addresses that are due and needed."""
         neighbours, timers = self._neighbours, self._parts.timers
         while (surplus := neighbours.surplus(now)) is not None:
             self.close(surplus, NOT_NEEDED, now)
@@ -272,21 +272,21 @@ class Lifecycle:
             timers.set("dial", at)
 
     def arm_dial(self, now: float) -> None:
-        """Have ``dial`` called at the end of this event."""
+        """Schedule ``dial`` for the end of this event."""
         self._parts.timers.set("dial", now)
 
     def set_online(self, *, is_online: bool) -> None:
-        """Note whether this machine has a network."""
+        """Record whether this machine has a network."""
         self._schedule.is_online = is_online
 
     def hurry(self, now: float, peer: FeedId | None = None) -> None:
-        """Dial everybody who is not connected now, or one peer; what is under way begins anew."""
+        """Dial all unconnected peers, or one, right now. Dials in progress are restarted."""
         for entry in self._schedule.hurry(now, peer):
             self._parts.out.append(Dial(entry.address, entry.peer))
         self.dial(now)
 
     def do_without(self, session: Session, now: float) -> None:
-        """Dial as if a connection were gone. A single exchange rather waits for a slow peer."""
+        """Dial as if a connection were gone, except in a one-off sync, which waits for it."""
         if not self._neighbours.dials_all:
             session.is_silent = True
             self.arm_dial(now)
@@ -298,7 +298,7 @@ class Lifecycle:
         return not self._parts.replication.is_blocked(peer)
 
     def addresses(self) -> tuple[AddressStatus, ...]:
-        """Describe the known addresses for people."""
+        """Return the status of the known addresses."""
         needs = self._neighbours.needs()
         return self._schedule.status(lambda peer: self._may_dial(peer) and needs(peer))
 
@@ -306,10 +306,10 @@ class Lifecycle:
         """Explain links and candidates."""
         return explain(self._parts, self._neighbours, self._dismissed, now)
 
-    # Who is nearby
+    # Nearby peers
 
     def on_peer_seen(self, event: PeerSeen, now: float) -> None:
-        """Show a peer as being nearby; it is a candidate if we know it."""
+        """List a peer as nearby, and make it a candidate if we know it."""
         parts, peer = self._parts, event.peer
         if not self._is_open or peer == parts.own or parts.replication.is_blocked(peer):
             return
@@ -345,7 +345,7 @@ class Lifecycle:
         return True
 
     def unstage(self, peer: FeedId) -> None:
-        """Show a peer as being nearby no longer."""
+        """Remove a peer from the nearby list."""
         if peer in self._staging:
             for address in self._staging.drop(peer):
                 self._schedule.left(address)
@@ -362,17 +362,17 @@ class Lifecycle:
             self._parts.timers.set("nearby", at)
 
     def staged(self) -> tuple[StagedPeer, ...]:
-        """Describe who is nearby and not connected."""
+        """Return the peers that are nearby and not connected."""
         return tuple(each for each in self._staging.peers() if each.peer not in self._by_peer)
 
-    # What is looked at from time to time
+    # Timeouts
 
     def check_drain(self, connection: ConnectionId, now: float) -> None:
         """Close a connection whose peer does not read."""
         session = self._parts.sessions[connection]
         if session.stuck_since is None:
             return
-        # Of two ways to compute this the timer's counts: rounded otherwise, it would never end.
+        # Use the timer's own expression: with different rounding it could fire forever.
         ends_at = session.stuck_since + DRAIN_S_MAX
         if now >= ends_at:
             self.close(session, "peer-does-not-read", now)
@@ -380,7 +380,7 @@ class Lifecycle:
             self._parts.timers.set("drain", ends_at, connection)
 
     def check_idle(self, connection: ConnectionId, now: float) -> None:
-        """Close a connection that nothing has come over for long."""
+        """Close a connection that has been idle for too long."""
         session = self._parts.sessions[connection]
         ends_at = session.heard_at(now) + IDLE_S_MAX
         if now >= ends_at:

@@ -1,4 +1,4 @@
-"""Which peers to dial, of those whose wait is over, and which link to give up for them.
+"""Neighbour selection: which of the due peers to dial, and which link to drop for them.
 
 1. Joined rooms and whom a person asked for are always dialled.
 2. Without a link to a friend (a followed peer), friends are dialled, whatever the limit says.
@@ -7,8 +7,8 @@
    so once a day, because its first notes name every feed.
 5. Friends and saved addresses without a place take turns: they may have what no neighbour gets.
 
-A link is given up only when its successor has answered. What a stranger who dialled us says that
-it carries does not count: strangers cannot make our own links look needless.
+A link is dropped only once its replacement has answered. The feeds claimed by a stranger who
+dialled us do not count, so strangers cannot make our own links look redundant.
 """
 
 from collections.abc import Callable, Iterator
@@ -26,7 +26,7 @@ from lichen.gossip.parts import Parts
 from lichen.gossip.ports import Random
 
 NOT_NEEDED = "not-needed"
-"""Why a link was closed: its place went to a better one."""
+"""The close reason of a link whose slot went to a better peer."""
 
 _OUR_CHOICE = frozenset({NOT_NEEDED, "blocked", "dismissed", "gave-way"})
 
@@ -69,15 +69,15 @@ class Neighbours:
         self.offers = Offers(parts.replication, self.schedule)
         self.is_metered = self.is_server = False
         self.dials_all = 0
-        """How many callers want every saved address and every friend nearby dialled."""
+        """How many callers have asked for all saved addresses and nearby friends to be dialled."""
         self._new_at: float | None = None
         self._compared_at = self._searched_at = self._hurried_at = self._turn_at = -inf
         self._held: dict[FeedId, float] = {}
-        """Until when the place of a good link that broke is kept: a successor would cost notes."""
+        """Until when the slot of a good link that broke is held: a replacement would cost notes."""
         self._losses: dict[FeedId, float] = {}
 
     def on_offered(self, event: AddressesOffered, now: float) -> None:
-        """Take in further candidates."""
+        """Add candidate addresses."""
         self.offers.add(event.addresses, now)
         if self.offers.unlisted and not any(self.is_friend(each.peer) for each in event.addresses):
             self.review_soon(now)  # one sort for many batches
@@ -86,13 +86,13 @@ class Neighbours:
             self._parts.timers.set("dial", now)
 
     def on_clock_recalled(self, event: ClockRecalled, now: float) -> None:
-        """Learn what a peer carried, unless it has told us in this run."""
+        """Record the feeds that a peer carried, unless it has reported them in this run."""
         if event.clock and not self.coverage.is_met(event.peer):
             self.coverage.remember(event.peer, self.coverage.in_clock(event.clock))
             self.review_soon(now)
 
     def on_links_changed(self, event: LinksChanged, now: float) -> None:
-        """Dial more or fewer links."""
+        """Apply changed dial settings."""
         if event.is_metered is not None:
             self.is_metered = event.is_metered
         if event.dials_all is not None:
@@ -100,11 +100,11 @@ class Neighbours:
         self._parts.timers.set("dial", now)
 
     def review_soon(self, now: float) -> None:
-        """Have ``review`` called: what we know of the candidates has changed."""
+        """Schedule ``review``, after what we know of the candidates has changed."""
         self._parts.timers.set_if_unset("review", now + limits.REVIEW_S)
 
     def review(self, now: float) -> None:
-        """Judge the candidates by the follow graph as it is now."""
+        """Rank the candidates by the current follow graph."""
         self.coverage.forget_estimates()
         self.offers.sort(self.coverage.is_met)
         self.schedule.shorten_waits(now)
@@ -116,11 +116,11 @@ class Neighbours:
         return limits.LINKS_METERED_MAX if self.is_metered else limits.LINKS_MAX
 
     def is_friend(self, peer: FeedId) -> bool:
-        """Tell whether a peer is followed, and is more than a room."""
+        """Return whether a peer is followed and is not a room."""
         return self._parts.replication.is_followed(peer) and peer not in self._parts.rooms
 
     def is_duty(self, peer: FeedId) -> bool:
-        """Tell whether a peer is dialled whatever it carries."""
+        """Return whether a peer is dialled regardless of the feeds that it carries."""
         takes_all = self.is_server or self.dials_all
         for entry in self.schedule.of(peer):
             if entry.is_pinned or (takes_all and not entry.is_offered):
@@ -131,11 +131,11 @@ class Neighbours:
         return self.is_friend(peer) or self.is_duty(peer)
 
     def counts(self, session: Session) -> bool:
-        """Tell whether a connection is a neighbour that we rely on for feeds."""
+        """Return whether a connection is a neighbour that we rely on for feeds."""
         return self.takes_place(session) or self._parts.replication.is_wanted(session.peer)
 
     def takes_place(self, session: Session) -> bool:
-        """Tell whether a connection counts against the limit."""
+        """Return whether a connection counts against the limit."""
         return session.is_client and session.peer not in self._parts.rooms
 
     def links(self) -> list[Session]:
@@ -146,19 +146,19 @@ class Neighbours:
         return self.takes_place(link) and not link.is_pinned and not self.is_duty(link.peer)
 
     def _free(self, links: list[Session]) -> int:
-        """Return how many further links may be dialled; below zero, there are too many."""
+        """Return how many more links may be dialled; negative if there are too many."""
         free = self.dialled_max - sum(map(self.takes_place, links))
         return max(free, limits.CHOSEN_LINKS_MIN - sum(map(self._is_loose, links)))
 
     def needs(self) -> Callable[[FeedId], bool]:
-        """Return a test of whether a peer is sure to be dialled once its wait is over."""
+        """Return a predicate for the peers that are sure to be dialled once they are due."""
         links = self.links()
         if self._free(links) > 0:
             return lambda _: True
         return self.is_duty if any(self.is_friend(each.peer) for each in links) else self._is_close
 
     def cover(self, links: list[Session]) -> Cover:
-        """Return what some neighbours carry."""
+        """Return the feeds that these neighbours carry."""
         cover = Cover()
         for link in links:
             cover = cover.plus(self.coverage.of_link(link))
@@ -173,12 +173,12 @@ class Neighbours:
         return Worth(is_first, others.scarce(feeds), one.source == FROM_LAN)
 
     def rank(self, entry: Entry, cover: Cover) -> tuple[int, Worth, int, bool, float]:
-        """Return what orders candidates. Dead addresses come last, or they would use all dials."""
+        """Return a candidate's sort key. Dead addresses come last, or they would use all dials."""
         is_met = self.coverage.is_met(entry.peer)
         return -entry.unanswered, self.worth(entry, cover), -entry.misses, is_met, entry.lot
 
     def choose(self, due: list[Entry], now: float) -> Iterator[Entry]:
-        """Yield whom to dial. The schedule begins each dial before it takes the next."""
+        """Yield the entries to dial. The schedule starts each dial before it takes the next."""
         candidates = []
         for entry in due:
             if self.is_duty(entry.peer):
@@ -223,7 +223,7 @@ class Neighbours:
         return max(pool, key=lambda each: self.rank(each, cover))
 
     def _improve(self, due: list[Entry], links: list[Session], now: float) -> Iterator[Entry]:
-        """Yield who is to replace the weakest link, if anybody."""
+        """Yield a replacement for the weakest link, if there is one."""
         timers = self._parts.timers
         if self._new_at is None:
             # At a random time, so that restarts make it neither more frequent nor impossible.
@@ -246,7 +246,7 @@ class Neighbours:
         carried = self.coverage.of_link(weakest)
         others = cover.minus(carried)
         least = self.worth(weakest, others)
-        others = others._replace(once=cover.once)  # a friend's feed arrives as things are
+        others = others._replace(once=cover.once)  # the current links already carry these friends
         pool = [each for each in due if self.schedule.has_room(each, now)]
         known = [each for each in pool if not carried or not self._is_unknown(each.peer)]
         worths = {each: self.worth(each, others) for each in known}
@@ -267,7 +267,7 @@ class Neighbours:
     def _is_turn(self, entry: Entry, worth: Worth, now: float) -> bool:
         if entry.is_owed or (worth.is_first and not entry.misses):
             return True
-        # Who was away may have written meanwhile, and has told nobody.
+        # A peer that was offline may have messages that nobody else has.
         is_due = entry.unanswered > 0 or now >= self._turn_at
         return is_due and (worth.is_first or self.is_friend(entry.peer))
 
@@ -281,7 +281,7 @@ class Neighbours:
         return new.scarce - old.scarce > len(self._parts.replication.wanted) * limits.GAIN_SHARE_MIN
 
     def _weakest(self, links: list[Session], cover: Cover, now: float) -> Session | None:
-        """Return the link that would be missed least, of those that may be given up."""
+        """Return the least valuable of the links that may be dropped."""
         friends = [each for each in links if self.is_friend(each.peer) and not each.is_silent]
 
         def rank(link: Session) -> tuple[bool, bool, Worth, int, int]:
@@ -293,14 +293,14 @@ class Neighbours:
         return min(loose, key=rank, default=None)
 
     def surplus(self, now: float, *arriving: Session) -> Session | None:
-        """Return a link to close because there are too many, those that arrive included."""
+        """Return a link to close if there are too many, counting the ``arriving`` ones."""
         links = [*self.links(), *filter(self.counts, arriving)]
         if self._free(links) >= 0:
             return None
         return self._weakest(links, self.cover(links), now)
 
     def arrived(self, session: Session, now: float) -> None:
-        """Note a connection, before anything is sent on it."""
+        """Register a new connection, before anything is sent on it."""
         session.trial_ends_at = now + limits.REVIEW_S
         if not session.is_client:
             return
@@ -322,7 +322,7 @@ class Neighbours:
         return min(max(limits.TURN_S, empty * limits.TURN_S_PER_EMPTY_FEED), limits.BACKOFF_S_MAX)
 
     def lost(self, session: Session, reason: str, now: float) -> None:
-        """Note the end of a connection: when its peer is dialled next, and whether to search."""
+        """Handle the end of a connection: schedule the redial, and search after a mass failure."""
         peer, lasted_s = session.peer, now - session.since
         if not (self.counts(session) or self.schedule.is_known(peer)):
             return
@@ -368,7 +368,7 @@ def _has_turn(link: Session, now: float) -> bool:
 
 
 def _is_delivering(link: Session, now: float) -> bool:
-    """Tell whether a young link may still be bringing what we had missed."""
+    """Return whether a young link may still be bringing what we had missed."""
     heard_at = link.received_at if link.ebt is None else link.ebt.heard_at
     return now < min(max(heard_at, link.since) + limits.STALL_S, link.since + limits.TURN_S)
 

@@ -1,7 +1,7 @@
-"""Addresses that nobody asked for. Anybody can publish many, and most lead nowhere.
+"""Offered addresses: those the user did not ask for. Anybody can publish them; most are dead.
 
-Only a short list of them is in the schedule, so that a dial costs the same however many there are.
-Friends have a list of their own. An address that brings nothing gives way to an untried one.
+Only a shortlist is in the schedule, so the cost of a dial does not depend on their number. Friends
+have a separate shortlist. An address that brings nothing is replaced by an untried one.
 """
 
 from collections.abc import Callable, Iterable
@@ -24,10 +24,10 @@ class Offers:
         self._schedule = schedule
         self._by_peer: dict[FeedId, dict[str, Entry]] = {}
         self.unlisted = 0
-        """How many wait for a place in the schedule."""
+        """How many are not on a shortlist."""
 
     def add(self, addresses: Iterable[Address], now: float) -> None:
-        """Take in addresses; in force after ``sort``. One that is known keeps its wait."""
+        """Add addresses, effective after ``sort``. A known address keeps its backoff."""
         for address in addresses:
             if address.peer == self._replication.own:
                 continue
@@ -39,7 +39,7 @@ class Offers:
                 self._drop(min(entries.values(), key=lambda each: each.has_answered))
 
     def forget(self, address: str) -> None:
-        """Drop an address; it need not be known."""
+        """Remove an address if it is known."""
         for entry in [each[address] for each in self._by_peer.values() if address in each]:
             self._drop(entry)
 
@@ -50,7 +50,7 @@ class Offers:
             del self._by_peer[entry.peer]
 
     def sort(self, is_met: Callable[[FeedId], bool]) -> None:
-        """Put the most promising addresses into the schedule, and drop those that are too many."""
+        """Put the most promising addresses into the schedule, and drop those over the limit."""
         replication = self._replication
 
         def rank(entry: Entry) -> tuple[float, ...]:

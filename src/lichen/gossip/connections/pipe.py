@@ -1,6 +1,6 @@
-"""Flow control: how much may be under way on one connection, in both directions.
+"""Flow control for one connection, in both directions.
 
-There is one rule for each direction, and it stands here alone:
+Each direction has one rule, implemented only here:
 
 - In: nothing is read from a peer while more than ``PENDING_MESSAGES_HIGH`` of its messages, or
   ``PENDING_BYTES_HIGH``, wait for the store. Reading goes on once both are down to their ``LOW``.
@@ -33,7 +33,7 @@ from lichen.wire.events import Answer, Command, SendItems
 
 
 class Pipe:
-    """What is under way on one connection."""
+    """The data in transit on one connection."""
 
     __slots__ = (
         "_pending_bytes",
@@ -52,14 +52,14 @@ class Pipe:
         self.pending = 0
         """Messages of this peer that wait for the store."""
         self._pending_bytes: deque[int] = deque()
-        """The size of each batch among them, in the order in which they come back."""
+        """The size of each pending batch, in the order of completion."""
         self.is_paused = False
         self.received_at = now
         self.in_flight: SendMessages | None = None
         """The one run of messages that is being sent."""
         self.awaits_room = False
         self.stuck_since: float | None = None
-        """Since when a report on the pipe is awaited."""
+        """Since when we have been waiting for the send buffer to drain."""
         self._unreported_bytes = 0
 
     @property
@@ -70,7 +70,7 @@ class Pipe:
     def ingest(
         self, out: list[Effect], batch: list[RawMessage], source: FeedId, *, verifies_all: bool
     ) -> None:
-        """Have messages of this peer decided; read no more if too many wait for that."""
+        """Pass messages to the store, and pause reading if too many are pending."""
         for start in range(0, len(batch), INGEST_BATCH_MAX):
             part = tuple(batch[start : start + INGEST_BATCH_MAX])
             out.append(Ingest(self.connection, part, source, verifies_all))
@@ -83,7 +83,7 @@ class Pipe:
             out.append(PauseReading(self.connection))
 
     def decided(self, out: list[Effect], count: int) -> None:
-        """Take note that a batch of this peer was decided; read on if few enough wait."""
+        """Record a finished batch, and resume reading if few enough messages are pending."""
         self.pending -= count
         if self._pending_bytes:
             self._pending_bytes.popleft()
@@ -96,7 +96,7 @@ class Pipe:
             out.append(ResumeReading(self.connection))
 
     def heard_at(self, now: float) -> float:
-        """Return when the peer was heard last; while we do not read, silence is no sign."""
+        """Return when the peer was last heard from. Silence while paused does not count."""
         if self.is_paused:
             self.received_at = now
         return self.received_at
@@ -111,13 +111,13 @@ class Pipe:
             self._unreported_bytes += len(command.body)
 
     def keep_room(self, out: list[Effect], now: float) -> None:
-        """Send nothing more that can wait until the pipe reports, if much was sent since."""
+        """Hold back optional data until the buffer drains, if much was sent since its report."""
         if self._unreported_bytes > QUEUED_BYTES_LOW and not self.awaits_room:
             self.awaits_room = True
             self.stuck_since = now
             out.append(AwaitRoom(self.connection))
 
     def report_room(self, queued_bytes: int, now: float) -> None:
-        """Take note of what the pipe reports."""
+        """Record the reported size of the send buffer."""
         self._unreported_bytes = queued_bytes
         self.stuck_since = now if self.awaits_room or self.in_flight is not None else None

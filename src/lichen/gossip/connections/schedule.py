@@ -1,12 +1,12 @@
-"""When an address may be dialled: the more often it brought nothing new, the later.
+"""The address book and its dial schedule, with backoff for addresses that bring nothing new.
 
-A failed dial and a connection without a new message are both a miss, and each miss lengthens the
-wait, with jitter, so that peers that lost each other do not call in step. A new message resets it,
-as do waking up and a new network. Which of the due addresses are dialled is for ``neighbours``.
-An address that is dialled because its peer is nearby is kept for as long as it is.
+A failed dial and a connection without a new message each count as a miss. Every miss lengthens the
+backoff, with jitter so that peers do not redial in step. A new message, waking from sleep and a new
+network reset it. ``neighbours`` chooses which of the due addresses to dial. The address of a nearby
+peer stays only while the peer is nearby.
 
-What a person asked for is dialled at once, whatever else is under way. A dial that failed because
-this machine has no network makes no wait longer; once the network is back everybody is dialled.
+An address that the user asks for is dialled at once. A dial that fails because this machine has no
+network does not lengthen the backoff; when the network returns, all addresses are dialled.
 """
 
 from collections.abc import Callable, Collection, Iterable
@@ -23,13 +23,13 @@ from lichen.gossip.ports import Random
 __all__ = ["NO_ANSWER", "NO_WAY", "AddressStatus", "Entry", "Lost", "Schedule"]
 
 NO_ANSWER = "no-answer"
-"""The last error of a dial that nothing was heard of."""
+"""The error of a dial that got no response."""
 
 NO_WAY = "no-way-there"
-"""The last error of a dial for which this machine had no network."""
+"""The error of a dial made while this machine had no network."""
 
 _UNHEARD = frozenset({NO_WAY, NO_ANSWER, "unknown-host"})
-"""Reasons that say nothing of a peer while this machine has no network: nobody has answered."""
+"""Errors that say nothing about a peer while this machine is offline."""
 
 _DOUBLINGS_MAX = 16
 _JITTER = 0.25
@@ -39,7 +39,7 @@ Choose = Callable[[list[Entry], float], Iterable[Entry]]
 
 
 class Lost(msgspec.Struct, frozen=True):
-    """A connection that has ended: with whom, where to, why, and what came of it."""
+    """A connection that has ended, with its reason and outcome."""
 
     peer: FeedId
     address: str
@@ -47,7 +47,7 @@ class Lost(msgspec.Struct, frozen=True):
     lasted_s: float
     brought: int = 0
     is_missed: bool = False
-    """It is wanted back whatever it brought."""
+    """The peer is redialled soon even if it brought nothing."""
 
 
 class Schedule:
@@ -66,22 +66,22 @@ class Schedule:
     )
 
     def __init__(self, rng: Random, is_close: Callable[[FeedId], bool] = lambda _: False) -> None:
-        """``is_close`` tells whose wait stays as short as a friend's."""
+        """``is_close`` selects the peers whose backoff is capped like a friend's."""
         self._rng = rng
         self._is_close = is_close
         self.is_online = True
         self._entries: dict[str, Entry] = {}
         self._by_peer: dict[FeedId, dict[str, Entry]] = {}
         self._dials: dict[str, int] = {}
-        """Dials under way in each lane, counted by ``take_due``."""
+        """Dials in progress in each lane, counted by ``take_due``."""
         self._scout_at = self._refill_at = self._search_ends_at = -inf
 
     def make_entry(self, address: Address, now: float) -> Entry:
-        """Return an entry that is due, and not in the book yet."""
+        """Return a new entry that is due, without inserting it."""
         return Entry(address, now, self._rng.random())
 
     def add(self, address: Address, now: float) -> Entry | None:
-        """Take in an address, to be tried at once; None if there are too many."""
+        """Add an address to be dialled at once; return None if there are too many."""
         entry = self._find_or_insert(address, now)
         if entry is None:
             return None
@@ -92,7 +92,7 @@ class Schedule:
         return entry
 
     def ask(self, address: Address, now: float) -> Entry | None:
-        """Take in an address that a person waits for; a dial that is under way begins anew."""
+        """Add an address that the user is waiting for. A dial in progress is restarted."""
         entry = self.add(address, now)
         if entry is not None:
             entry.is_asked = entry.is_pinned = True
@@ -113,12 +113,12 @@ class Schedule:
         return entry
 
     def insert(self, entry: Entry) -> None:
-        """Put an entry into the book, unless its address is there."""
+        """Insert an entry, unless its address is already present."""
         if self._entries.setdefault(entry.address, entry) is entry:
             self._by_peer.setdefault(entry.peer, {})[entry.address] = entry
 
     def appeared(self, address: Address, now: float) -> bool:
-        """Have an address dialled while its peer is nearby; tell whether it has just come."""
+        """Dial an address while its peer is nearby; return whether it has just appeared."""
         entry = self._find_or_insert(address, now)
         if entry is None or entry.is_nearby:
             return False
@@ -127,7 +127,7 @@ class Schedule:
         return True
 
     def left(self, address: str) -> None:
-        """Dial an address no longer for being nearby."""
+        """Stop treating an address as nearby."""
         entry = self._entries.get(address)
         if entry is None or not entry.is_nearby:
             return
@@ -136,7 +136,7 @@ class Schedule:
             self.remove(entry)
 
     def forget(self, address: str) -> None:
-        """Drop an address; it need not be known."""
+        """Remove an address if it is known."""
         entry = self._entries.get(address)
         if entry is not None:
             self.remove(entry)
@@ -150,30 +150,30 @@ class Schedule:
         return self._by_peer.get(peer, {}).values()
 
     def is_known(self, peer: FeedId) -> bool:
-        """Tell whether there is an address of a peer."""
+        """Return whether there is an address of a peer."""
         return peer in self._by_peer
 
     def is_saved(self, address: str) -> bool:
-        """Tell whether a person asked for an address to be dialled whenever it can be."""
+        """Return whether the user saved an address for automatic dialling."""
         entry = self._entries.get(address)
         return entry is not None and entry.autoconnect
 
     def is_requested(self, peer: FeedId) -> bool:
-        """Tell whether a person asked for a peer, at any address."""
+        """Return whether the user saved any address of a peer."""
         return any(entry.autoconnect for entry in self.of(peer))
 
     def source(self, address: str) -> str:
-        """Return how the peer of an address was met."""
+        """Return where an address came from."""
         entry = self._entries.get(address)
         return FROM_ADDRESS if entry is None else entry.source
 
     def status(self, may_dial: Callable[[FeedId], bool]) -> tuple[AddressStatus, ...]:
-        """Describe every address for people, except the offered ones."""
+        """Return the status of every address except the offered ones."""
         own = (entry for entry in self.entries() if not entry.is_offered)
         return tuple(entry.status(may_dial=may_dial(entry.peer)) for entry in own)
 
     def remove(self, entry: Entry) -> None:
-        """Take an entry out of the book; it need not be there."""
+        """Remove an entry if it is present."""
         if self._entries.get(entry.address) is not entry:
             return
         entry.is_dialling = False
@@ -186,7 +186,7 @@ class Schedule:
     def take_due(
         self, now: float, may_dial: Callable[[FeedId], bool], choose: Choose = lambda due, _: due
     ) -> list[Entry]:
-        """Return the addresses to dial now; they count as being dialled."""
+        """Return the addresses to dial now, and mark them as being dialled."""
         self._dials = dict.fromkeys(("asked", "known", "scout"), 0)
         for entry in [each for each in self.entries() if each.is_dialling]:
             if entry.next_at <= now:
@@ -214,7 +214,7 @@ class Schedule:
         return "scout" if is_scout else "known"
 
     def has_room(self, entry: Entry, now: float) -> bool:
-        """Tell, during ``take_due``, whether a dial to an address may begin."""
+        """Return whether an address may be dialled now. Only valid during ``take_due``."""
         lane = self._lane(entry)
         if entry.is_dialling or (lane == "scout" and now < self._scout_at):
             return False
@@ -233,7 +233,7 @@ class Schedule:
         return True
 
     def search(self, now: float) -> None:
-        """Allow more dials for a while, and end the waits of all but fruitless strangers."""
+        """Allow more dials for a while, and make all addresses due but fruitless strangers'."""
         self._search_ends_at = now + limits.SEARCH_S
         if now >= self._refill_at:
             self._scout_at, self._refill_at = -inf, now + limits.BACKOFF_S_MAX
@@ -244,11 +244,11 @@ class Schedule:
                 entry.end_wait(now)
 
     def is_searching(self, now: float) -> bool:
-        """Tell whether a search is under way."""
+        """Return whether a search is under way."""
         return now < self._search_ends_at
 
     def hurry(self, now: float, peer: FeedId | None = None) -> list[Entry]:
-        """Reset every wait, or those of one peer; return whose dial has to begin anew."""
+        """Reset the backoff of all peers, or of one; return the dials to restart."""
         if peer is None:
             self.search(now)
         again = []
@@ -260,7 +260,7 @@ class Schedule:
         return again
 
     def shorten_waits(self, now: float) -> None:
-        """End the long waits of those who have become friends."""
+        """Make peers due that have a long backoff but have become friends."""
         for entry in self.entries():
             if entry.next_at > now + limits.FRIEND_WAIT_S_MAX and self._is_close(entry.peer):
                 entry.next_at = now
@@ -272,7 +272,7 @@ class Schedule:
                 entry.next_at = now
 
     def failed(self, address: str, reason: str, now: float) -> Entry | None:
-        """Note that a dial came to nothing; return the address, if it is known and this is news."""
+        """Record a failed dial; return its entry, unless it is unknown or nothing has changed."""
         entry = self._entries.get(address)
         if entry is None:
             return None
@@ -303,7 +303,7 @@ class Schedule:
             self.remove(entry)
 
     def connected(self, peer: FeedId, address: str) -> Entry | None:
-        """Note that a dial has reached its peer; return the address, if it is known."""
+        """Record a successful dial; return its entry if there is one."""
         self.reached(peer)
         entry = self._entries.get(address)
         if entry is not None:
@@ -312,12 +312,12 @@ class Schedule:
         return entry
 
     def reached(self, peer: FeedId) -> None:
-        """Note that nobody waits for a peer any longer, and that all dials to it are over."""
+        """Record that a peer was reached, which ends all dials to it."""
         for entry in self.of(peer):
             entry.is_asked = entry.is_dialling = False
 
     def disconnected(self, lost: Lost, now: float) -> None:
-        """Have a lost peer dialled again: soon if it brought something, else later each time."""
+        """Schedule a redial: soon if the connection was useful, otherwise with backoff."""
         was_good = lost.brought or lost.is_missed or lost.lasted_s >= limits.LASTING_S
         for entry in list(self.of(lost.peer)):
             if entry.is_dialling or entry.is_asked:
@@ -327,7 +327,7 @@ class Schedule:
             entry.failures = 1 if lost.lasted_s >= limits.STEADY_S else entry.failures + 1
             entry.misses = 0 if was_good else entry.misses + 1
             entry.brought = lost.brought
-            # The wait counts from the dial, so a quiet link that held for long is back at once.
+            # The wait counts from the dial, so a long-lived quiet link is redialled at once.
             self._try_later(
                 entry, max(self._wait_s(entry) - lost.lasted_s, limits.BACKOFF_S_MIN), now
             )

@@ -1,8 +1,8 @@
-"""One open connection: its calls, who hears what comes on each, and what is sent next.
+"""An open connection: its calls, their listeners, and what is sent next.
 
-At most one ``SendMessages`` is under way per connection, and the next follows only when the pipe
-has room, so that a slow reader costs a bounded queue. Notes wait while the pipe is full and are
-merged meanwhile.
+At most one ``SendMessages`` is in flight per connection, and the next follows only when the send
+buffer has space, so a slow reader costs a bounded queue. While the buffer is full, notes wait and
+are merged.
 """
 
 from collections.abc import Callable
@@ -36,14 +36,14 @@ from lichen.wire.events import (
 
 
 class PeerStatus(msgspec.Struct, frozen=True):
-    """One connected peer. ``since_s`` is on the clock that ``Node.handle`` is given."""
+    """The status of a connected peer. ``since_s`` is on the clock passed to ``Node.handle``."""
 
     peer: FeedId
     address: str
     is_client: bool
     """We dialled."""
     source: str
-    """How we met: ``address`` (a person typed it), ``lan``, or ``called-us``."""
+    """How we met: ``address`` (the user entered it), ``lan`` or ``called-us``."""
     since_s: float
     replicates_by: str
     """``ebt``, ``history`` (createHistoryStream) or ``nothing`` yet."""
@@ -57,17 +57,17 @@ class PeerStatus(msgspec.Struct, frozen=True):
 
 
 def _ignore(_session: "Session", _event: object, _now: float) -> None:
-    """Hear nothing."""
+    """Do nothing."""
 
 
 class Listener(NamedTuple):
-    """Who hears what comes on an open call: its items, its answer, its end."""
+    """The callbacks for the items, the answer and the end of an open call."""
 
     items: Callable[["Session", ItemsReceived, float], None] = _ignore
     answer: Callable[["Session", AnswerReceived, float], None] = _ignore
     end: Callable[["Session", CallEnded, float], None] = _ignore
     expects_error: bool = False
-    """An error is an answer like any other, and not shown to people."""
+    """An error is a normal answer and is not shown to the user."""
 
 
 class Session(Pipe):
@@ -121,7 +121,7 @@ class Session(Pipe):
         self.since = now
         self.last_error: str | None = None
         self.calls: dict[int, Listener] = {}
-        """Every open call of either side on which something may still come."""
+        """The open calls of either side that may still receive data."""
         self._call_last = 0
         self._calls_left = float(CALLS_BURST_MAX)
         self._calls_at = now
@@ -131,26 +131,26 @@ class Session(Pipe):
         self.refuses_history = False
         self.is_asked_for_receipt = False
         self.own_claim: int | None = None
-        """The message of the own feed after which the peer asked for a live history stream."""
+        """The own sequence after which the peer requested a live history stream."""
         self.server = HistoryServer()
         self.pings: dict[int, PingBall] = {}
         self.faults = self.malformed_count = 0
         self.received_count = self.duplicate_count = self.ignored_count = self.sent_count = 0
         self.saved_count = 0
         self.test_call = 0
-        """The call whose answer shows that the connection is alive; 0 for none."""
+        """The outstanding liveness probe; 0 for none."""
         self.tested_at = now
-        """When that call was made, or the pipe last took something since."""
+        """When the probe was sent, or when the send buffer last drained after that."""
         self.is_silent = False
-        """That answer is overdue: the connection is still open, and no longer relied on."""
+        """The probe's answer is overdue: the connection stays open but is not relied on."""
         self.is_pinned = False
-        """A person asked for it: it is not given up for a better one."""
+        """The user asked for it, so it is not replaced by a better one."""
         self.trial: Trial = None
         self.trial_ends_at = now
-        """When it has had time to show what it carries."""
+        """The end of the time it has to show what it carries."""
         self.carried: int | None = None
         self.claim_counts = (0, 0)
-        """Noted and declined feeds when ``Coverage`` last worked out ``carried``."""
+        """The numbers of noted and declined feeds when ``Coverage`` last computed ``carried``."""
 
     @property
     def brought(self) -> int:
@@ -172,7 +172,7 @@ class Session(Pipe):
         return call
 
     def end_call(self, out: list[Effect], call: int, error: str | None = None) -> None:
-        """End a call of either side, or refuse one, and hear no more of it."""
+        """End or refuse a call of either side, and remove its listener."""
         self.calls.pop(call, None)
         self.send(out, EndCall(call, error))
 
@@ -188,7 +188,7 @@ class Session(Pipe):
         return self._calls_left >= 0
 
     def flush(self, out: list[Effect], ebt: Ebt, log: Log, now: float) -> None:
-        """Send what there is to send and room for."""
+        """Send pending notes and messages while the buffer has space."""
         session = self.ebt
         while session is not None and (session.notes or session.must_note):
             if self.awaits_room:
@@ -233,7 +233,7 @@ class Session(Pipe):
         return None
 
     def _settle(self, out: list[Effect], stream: ServedStream, log: Log) -> None:
-        """Put a stream without messages to send aside: ended, or live."""
+        """End a stream that has nothing to send, or park it if it is live."""
         del self.server.ready[stream.call]
         if stream.is_over(log.audited(stream.feed)):
             self.end_history(out, stream.call)
@@ -242,7 +242,7 @@ class Session(Pipe):
             self.server.advance()
 
     def confirm(self, out: list[Effect], event: MessagesSent, ebt: Ebt, now: float) -> None:
-        """Take note that a run was sent, as far as it was found."""
+        """Record how much of a run was sent."""
         run, self.in_flight = self.in_flight, None
         stream = self.server.streams.get(event.call)
         is_receipt = stream is not None and stream.feed == self.peer and stream.left == 0
@@ -271,7 +271,7 @@ class Session(Pipe):
         self.end_call(out, call, error)
 
     def status(self) -> PeerStatus:
-        """Describe the connection for people."""
+        """Return the status of the connection."""
         mode = "nothing"
         if self.ebt is not None and self.ebt.has_heard:
             mode = "ebt"

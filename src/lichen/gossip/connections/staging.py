@@ -1,9 +1,8 @@
-"""Who was seen nearby: peers that announced themselves on the local network a moment ago.
+"""Staged peers: those recently announced on the local network.
 
-Being seen gives a peer nothing: it is shown to people, and dialled only if they asked for it or
-follow it. Anybody may announce anything, so only addresses of a local network are taken (never a
-name to look up, never this machine or the wide world), few for each peer, and what the peer
-itself signed comes before what anybody may have said.
+Being staged grants nothing: a peer is shown to the user, and dialled only if it is requested or
+followed. Since anybody can announce anything, only private network addresses are accepted (no host
+names, loopback or public addresses), a few per peer, and signed announcements take precedence.
 """
 
 from collections.abc import Callable
@@ -23,12 +22,12 @@ from lichen.gossip.limits import STAGED_ADDRESSES_MAX, STAGED_PEERS_MAX, STAGED_
 
 
 class StagedPeer(msgspec.Struct, frozen=True):
-    """A peer seen nearby, at its best address. ``seen_at`` is on the clock of ``Node.handle``."""
+    """A nearby peer at its best address. ``seen_at`` is on the clock of ``Node.handle``."""
 
     peer: FeedId
     address: str
     is_verified: bool
-    """The peer signed the address; else anybody may have said so."""
+    """The peer signed the address; otherwise anybody may have announced it."""
     seen_at: float
 
 
@@ -55,15 +54,15 @@ class Staging:
         return peer in self._peers
 
     def is_full(self) -> bool:
-        """Tell whether a further peer has to be left out."""
+        """Return whether the list of nearby peers is full."""
         return len(self._peers) >= STAGED_PEERS_MAX
 
     def find(self, claim: Callable[[FeedId], bool]) -> FeedId | None:
-        """Return the peer longest nearby of whom a claim holds."""
+        """Return the earliest staged peer that satisfies a predicate."""
         return next(filter(claim, self._peers), None)
 
     def see(self, peer: FeedId, address: str, *, is_verified: bool, now: float) -> bool:
-        """Take note of an announcement; tell whether the address counts as being nearby."""
+        """Record an announcement; return whether the address was accepted."""
         sightings = self._peers.setdefault(peer, {})
         sighting = sightings.get(address)
         if sighting is None:
@@ -75,7 +74,7 @@ class Staging:
         return True
 
     def drop_worst(self, peer: FeedId) -> list[str]:
-        """Drop addresses of a peer that are too many; return them."""
+        """Drop and return a peer's addresses beyond the limit."""
         sightings = self._peers.get(peer, {})
         dropped = []
         while len(sightings) > STAGED_ADDRESSES_MAX:
@@ -89,7 +88,7 @@ class Staging:
         return list(self._peers.pop(peer, ()))
 
     def take_gone(self, now: float) -> tuple[list[FeedId], list[str]]:
-        """Drop what was not seen for long; return the peers and the addresses."""
+        """Drop expired sightings; return the peers and the addresses that are gone."""
         peers, addresses = [], []
         for peer, sightings in list(self._peers.items()):
             for sighting in list(sightings.values()):
@@ -102,7 +101,7 @@ class Staging:
         return peers, addresses
 
     def next_at(self) -> float | None:
-        """Return when something may be gone, None for never."""
+        """Return the time of the next expiry, or None."""
         times = (each.seen_at for sightings in self._peers.values() for each in sightings.values())
         first = min(times, default=None)
         return None if first is None else first + STAGED_S_MAX
@@ -125,7 +124,7 @@ def _worth(sighting: Sighting) -> tuple[bool, float]:
 
 
 def split_address(text: str) -> list[str]:
-    """Return the addresses of which an announced one consists, none for what is no address."""
+    """Split an announcement into its addresses; return none if it is invalid."""
     try:
         return [encode_address(part) for part in parse_addresses(text)]
     except AddressError:
@@ -133,7 +132,7 @@ def split_address(text: str) -> list[str]:
 
 
 def local_address(text: str, peer: FeedId) -> str | None:
-    """Return an announced address in one spelling; None if it is not of the peer or not local."""
+    """Normalise an announced address; return None unless it is local and the peer's."""
     try:
         address = parse_net_address(text)
         host = ip_address(address.host)

@@ -1,9 +1,9 @@
-"""What the store made of messages that peers sent: kept, audited, refused, or not written.
+"""Handles the store's results for received messages: stored, audited, rejected or failed.
 
-What was kept and audited is passed on and may bring new contacts; what was refused is asked for
-again after a gap and blamed on the peer after a fault (SSB's validation says which it is). What
-was kept and then found not to be what its author had signed is blamed on the peer that sent it,
-and asked of another: no peer can do more to a feed than that.
+Stored and audited messages are forwarded and may add contacts. After a gap the feed is requested
+again; an invalid message is blamed on the peer. A stored message that fails its audit is blamed on
+the peer that sent it and requested from another, which is the most harm that a peer can do to a
+feed.
 """
 
 from lichen.feed.message import FeedId, Reason, Rejected
@@ -38,7 +38,7 @@ class Verdicts:
         self._lifecycle = lifecycle
 
     def on_ingest_failed(self, event: IngestFailed, now: float) -> None:
-        """Wait a while; then the feeds are asked for anew as if their sources had been silent.
+        """Request the feeds again after a delay, as if their sources had stalled.
 
         The streams of a peer without EBT have gone past what was lost, and would not come back.
         """
@@ -49,7 +49,7 @@ class Verdicts:
             self._history.ask_again(session, session.caller.by_feed, retry_at, now)
 
     def on_ingested(self, event: Ingested, now: float) -> None:
-        """Take in what the log has now: pass it on, note contacts, deal with what was refused."""
+        """Forward new messages, add their contacts, and handle rejected messages."""
         parts = self._parts
         session = self._count_pending(event)
         for progress in event.progress:
@@ -89,7 +89,7 @@ class Verdicts:
         return session
 
     def on_audited(self, event: Audited, now: float) -> None:
-        """Pass on what waited for its audit."""
+        """Forward messages that have passed their audit."""
         log, sources = self._parts.log, self._parts.ebt.sources
         for feed, last in event.progress:
             self._announce(feed, last)
@@ -97,14 +97,14 @@ class Verdicts:
                 sources.settle(feed, now)
 
     def on_audit_failed(self, event: AuditFailed, now: float) -> None:
-        """Blame who sent it, and ask another for what had to go."""
+        """Blame the sender, and request the removed messages from another peer."""
         parts, feed = self._parts, event.feed
         parts.out.append(Notify("taken-back", peer=event.source, feed=feed, detail=_TAKEN_BACK))
         session = None if event.source is None else self._distrust(event.source)
         if session is not None:
             session.faults += 1
             self._reject(session, feed, now)
-        # If it is still proved to be forked, whoever sends more of it is told so again.
+        # If the feed is still forked, the store reports that again with the next message.
         parts.ebt.sources.frozen.pop(feed, None)
         parts.ebt.sources.ask_again(feed, now)
         for each in parts.sessions.values():
@@ -113,16 +113,16 @@ class Verdicts:
             self._lifecycle.close(session, "invalid-messages", now)
 
     def _distrust(self, peer: FeedId) -> Session | None:
-        """Trust a peer no more; return the connection with it."""
+        """Mark a peer as distrusted; return its session, if any."""
         self._parts.distrusted[peer] = None
         return self._lifecycle.session_with(peer)
 
     def on_peer_trusted(self, event: PeerTrusted, _now: float) -> None:
-        """Trust a peer again: what it sends from now on may wait for its audit."""
+        """Trust a peer again, so that the audit of its messages may be deferred."""
         self._parts.distrusted.pop(event.peer, None)
 
     def _announce(self, feed: FeedId, last: int) -> None:
-        """Offer what is new of a feed and audited."""
+        """Offer the newly audited messages of a feed."""
         parts = self._parts
         parts.ebt.grew(feed, last)
         for session in parts.sessions.values():
@@ -130,7 +130,7 @@ class Verdicts:
                 parts.mark_dirty(session)
 
     def _blame(self, session: Session, rejected: tuple[Rejected, ...], now: float) -> None:
-        """Deal with what was refused: ask again after a gap, and take no more after a fault."""
+        """Ask again after a gap, and refuse a feed after an invalid message."""
         parts = self._parts
         gaps: dict[FeedId, None] = {}
         faults: dict[FeedId, bool] = {}
@@ -155,7 +155,7 @@ class Verdicts:
             self._lifecycle.close(session, "invalid-messages", now)
 
     def _reject(self, session: Session, feed: FeedId, now: float) -> None:
-        """Take a feed from a peer no more on this connection."""
+        """Stop accepting a feed on this connection."""
         if session.ebt is not None:
             self._parts.ebt.reject(session.ebt, feed, now)
         self._history.reject(session, feed)

@@ -1,1 +1,1 @@
-"""Feeds between peers: what is wanted, what is noted, who sends, and how the own feed recovers."""
+"""The rules for exchanging feeds and blobs: what is wanted, announced, requested and sent."""

@@ -1,4 +1,4 @@
-"""What one connected peer and we have told each other of blobs, and what goes between us."""
+"""The blob state of one connection: wants, haves and transfers."""
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.effects import ReadBlob
@@ -19,7 +19,7 @@ class ServedBlob:
 
 
 class Download:
-    """A blobs.get of ours. ``expected``: the size that the peer had said, if it said one."""
+    """Our blobs.get call. ``expected`` is the size that the peer announced, if any."""
 
     __slots__ = (
         "blob",
@@ -42,11 +42,11 @@ class Download:
         self.since = self.heard_at = now
         self.received = 0
         self.is_finishing = False
-        """All of it has come; the disk has the word."""
+        """All bytes have arrived, and the store is checking the hash."""
 
 
 class BlobPeer:
-    """One connection, as far as blobs go."""
+    """The blob state of one connection."""
 
     __slots__ = (
         "asked",
@@ -74,38 +74,38 @@ class BlobPeer:
         self.connection = connection
         self.peer = peer
         self.is_confidant = False
-        """It was one when it was last told everything that it may know."""
+        """Whether it was a confidant when its wants were last reviewed."""
         self.is_helped = False
-        """What it wants is looked for."""
+        """We fetch blobs on its behalf."""
         self.has_heard = False
-        """The peer has told us what it wants and has."""
+        """The peer has sent its wants and haves."""
         self.their_call = 0
-        """The peer's createWants here: we tell it; 0 for none yet."""
+        """The peer's createWants call, on which we send ours; 0 for none yet."""
         self.want_calls = 0
         self.news: dict[BlobId, int] = {}
-        """Wants and sizes to tell, merged until there is room."""
+        """Wants and sizes to send, merged while the buffer is full."""
         self.must_tell = False
         """The first object goes out even if it is empty."""
         self.wants: dict[BlobId, int] = {}
-        """What the peer wants and we did not have, with the hops: it is told when we do."""
+        """The peer's wants that we could not serve, with their hops; answered once we can."""
         self.asked: dict[BlobId, None] = {}
-        """What we look for on the peer's behalf."""
+        """The blobs that we want on the peer's behalf."""
         self.is_legacy = False
-        """The peer has no createWants: it is asked by blobs.has, and tells by blobs.changes."""
+        """The peer lacks createWants, so blobs.has and blobs.changes are used."""
         self.has_calls: dict[int, tuple[BlobId, ...]] = {}
         self.changes_call = 0
-        """The peer's blobs.changes here."""
+        """The peer's blobs.changes call."""
         self.served: dict[int, ServedBlob] = {}
-        """What we serve, first come first served."""
+        """The blobs being served, in order of request."""
         self.in_flight: ReadBlob | None = None
         self.download: Download | None = None
         self.failed: dict[BlobId, None] = {}
-        """What the peer said to have and did not give."""
+        """Blobs that the peer announced and did not deliver."""
         self.lies = 0
-        """Blobs of which it gave wrong bytes."""
+        """The number of blobs for which it sent wrong bytes."""
 
     def take_run(self) -> ReadBlob | None:
-        """Return what to read and send next, None if it is nobody's turn."""
+        """Return the next range to read and send, or None."""
         if self.in_flight is not None:
             return None
         for served in self.served.values():

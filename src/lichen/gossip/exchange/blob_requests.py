@@ -1,9 +1,9 @@
-"""What blob calls carry: objects of wants and haves, ids, and what a get asks for.
+"""The payloads of blob calls: wants and haves, ids, and the options of a get.
 
-Forms and error texts are those of ssb-blobs and multiblob (npm), which JavaScript peers send and
-compare. In an object of wants a number below 0 is a want, so many hops from who wants it; one
-above is the size of a blob that the sender has. Other keys and values are ignored, an item that is
-no object at all is not. Refused: ids that are none, more of them than a call may have.
+Formats and error texts are those of ssb-blobs and multiblob (npm), which JavaScript peers send and
+compare. In a wants object, a negative number is a want at that many hops, and a positive one is the
+size of a blob that the sender has. Other keys and values are ignored. An item that is not an
+object, an invalid id and too many ids are refused.
 """
 
 from collections.abc import Mapping
@@ -22,7 +22,7 @@ _SIZE_MAX = 2**53
 
 
 class BlobRequest(msgspec.Struct, frozen=True):
-    """What blobs.get or blobs.getSlice asks for; ``end`` None: to the last byte."""
+    """The options of blobs.get or blobs.getSlice. ``end`` None means to the last byte."""
 
     blob: BlobId
     start: int = 0
@@ -30,7 +30,7 @@ class BlobRequest(msgspec.Struct, frozen=True):
     size: float | None = None
     """Serve only a blob of this size."""
     bytes_max: float | None = None
-    """Serve no bigger one."""
+    """Serve only a blob of at most this size."""
 
     def find_objection(self, size: int) -> str | None:
         """Return why a blob of this size is not served, None if it is."""
@@ -43,7 +43,7 @@ class BlobRequest(msgspec.Struct, frozen=True):
 
 
 def parse_wants(item: bytes) -> dict[BlobId, int] | None:
-    """Read an item of createWants: blob to hops (negative) or size (positive); None: no object."""
+    """Parse a createWants item: blob to hops (negative) or size. None if it is no object."""
     if len(item) > WANTS_BYTES_MAX:
         return None
     try:
@@ -62,12 +62,12 @@ def parse_wants(item: bytes) -> dict[BlobId, int] | None:
 
 
 def encode_wants(wants: Mapping[BlobId, int]) -> bytes:
-    """Return the item of createWants that says this."""
+    """Encode a createWants item."""
     return orjson.dumps(wants)
 
 
 def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
-    """Read the ids of blobs.has or blobs.size, and whether they were a list; a text: refused."""
+    """Parse the ids of blobs.has or blobs.size and whether they were a list, or an error."""
     values = _first(args)
     if isinstance(values, dict):
         values = values.get("id")
@@ -84,7 +84,7 @@ def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
 
 
 def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
-    """Read what blobs.get or blobs.getSlice asks for; a text says why it is refused."""
+    """Parse the options of blobs.get or blobs.getSlice, or return an error text."""
     name = "getSlice" if is_slice else "get"
     options = _first(args)
     if isinstance(options, str):
@@ -108,7 +108,7 @@ def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
 
 
 def parse_haves(body: bytes, asked: int) -> list[bool]:
-    """Read the answer to blobs.has with a list of so many ids; empty if it is none."""
+    """Parse the answer to a blobs.has call with ``asked`` ids; empty if it is invalid."""
     try:
         values = orjson.loads(body)
     except orjson.JSONDecodeError:
@@ -119,13 +119,13 @@ def parse_haves(body: bytes, asked: int) -> list[bool]:
 
 
 def parse_change(item: bytes) -> BlobId | None:
-    """Read an item of blobs.changes: an id, as text or as JSON."""
+    """Parse a blobs.changes item: an id, as text or as JSON."""
     text = item.decode("utf-8", "replace").strip('"')
     return text if is_blob_id(text) else None
 
 
 def split_blob(data: bytes) -> tuple[bytes, ...]:
-    """Cut bytes into the items in which a blob travels."""
+    """Split bytes into frame-sized items."""
     return tuple(data[at : at + BLOB_FRAME_BYTES] for at in range(0, len(data), BLOB_FRAME_BYTES))
 
 

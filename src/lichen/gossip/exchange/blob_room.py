@@ -1,6 +1,6 @@
-"""Which blobs go when there are too many: those of the people farthest away, the oldest first.
+"""Blob eviction: blobs of the most distant feeds go first, and of those the oldest.
 
-What came a short while ago goes last, for somebody is likely to be looking at it.
+Recent blobs are evicted last, because the user is probably looking at them.
 """
 
 from collections.abc import Iterable
@@ -12,7 +12,7 @@ from lichen.gossip.limits import BLOB_FRESH_S
 
 
 class HeldBlob(msgspec.Struct, frozen=True):
-    """A blob that may go. ``hops``: from the own feed to the nearest who links it, None: nobody."""
+    """An evictable blob. ``hops`` is the distance of the nearest feed that links it, or None."""
 
     blob: BlobId
     size: int
@@ -21,7 +21,7 @@ class HeldBlob(msgspec.Struct, frozen=True):
 
 
 def choose_evicted(held: Iterable[HeldBlob], excess: int, now_s: float) -> list[BlobId]:
-    """Return the blobs that have to go to make room for so many bytes, or all there are."""
+    """Return the blobs to evict to free ``excess`` bytes, or all if they do not suffice."""
     chosen: list[BlobId] = []
     for each in sorted(held, key=lambda each: _rank(each, now_s)):
         if excess <= 0:

@@ -1,14 +1,14 @@
-"""Which blobs are wanted, by whom, who has them, and which one is asked of whom next.
+"""Blob wants, pushes and the choice of downloads.
 
-Rules from ssb-blobs (npm). A want travels with its hops: -1 is a want of one's own, -2 that of
-somebody who told us -1. What we lack and a peer wants we look for too (sympathy), as long as the
-hops allow; nearest to zero counts when several want the same. A push is announced like a want, so
-that others fetch the blob, until enough of them have it.
+The rules are those of ssb-blobs (npm). A want carries its hops: -1 is our own, -2 that of a peer
+who sent us -1. We also look for blobs that peers want (sympathy) while the hops allow; among
+several wants the one nearest to zero counts. A push is announced like a want, so that others fetch
+the blob, until enough of them have it.
 
-Other than there: wants are looked after only for confidants whose feeds we replicate, a want ends
-when whoever had it goes away, a want that comes back as an echo of our own changes nothing, and a
-peer's word on what it has is remembered only while we want that. A peer that may not know of a
-blob (``disclosure.py``) is neither told of it nor asked for it.
+Unlike in ssb-blobs, wants are forwarded only for confidants that we replicate, a want ends when its
+peer disconnects, echoes of our own wants are ignored, and a peer's claim to have a blob is retained
+only while we want it. A peer that may not know of a blob (``disclosure.py``) is neither notified of
+it nor asked for it.
 """
 
 from collections.abc import Iterable, Iterator
@@ -34,20 +34,20 @@ from lichen.gossip.ports import Blobs
 
 
 class Want:
-    """A blob that is not here and is looked for."""
+    """A missing blob that we are looking for."""
 
     __slots__ = ("askers", "claims", "is_own")
 
     def __init__(self) -> None:
         self.is_own = False
         self.askers: dict[ConnectionId, int] = {}
-        """Peers on whose behalf it is wanted, with the hops from the one who wants it to us."""
+        """The peers on whose behalf it is wanted, with our hops from the origin of each want."""
         self.claims: dict[ConnectionId, int | None] = {}
-        """Peers that say they have it, with the size if they say that."""
+        """The peers that claim to have it, with the size if they gave one."""
 
     @property
     def hops(self) -> int:
-        """Return how far away we are from the nearest who wants it: 1, if it is wanted here."""
+        """The hops to the nearest origin of the want; 1 if it is our own."""
         return 1 if self.is_own else min(self.askers.values(), default=SYMPATHY_HOPS_MAX + 1)
 
 
@@ -75,23 +75,23 @@ class BlobExchange:
 
     def __init__(self, store: Blobs | None, dirty: dict[ConnectionId, None]) -> None:
         self.store = store
-        """None: this node keeps no blobs, and offers no calls about them."""
+        """None if this node stores no blobs and offers no blob methods."""
         self.limit = BLOB_BYTES_MAX
-        """Only blobs of fewer bytes are fetched."""
+        """Only blobs smaller than this are fetched."""
         self.peers: dict[ConnectionId, BlobPeer] = {}
         self.wants: dict[BlobId, Want] = {}
         self.pushes: dict[BlobId, dict[FeedId, None]] = {}
         self.unsaved: dict[BlobId, None] = {}
-        """Pushes of which something is to be written down."""
+        """Pushes with unsaved changes."""
         self.downloads: dict[BlobId, Download] = {}
         self.is_held = False
-        """The disk takes nothing at the moment."""
+        """Downloads are suspended after a disk error."""
         self.fault_count = 0
-        """Blobs with wrong bytes that came in this run."""
+        """The number of blobs received with wrong bytes in this run."""
         self._own: dict[BlobId, None] = {}
         self._sought: dict[str, Sought] = {}
         self._ready: dict[BlobId, None] = {}
-        """Wanted blobs that somebody has and nobody is asked for."""
+        """Wanted blobs that a peer has and that are not being downloaded."""
         self.must_choose = False
         self._spent: dict[FeedId, int] = {}
         """Bytes fetched on behalf of each peer."""
@@ -99,16 +99,16 @@ class BlobExchange:
         self.disclosure = Disclosure()
 
     def size(self, blob: BlobId) -> int | None:
-        """Return the size of a blob that is here."""
+        """Return the size of a stored blob, or None."""
         return None if self.store is None else self.store.size(blob)
 
     def size_for(self, peer: BlobPeer, blob: BlobId) -> int | None:
-        """Return the size of a blob that is here and that a peer may have."""
+        """Return the size of a stored blob if the peer may have it, or None."""
         size = self.size(blob)
         return size if not size or self.disclosure.may_give(blob, peer.peer) else None
 
     def _may_seek_at(self, peer: BlobPeer, blob: BlobId) -> bool:
-        """Tell whether a peer may know that a blob is wanted or pushed. Holders seek openly."""
+        """Return whether a peer may learn of a want or push. The wants of holders are public."""
         if self.disclosure.may_mention(blob, peer.peer) or blob in peer.asked:
             return True
         return any(blob in each.blobs for each in self._sought.values())
@@ -116,13 +116,13 @@ class BlobExchange:
     # Peers
 
     def open(self, connection: ConnectionId, peer: FeedId) -> BlobPeer:
-        """Begin with a connected peer."""
+        """Register a connected peer."""
         opened = self.peers[connection] = BlobPeer(connection, peer)
         opened.is_confidant = peer in self.disclosure.confidants
         return opened
 
     def close(self, connection: ConnectionId) -> Download | None:
-        """Forget a peer; return the download that breaks off."""
+        """Forget a peer; return its interrupted download, if any."""
         peer = self.peers.pop(connection, None)
         if peer is None:
             return None
@@ -138,17 +138,17 @@ class BlobExchange:
         return download
 
     def tell_all(self, peer: BlobPeer) -> None:
-        """Have a peer told everything anew: what we want and push, and what it wanted to know."""
+        """Queue all our wants and pushes for a peer, and the answers to its wants."""
         peer.news = {}
         self.repeat(peer, [*self.wants, *self.pushes, *peer.wants])
         peer.must_tell = True
         self._dirty[peer.connection] = None
 
     def repeat(self, peer: BlobPeer, blobs: Iterable[BlobId]) -> None:
-        """Have a peer told what there is to say of some blobs."""
+        """Queue the current state of these blobs for a peer."""
         for blob in dict.fromkeys(blobs):
             if peer.news.get(blob, 0) > 0:
-                continue  # it is about to hear that the blob is here
+                continue  # a have for the blob is already queued
             if peer.their_call and blob in peer.wants and (size := self.size_for(peer, blob)):
                 del peer.wants[blob]
                 self.tell(peer, blob, size)
@@ -158,7 +158,7 @@ class BlobExchange:
                 self.tell(peer, blob, -self.wants[blob].hops)
 
     def tell(self, peer: BlobPeer, blob: BlobId, number: int) -> None:
-        """Have a peer told of one blob; one that does not listen yet is told all when it does."""
+        """Queue a want or have. A peer that is not listening yet gets them all once it is."""
         if number < 0 and not self._may_seek_at(peer, blob):
             return
         if peer.their_call or (peer.is_legacy and number < 0):
@@ -172,13 +172,13 @@ class BlobExchange:
     # Wants
 
     def want(self, blob: BlobId) -> None:
-        """Look for a blob for the people here; too many, and the oldest is forgotten."""
+        """Want a blob for the user. Over the limit, the oldest want is dropped."""
         if blob in self._own or self.size(blob) is not None:
             return
         self._own[blob] = None
         want = self.wants.setdefault(blob, Want())
         want.is_own = True
-        self.must_choose |= blob in self._ready  # a holder had no room for it
+        self.must_choose |= blob in self._ready  # it did not fit a holder's quota
         self._announce(blob, 1)
         if len(self._own) > WANTS_OWN_MAX:
             oldest = next(iter(self._own))
@@ -186,7 +186,7 @@ class BlobExchange:
             self._give_up(oldest)
 
     def seek(self, event: BlobsSought) -> None:
-        """Look for blobs for a holder. Of those that it named before, only downloads go on."""
+        """Replace the blobs that a holder wants. Downloads in progress continue."""
         before = self._sought[event.holder].blobs if event.holder in self._sought else {}
         sought = self._sought[event.holder] = Sought(event, self.limit)
         sought.blobs |= {blob: before[blob] for blob in self.downloads if blob in before}
@@ -195,7 +195,7 @@ class BlobExchange:
             self._give_up(blob)
         for blob in event.blobs:
             if (size := self.size(blob)) is not None:
-                sought.stored(blob, size)  # since the holder has counted
+                sought.stored(blob, size)  # stored after the holder computed its quota
                 continue
             want = self.wants.setdefault(blob, Want())
             if not want.is_own or blob not in before:
@@ -203,14 +203,14 @@ class BlobExchange:
                 self._announce(blob, 1)
 
     def _give_up(self, blob: BlobId) -> None:
-        """End the own want of a blob, unless somebody here still has it."""
+        """Drop our own want of a blob, unless the user or a holder still wants it."""
         is_sought = any(blob in each.blobs for each in self._sought.values())
         if blob in self.wants and blob not in self._own and not is_sought:
             self.wants[blob].is_own = False
             self._drop_unwanted(blob)
 
     def ask(self, peer: BlobPeer, blob: BlobId, hops: int) -> None:
-        """Look for a blob for a peer that is helped, and that says so many hops."""
+        """Want a blob on behalf of a peer, which announced it with ``hops``."""
         want = self.wants.get(blob)
         is_far = hops + 1 > SYMPATHY_HOPS_MAX
         is_echo = want is not None and want.hops < hops
@@ -227,7 +227,7 @@ class BlobExchange:
             self._announce(blob, want.hops)
 
     def review(self, connection: ConnectionId, *, is_helped: bool) -> None:
-        """Act on what has changed: whether a peer is a confidant, and whether it is helped."""
+        """Apply changes in whether a peer is a confidant and whether we fetch for it."""
         peer = self.peers.get(connection)
         if peer is None:
             return
@@ -265,7 +265,7 @@ class BlobExchange:
     # Pushes
 
     def push(self, blob: BlobId) -> None:
-        """Announce a blob until enough peers have it; too many, and the oldest is given up."""
+        """Announce a blob until enough peers have it. Over the limit, the oldest push ends."""
         if blob in self.pushes:
             return
         self.pushes[blob] = {}
@@ -275,7 +275,7 @@ class BlobExchange:
             self.end_push(next(iter(self.pushes)))
 
     def end_push(self, blob: BlobId) -> None:
-        """Announce a blob no more."""
+        """Stop announcing a blob."""
         if self.pushes.pop(blob, None) is not None:
             self.unsaved[blob] = None
 
@@ -288,10 +288,10 @@ class BlobExchange:
         if len(holders) >= PUSH_PEERS_MIN:
             self.end_push(blob)
 
-    # Getting
+    # Downloads
 
     def claim(self, peer: BlobPeer, blob: BlobId, size: int | None, *, is_friend: bool) -> None:
-        """Take note that a peer says to have a blob; only friends count for a push."""
+        """Record a peer's claim to have a blob. Only friends count towards a push."""
         if is_friend and blob in self.pushes:
             self._spread(peer.peer, blob)
         want = self.wants.get(blob)
@@ -306,7 +306,7 @@ class BlobExchange:
             self.must_choose = True
 
     def choose(self) -> Iterator[tuple[BlobPeer, BlobId, int | None]]:
-        """Yield what to ask of whom now; each is to be answered by ``begin`` at once."""
+        """Yield the downloads to start. The caller must call ``begin`` for each at once."""
         if not self.must_choose or self.is_held:
             return
         self.must_choose = False
@@ -326,21 +326,21 @@ class BlobExchange:
         return any(each.fits(blob, size, self.downloads) for each in self._sought.values())
 
     def begin(self, peer: BlobPeer, download: Download) -> None:
-        """Take note of a download that was begun."""
+        """Record that a download has started."""
         peer.download = self.downloads[download.blob] = download
         self._ready.pop(download.blob, None)
 
     def find(
         self, blob: BlobId, connection: ConnectionId | None, call: int | None
     ) -> Download | None:
-        """Return the download that came on a call, None if it was given up."""
+        """Return the download on a call, or None if it was abandoned."""
         download = self.downloads.get(blob)
         if download is None or (download.connection, download.call) != (connection, call):
             return None
         return download
 
     def fail(self, download: Download, *, is_lie: bool) -> None:
-        """Give a download up; another peer is asked, and this one perhaps later."""
+        """Abandon a download. Another peer is asked, and this one perhaps again later."""
         blob, connection = download.blob, download.connection
         del self.downloads[blob]
         self.fault_count += is_lie
@@ -357,14 +357,14 @@ class BlobExchange:
         self._free(blob)
 
     def _disbelieve(self, connection: ConnectionId) -> None:
-        """Forget all that a peer says to have."""
+        """Forget all of a peer's claims."""
         for blob, want in self.wants.items():
             want.claims.pop(connection, None)
             if not want.claims:
                 self._ready.pop(blob, None)
 
     def hold(self, download: Download) -> None:
-        """Give a download up because the disk failed: nobody is asked until ``retry``."""
+        """Abandon a download after a disk error, and suspend downloads until ``retry``."""
         self.is_held = True
         del self.downloads[download.blob]
         peer = self.peers.get(download.connection)
@@ -373,7 +373,7 @@ class BlobExchange:
         self._free(download.blob)
 
     def retry(self) -> None:
-        """Ask again whoever failed to give something, and let the disk try."""
+        """Resume downloads, and ask the peers again that failed to deliver."""
         self.is_held = False
         self.must_choose = True
         for peer in self.peers.values():
@@ -382,7 +382,7 @@ class BlobExchange:
                 self.tell(peer, blob, -self.wants[blob].hops)
 
     def _free(self, blob: BlobId) -> None:
-        """Have a blob chosen again that is fetched no longer, if it is wanted at all."""
+        """Make a blob available for another download, if it is still wanted."""
         self.must_choose = True
         want = self.wants.get(blob)
         if want is not None and want.claims:
@@ -391,7 +391,7 @@ class BlobExchange:
             self._drop_unwanted(blob)
 
     def stored(self, blob: BlobId, size: int) -> tuple[Download | None, bool]:
-        """Take note that a blob is here, and have everybody told who wants it.
+        """Record a stored blob, and notify the peers that want it.
 
         Return a download of it that is still under way, and whether somebody here wanted it.
         """

@@ -1,8 +1,8 @@
 """Which blobs a peer may learn of.
 
-Confidants (``connections/confidants.py``) may learn of all. Anybody else hears only of blobs that
-own messages name for them, and gets those and the offered ones on request. For them, every other
-blob is neither here nor wanted.
+Confidants (``connections/confidants.py``) may learn of all blobs. Other peers learn only of those
+that own messages link for them, and can fetch those and the offered ones. To them, every other blob
+appears neither stored nor wanted.
 """
 
 from lichen.feed.message import BlobId, FeedId
@@ -10,20 +10,20 @@ from lichen.gossip.events import BlobsNamed, BlobsOffered
 
 
 class Disclosure:
-    """The connected confidants, and the blobs that are not for them alone."""
+    """The connected confidants, and the blobs that other peers may get too."""
 
     __slots__ = ("_offered", "_public", "_readers", "confidants", "offers_all")
 
     def __init__(self) -> None:
         self.confidants: set[FeedId] = set()
         self.offers_all = False
-        """This is a pub: every blob that is here is offered."""
+        """True on a pub, which offers every stored blob."""
         self._public: set[BlobId] = set()
         self._readers: dict[BlobId, set[FeedId]] = {}
         self._offered: dict[str, set[BlobId]] = {}
 
     def name(self, event: BlobsNamed) -> None:
-        """Take in the blobs of further own messages."""
+        """Record the blobs that new own messages link."""
         self._public.update(event.public)
         for blob, readers in event.private.items():
             self._readers.setdefault(blob, set()).update(readers)
@@ -35,12 +35,12 @@ class Disclosure:
         offered.update(event.added)
 
     def may_mention(self, blob: BlobId, peer: FeedId) -> bool:
-        """Tell whether a peer may hear of a blob without asking for it."""
+        """Return whether a blob may be mentioned to a peer that did not ask for it."""
         is_named = blob in self._public or peer in self._readers.get(blob, ())
         return is_named or peer in self.confidants
 
     def may_give(self, blob: BlobId, peer: FeedId) -> bool:
-        """Tell whether a peer that asks for a blob may have it."""
+        """Return whether a peer that asks for a blob may have it."""
         if self.offers_all or self.may_mention(blob, peer):
             return True
         return any(blob in offered for offered in self._offered.values())

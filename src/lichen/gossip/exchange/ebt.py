@@ -1,13 +1,13 @@
-"""Epidemic broadcast trees, version 3: which notes and messages follow from what is heard.
+"""Epidemic broadcast trees (EBT), version 3: the notes and messages to send in response to input.
 
-Behaviour of epidemic-broadcast-trees (``events.js``) and ssb-ebt as described in the protocol
-notes: the side that was dialled notes first; feeds that the peer had at the end of its last
-session are left out; messages are sent when the peer asked for them and announced when it did
-not; a feed is exchanged only if we replicate it and its author does not block the peer. Sent, and
-noted to all but a feed's source, is only what was audited.
+The behaviour is that of epidemic-broadcast-trees (``events.js``) and ssb-ebt. The side that was
+dialled sends its notes first. Feeds that the peer had in full at the end of its last session are
+omitted. Messages are sent if the peer asked for them, and announced otherwise. A feed is exchanged
+only if we replicate it and its author does not block the peer. Only audited messages are sent, or
+noted to peers other than the feed's source.
 
-Nothing is sent here: notes and feeds that are ready collect in the sessions, and ``dirty`` names
-the sessions that have something. What is refused: messages of feeds that were never agreed on.
+This module sends nothing: notes and ready feeds accumulate in the sessions, which ``dirty`` lists.
+Messages of feeds that were never negotiated are refused.
 """
 
 from collections.abc import Mapping
@@ -28,7 +28,7 @@ from lichen.gossip.ports import Log
 
 
 class Verdict(Enum):
-    """What to do with a message that came over a session."""
+    """What to do with a received message."""
 
     TAKE = "take"
     DUPLICATE = "duplicate"
@@ -61,7 +61,7 @@ class Ebt:
         self.first_word = FirstWord(log, self.sources)
         self.spares = Spares(log, self.sources, self.sessions)
         self.mentions_own = False
-        """The own feed is noted to everybody, although the peer is believed to be as far as we."""
+        """Note the own feed to every peer, even those believed to be up to date."""
 
     def open(
         self,
@@ -73,7 +73,7 @@ class Ebt:
         saved_clock: Mapping[FeedId, int],
         now: float,
     ) -> EbtSession:
-        """Begin a session; the side that was dialled notes at once."""
+        """Start a session. The side that was dialled sends its notes at once."""
         session = EbtSession(connection, peer, call, self.dirty)
         session.begun_at = now
         session.claims = {
@@ -87,7 +87,7 @@ class Ebt:
         return session
 
     def close(self, connection: ConnectionId, now: float) -> dict[FeedId, int]:
-        """End a session; ask others for what it was sending. Return the peer's clock."""
+        """End a session, hand its feeds over to other peers, and return the peer's clock."""
         session = self.sessions.pop(connection)
         self.dirty.pop(connection, None)
         clock = self.clock_of(session)
@@ -101,7 +101,7 @@ class Ebt:
         return clock
 
     def clock_of(self, session: EbtSession) -> dict[FeedId, int]:
-        """Return what to remember of a peer: its claims on feeds that we exchange with it.
+        """Return the clock to save for a peer: its claims on the feeds that we exchange.
 
         A feed that we declined is left out, so that it is noted anew if it is exchanged later. So
         is one that we declined for a while: if the note that took this back was lost, the peer
@@ -145,7 +145,7 @@ class Ebt:
                 self.sources.behind[feed] = None
 
     def receive_notes(self, session: EbtSession, members: Mapping[str, object], now: float) -> None:
-        """Take in an object of notes."""
+        """Handle an object of notes."""
         session.has_heard = True
         session.heard_count += 1
         if not session.has_spoken:
@@ -194,7 +194,7 @@ class Ebt:
         slot.wants = note.receives
         slot.sent = sequence
         if claim < own and audited < own and slot.is_asked:
-            # Before the audit a peer that has less than we is no source: it would be told too much.
+            # A peer that is behind cannot be the source: our note would claim unaudited messages.
             self.sources.release(session, feed)
             session.note(feed, audited, receives=False)
         if audited > sequence:
@@ -213,7 +213,7 @@ class Ebt:
     def receive_message(
         self, session: EbtSession, author: FeedId, sequence: int, now: float
     ) -> Verdict:
-        """Take note that a message has come; say what to do with it."""
+        """Record a received message, and return what to do with it."""
         slot = session.slots.get(author)
         if slot is None or slot.is_refused or author in self.sources.frozen:
             return Verdict.NOT_ASKED
@@ -237,7 +237,7 @@ class Ebt:
         return Verdict.TAKE
 
     def grew(self, feed: FeedId, last: int) -> None:
-        """Offer what is new and audited: to those who want it, and a note to those who might."""
+        """Send newly audited messages to the peers that asked, and a note to the others."""
         for session in self.sessions.values():
             claim = session.claims.get(feed)
             if claim is not None and (claim == -1 or claim >= last):
@@ -273,7 +273,7 @@ class Ebt:
     def confirm_run(
         self, session: EbtSession, feed: FeedId, run: tuple[int, int], last: int
     ) -> None:
-        """Correct what counts as sent when a run ended early; go on with the feed.
+        """Correct the sent position if a run ended early, and continue with the feed.
 
         When nothing at all was found, the feed waits for its next growth or note.
         """
@@ -287,7 +287,7 @@ class Ebt:
             session.go_on(feed)
 
     def follow(self, feed: FeedId, now: float) -> None:
-        """Begin to exchange a feed with everybody: ask whoever has most of it, tell the rest."""
+        """Start exchanging a feed: ask the peer that has most of it, and note it to the rest."""
         best: EbtSession | None = None
         for session in self.sessions.values():
             if self._join(session, feed) and (
@@ -298,7 +298,7 @@ class Ebt:
             self.sources.ask(best, feed, now)
 
     def allow(self, feed: FeedId, peer: FeedId, now: float) -> None:
-        """Exchange a feed with a peer that its author blocks no longer."""
+        """Resume exchanging a feed with a peer that its author has unblocked."""
         for session in self.sessions.values():
             if session.peer == peer and self._join(session, feed):
                 if self.sources.may_ask(session, feed):
@@ -306,7 +306,7 @@ class Ebt:
                 return
 
     def _join(self, session: EbtSession, feed: FeedId) -> bool:
-        """Note a feed to a peer; tell whether the peer may be asked for it.
+        """Note a feed to a peer; return whether the peer may be asked for it.
 
         A peer that had said -1 is noted too: it may have heard -1 from us and never speak again.
         """
@@ -332,13 +332,13 @@ class Ebt:
         return True
 
     def unfollow(self, feed: FeedId) -> None:
-        """Exchange a feed with nobody any more."""
+        """Stop exchanging a feed with all peers."""
         for session in self.sessions.values():
             self._leave(session, feed)
         self.sources.behind.pop(feed, None)
 
     def refuse(self, feed: FeedId, peer: FeedId, now: float) -> None:
-        """Exchange a feed no longer with a peer, because its author blocks it."""
+        """Stop exchanging a feed with a peer that its author blocks."""
         for session in self.sessions.values():
             if session.peer == peer and self._leave(session, feed):
                 self.sources.hand_over(feed, session.connection, now)
@@ -351,7 +351,7 @@ class Ebt:
         return was_source
 
     def reject(self, session: EbtSession, feed: FeedId, now: float) -> None:
-        """Take a feed from this peer no more: what it sent of it was invalid."""
+        """Stop accepting a feed from a peer that sent invalid messages of it."""
         if not session.has_spoken or not self._replication.is_shared(feed, session.peer):
             return
         slot = session.slots.setdefault(feed, Slot())
@@ -366,7 +366,7 @@ class Ebt:
             self.sources.hand_over(feed, session.connection, now)
 
     def freeze(self, feed: FeedId) -> None:
-        """Ask nobody for a forked feed any more; what we have is still given on."""
+        """Stop requesting a forked feed. Its stored messages are still served."""
         if feed in self.sources.frozen:
             return
         self.sources.frozen[feed] = None

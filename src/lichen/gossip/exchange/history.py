@@ -1,10 +1,9 @@
-"""createHistoryStream, both ways: what a peer without EBT asks of us, and what we ask of it.
+"""The state of createHistoryStream calls, incoming and outgoing, for peers without EBT.
 
-Rules of ssb-db and ssb-db2 as peers rely on them: the object's ``sequence`` (or ``seq``) is the
-first sequence wanted, ``live`` keeps the stream open, ``limit`` counts messages, ``keys`` and
-``values`` choose the form. Served are the own feed, to anybody, and replicated feeds whose author
-does not block the caller; of any other feed the stream ends without messages. What is not audited
-yet is as good as not here.
+The rules are those of ssb-db and ssb-db2: ``sequence`` (or ``seq``) is the first sequence wanted,
+``live`` keeps the stream open, ``limit`` counts messages, and ``keys`` and ``values`` choose the
+form. The own feed is served to anybody, and a replicated feed unless its author blocks the caller.
+The stream of any other feed ends empty. Unaudited messages are treated as absent.
 """
 
 import msgspec
@@ -28,7 +27,7 @@ _SEQUENCE_MAX = 2**53
 
 
 class HistoryRequest(msgspec.Struct, frozen=True):
-    """What a createHistoryStream call asks for."""
+    """The options of a createHistoryStream call."""
 
     feed: FeedId
     first: int
@@ -39,7 +38,7 @@ class HistoryRequest(msgspec.Struct, frozen=True):
 
 
 def parse_request(args: bytes) -> HistoryRequest | str:
-    """Read the arguments of createHistoryStream; a text says what is wrong with them."""
+    """Parse the arguments of createHistoryStream, or return an error text."""
     try:
         values = orjson.loads(args)
     except orjson.JSONDecodeError:
@@ -117,13 +116,13 @@ class ServedStream:
         return first, last
 
     def unsend(self, count: int) -> None:
-        """Take back the last messages of a run: they were not sent after all."""
+        """Rewind by ``count`` messages that were not sent after all."""
         self.sent -= count
         if self.left is not None:
             self.left += count
 
     def is_over(self, audited: int) -> bool:
-        """Tell whether nothing can follow on this stream."""
+        """Return whether nothing can follow on this stream."""
         return self.left == 0 or (not self.is_live and audited <= self.sent)
 
 
@@ -148,7 +147,7 @@ class HistoryServer:
         self._kept_max = HISTORY_KEPT_FRIEND_MAX if is_friend else HISTORY_KEPT_STRANGER_MAX
 
     def add(self, stream: ServedStream) -> bool:
-        """Begin to serve a call; False if there are too many already."""
+        """Start serving a call; return False if there are too many."""
         if len(self.streams) >= self._kept_max:
             return False
         self.streams[stream.call] = stream
@@ -162,7 +161,7 @@ class HistoryServer:
             self.waiting[call] = None
 
     def advance(self) -> None:
-        """Let waiting streams move up into the free places."""
+        """Move waiting streams into the free slots."""
         while self.waiting and len(self.ready) < self._served_max:
             call = next(iter(self.waiting))
             del self.waiting[call]
@@ -173,7 +172,7 @@ class HistoryServer:
         self.live.setdefault(stream.feed, {})[stream.call] = None
 
     def grew(self, feed: FeedId) -> bool:
-        """Wake the streams that wait for a feed; tell whether there were any."""
+        """Wake the streams that wait for a feed; return whether there were any."""
         calls = self.live.pop(feed, None)
         if not calls:
             return False
@@ -196,7 +195,7 @@ class HistoryServer:
         self.advance()
 
     def streams_of(self, feed: FeedId) -> list[int]:
-        """Return the calls that are about a feed."""
+        """Return the calls that stream a feed."""
         return [call for call, stream in self.streams.items() if stream.feed == feed]
 
 
@@ -215,21 +214,21 @@ class HistoryCaller:
         self.queue: dict[FeedId, float] = {}
         """Feeds to ask for, with the earliest time to do so."""
         self.refused: dict[FeedId, None] = {}
-        """Feeds that are not taken from this peer: it sent something invalid."""
+        """Feeds not accepted from this peer, because it sent invalid messages."""
         self._misses: dict[FeedId, int] = {}
-        """Live streams in a row that ended without a message: the peer does not serve the feed."""
+        """Consecutive live streams that ended empty: the peer does not serve the feed."""
         self._earliest = 0.0
         """No feed of the queue is due before this."""
         self._live_max = HISTORY_ASKED_MAX - HISTORY_ASKED_MAX // 8
 
     def want(self, feed: FeedId, at: float = 0.0) -> None:
-        """Put a feed in the row, unless it is streaming or refused."""
+        """Queue a feed, unless it is streaming or refused."""
         if feed not in self.by_feed and feed not in self.refused:
             self.queue.setdefault(feed, at)
             self._earliest = min(self._earliest, at)
 
     def take_next(self, now: float) -> tuple[FeedId, bool] | None:
-        """Return the next feed to ask for and whether live; None when it is nobody's turn."""
+        """Return the next feed to request and whether it is live, or None."""
         if len(self.by_call) >= HISTORY_ASKED_MAX or now < self._earliest:
             return None
         for feed, at in self.queue.items():
@@ -255,7 +254,7 @@ class HistoryCaller:
             self._misses.pop(feed, None)
 
     def hint(self, feed: FeedId) -> bool:
-        """Put a feed that waits first in time: the peer asks for it, so by now it replicates it.
+        """Make a waiting feed due, because the peer has asked for it and so replicates it.
 
         Tell whether that changes anything.
         """
@@ -266,11 +265,11 @@ class HistoryCaller:
         return True
 
     def heard(self, feed: FeedId) -> None:
-        """Take note that messages of a feed have come."""
+        """Record that messages of a feed have arrived."""
         self._misses.pop(feed, None)
 
     def ended(self, call: int, now: float) -> FeedId | None:
-        """Forget an ended stream and put its feed at the end of the row."""
+        """Forget an ended stream, and put its feed at the end of the queue."""
         feed = self.by_call.pop(call, None)
         if feed is not None:
             del self.by_feed[feed]
@@ -287,6 +286,6 @@ class HistoryCaller:
         return call
 
     def reject(self, feed: FeedId) -> int | None:
-        """Take a feed from this peer no more; return the call to end."""
+        """Stop accepting a feed from this peer; return the call to end."""
         self.refused[feed] = None
         return self.drop(feed)

@@ -1,9 +1,9 @@
-"""EBT notes: one number per feed that says what one has and whether one wants more.
+"""EBT notes: one number per feed, with the sender's sequence and whether it wants more.
 
-From epidemic-broadcast-trees (``v3.js``): -1 is "I do not replicate this feed", else the number is
-``sequence * 2``, plus 1 for "do not send it to me now". JavaScript shifts 32-bit integers, so a
-sequence is at most 2^30 - 1. What a peer sends is hostile until read here: members that are not
-feed ids are left out, and a value that is no whole number means what JavaScript makes of it.
+As in epidemic-broadcast-trees (``v3.js``), -1 means "I do not replicate this feed". Any other note
+is ``sequence * 2``, plus 1 for "do not send it to me now". JavaScript shifts 32-bit integers, so a
+sequence is at most 2^30 - 1. Input is untrusted: members that are not feed ids are skipped, and
+values that are not integers are coerced as in JavaScript.
 """
 
 import math
@@ -27,7 +27,7 @@ _decode_numbers = msgspec.json.Decoder(dict[str, int]).decode
 
 
 class Note(msgspec.Struct, frozen=True):
-    """What one note says of one feed."""
+    """A decoded note."""
 
     sequence: int
     replicates: bool
@@ -35,7 +35,7 @@ class Note(msgspec.Struct, frozen=True):
 
 
 def encode_note(sequence: int, *, receives: bool) -> int:
-    """Return the number for "I have ``sequence``" and "send me more" or not."""
+    """Encode a sequence and whether we want to receive more."""
     if sequence < 0:
         return -1
     sequence = min(sequence, NOTE_SEQUENCE_MAX)
@@ -43,7 +43,7 @@ def encode_note(sequence: int, *, receives: bool) -> int:
 
 
 def decode_note(value: object) -> Note:
-    """Read the value of a note as JavaScript does: what is no whole number has sequence -1."""
+    """Decode a note as JavaScript does. A value that is not an integer has sequence -1."""
     if type(value) is int and 0 <= value <= _INT32_MAX:
         return Note(value >> 1, True, not value & 1)
     number = _to_number(value)
@@ -57,7 +57,7 @@ def decode_note(value: object) -> Note:
 
 
 def _to_number(value: object) -> float:
-    """Return the number that JavaScript takes a value of JSON for; NaN counts as 0 here."""
+    """Coerce a JSON value to a number as JavaScript does, with 0 for NaN."""
     if isinstance(value, list) and len(value) == 1 and not isinstance(value[0], bool):
         return _to_number(value[0])
     if isinstance(value, str):
@@ -76,7 +76,7 @@ def _to_int32(number: float) -> int:
 
 
 def parse_notes(item: bytes) -> Mapping[str, object] | None:
-    """Return the members of an object of notes (also inside ``clock``); None if it is none."""
+    """Parse an object of notes, which may be wrapped in ``clock``; None if it is invalid."""
     if len(item) > NOTE_BYTES_MAX:
         return None
     try:
@@ -98,7 +98,7 @@ def encode_notes(notes: Mapping[FeedId, int]) -> bytes:
 
 
 def looks_like_notes(item: bytes) -> bool:
-    """Tell whether an item is certainly not a message, by its first bytes alone.
+    """Return whether an item is certainly not a message, by its first bytes alone.
 
     No message of either member order begins with a feed id or is empty.
     """

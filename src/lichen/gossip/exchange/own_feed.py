@@ -1,13 +1,13 @@
-"""The guard on publishing: after an import or a restore the own feed is fetched before it grows.
+"""The publishing guard: after an import or a restore, the own feed is fetched before it grows.
 
-A feed that goes on from an old state is forked and dead for the whole network. So while the guard
-is up, peers are asked for the own feed, and it opens only when at least ``GUARD_PEERS_MIN`` of
-them have answered, all that they claim to have was received, and nothing new came for a while.
-A peer that says it does not replicate the feed was asked in vain and does not count.
+Publishing on an outdated feed forks it for the whole network. So while the guard is up, peers are
+asked for the own feed. It is lifted once at least ``GUARD_PEERS_MIN`` of them have answered,
+everything they claim has arrived, and nothing new has come for a while. A peer that does not
+replicate the feed does not count.
 
-A peer that claims more than came and then goes away may be honest and come back, or a liar whose
-word would hold the guard for ever. It is waited for ``GUARD_GONE_S``; then its claim is believed no
-longer, and the person is told when the guard opens.
+A peer that claims more than it sent and then disconnects may be honest, or a liar whose claim would
+hold the guard forever. After ``GUARD_GONE_S`` its claim is disregarded, which is reported to the
+user when the guard is lifted.
 """
 
 from lichen.feed.message import FeedId
@@ -15,29 +15,29 @@ from lichen.gossip.limits import GUARD_GONE_S, GUARD_PEERS_MIN, GUARD_QUIET_S
 
 
 class OwnFeed:
-    """How far the recovery of the own feed is."""
+    """The state of the own feed's recovery."""
 
     __slots__ = ("_changed_at", "_claims", "_gone", "asked", "is_guarded", "is_news")
 
     def __init__(self) -> None:
         self.is_guarded = False
         self.asked: dict[FeedId, None] = {}
-        """Peers that have answered and of which nothing is missing."""
+        """Peers that have answered, and whose claimed messages have all arrived."""
         self.is_news = False
-        """Something is to be written down."""
+        """There are unsaved changes."""
         self._claims: dict[FeedId, int] = {}
         self._gone: dict[FeedId, float] = {}
-        """When a peer left that claims more than came."""
+        """When each peer with an unmet claim disconnected."""
         self._changed_at = 0.0
 
     def start(self, is_guarded: bool, asked: tuple[FeedId, ...], now: float) -> None:
-        """Take over what the last run had come to."""
+        """Restore the state of the last run."""
         self.is_guarded = is_guarded
         self.asked = dict.fromkeys(asked)
         self._changed_at = now
 
     def raise_guard(self, now: float) -> None:
-        """Publish nothing: a peer has sent messages of the own feed that were lost here."""
+        """Block publishing, because a peer has sent own messages that this log had lost."""
         self.is_guarded = self.is_news = True
         self.asked = {}
         self._claims = {}
@@ -45,12 +45,12 @@ class OwnFeed:
         self._changed_at = now
 
     def lift(self) -> None:
-        """Publish again."""
+        """Allow publishing."""
         self.is_guarded = False
         self.is_news = True
 
     def answered(self, peer: FeedId, claim: int, received: int, now: float) -> None:
-        """Note how much of the own feed a peer says it has."""
+        """Record how much of the own feed a peer claims."""
         self._gone.pop(peer, None)
         if not self.is_guarded or self._claims.get(peer) == claim:
             return
@@ -61,21 +61,21 @@ class OwnFeed:
         self._settle(received)
 
     def left(self, peer: FeedId, now: float) -> None:
-        """Note that a peer is gone: what it claims holds the guard for a stated time only."""
+        """Record that a peer has disconnected, so that its claim expires."""
         if peer in self._claims and peer not in self.asked:
             self._gone.setdefault(peer, now)
 
     @property
     def unmet(self) -> list[FeedId]:
-        """Return who claims more than came."""
+        """The peers that claim more than has arrived."""
         return [peer for peer in self._claims if peer not in self.asked]
 
     def discredit(self, peer: FeedId) -> None:
-        """Believe a peer no longer: it did not send what it claimed."""
+        """Disregard the claim of a peer that did not send its messages."""
         self._claims.pop(peer, None)
 
     def grew(self, received: int, now: float) -> None:
-        """Note that the own feed has grown."""
+        """Record that the own feed has grown."""
         self._changed_at = now
         self._settle(received)
 
@@ -87,7 +87,7 @@ class OwnFeed:
 
     @property
     def opens_at(self) -> float | None:
-        """Return when the guard opens if nothing happens until then; None for not at all."""
+        """When the guard will be lifted if nothing else happens; None for never."""
         if not self.is_guarded or len(self.asked) < GUARD_PEERS_MIN:
             return None
         opens_at = self._changed_at + GUARD_QUIET_S

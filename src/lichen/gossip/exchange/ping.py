@@ -1,4 +1,4 @@
-"""The ball of one gossip.ping call, and what to do when it comes."""
+"""The state of one gossip.ping call."""
 
 from enum import Enum
 
@@ -6,7 +6,7 @@ from lichen.gossip.limits import PING_ANSWER_S_MIN, PING_S, PING_S_MAX, PING_S_M
 
 
 class Stroke(Enum):
-    """What to do with a ball that came."""
+    """How to respond to a received ping."""
 
     VOLLEY = "send it straight back, and serve after the interval"
     WAIT = "it was the answer to ours; the peer serves next"
@@ -14,7 +14,7 @@ class Stroke(Enum):
 
 
 class PingBall:
-    """One gossip.ping call: whoever receives the ball holds it a while and serves it again."""
+    """A gossip.ping call. The receiver of a ping replies, waits and sends the next."""
 
     __slots__ = ("call", "has_served", "interval_s", "volleyed_at")
 
@@ -28,11 +28,11 @@ class PingBall:
         self.volleyed_at = float("-inf")
 
     def serve(self) -> None:
-        """Send the ball: an answer is expected."""
+        """Record that we sent a ping and expect a reply."""
         self.has_served = True
 
     def receive(self, now: float) -> Stroke:
-        """Take the ball; say what follows."""
+        """Handle a received ping or reply; return how to respond."""
         if self.has_served:
             self.has_served = False
             return Stroke.WAIT

@@ -1,14 +1,15 @@
-"""What is replicated: the follow graph, hops from the own feed, and who may not be given what.
+"""The replication set: the follow graph, hops, and the feeds withheld from each peer.
 
-Rules from ssb-friends with layered-graph and dynamic-dijkstra: per source and target the latest
-contact message counts (1 follow, -1 block, -2 neither). A follow adds its distance, a block or an
-unfollow of somebody at distance ``a`` gives ``-a - 1`` or ``-a - 2``; the value nearest to zero
-wins, of two equally near the positive one. Blocked nodes pass nothing on, nor do nodes at the
-limit. Feeds at 0 to ``hops_max`` are replicated, and the own feed always. So are members of the own
-feed's private groups, however far they are, unless the own feed blocks them. A feed is not given to
-a peer that its author blocks. Further feeds that an app keeps are replicated like members, but
-their authors gain no trust by that. A feed that is replicated only for being in a group is hidden
-from strangers, in the same way as from a peer that its author blocks.
+The rules are those of ssb-friends with layered-graph and dynamic-dijkstra. For each source and
+target the latest contact message counts (1 follow, -1 block, -2 neither). A follow adds its
+distance; a block or an unfollow by a feed at distance ``a`` gives ``-a - 1`` or ``-a - 2``. The
+value nearest to zero wins, and the positive one in a tie. Blocked nodes and nodes at the limit do
+not propagate.
+
+The own feed and the feeds at 0 to ``hops_max`` are replicated. So are the members of the owner's
+private groups at any distance, unless the owner blocks them, and the extra feeds that apps request,
+whose authors gain no trust by it. A feed is withheld from peers that its author blocks. A feed that
+is replicated only because of a group is also withheld from strangers.
 """
 
 from collections.abc import Sequence
@@ -29,7 +30,7 @@ _SAME_AS = 0.1
 
 
 def hop_over(distance: float, value: float) -> float:
-    """Return what an edge of ``value`` gives from a node at ``distance``, which is >= 0."""
+    """Return the distance across an edge of ``value`` from a node at ``distance`` >= 0."""
     if value >= 0:
         return distance + (value or _SAME_AS)
     return value - distance
@@ -40,7 +41,7 @@ def _rank(hops: float) -> tuple[float, bool]:
 
 
 class FollowGraph:
-    """Edges between feeds; adding contacts in any order and any number of times gives the same."""
+    """The edges between feeds. Adding contacts is commutative and idempotent."""
 
     __slots__ = ("_edges",)
 
@@ -48,17 +49,17 @@ class FollowGraph:
         self._edges: dict[FeedId, dict[FeedId, tuple[int, int]]] = {}
 
     def value(self, source: FeedId, target: FeedId) -> int | None:
-        """Return what ``source`` last said of ``target``, None for nothing."""
+        """Return the value of the edge from ``source`` to ``target``, or None."""
         edge = self._edges.get(source, {}).get(target)
         return None if edge is None else edge[0]
 
     def edges(self, source: FeedId) -> dict[FeedId, int]:
-        """Return what ``source`` last said of everybody. May be called from any thread."""
+        """Return the values of all edges from ``source``. May be called from any thread."""
         edges = self._edges.get(source, {}).copy()
         return {target: value for target, (value, _) in edges.items()}
 
     def add(self, contact: Contact) -> bool:
-        """Take in a contact message; tell whether the edge's value has changed."""
+        """Add a contact message; return whether the edge's value has changed."""
         edges = self._edges.setdefault(contact.source, {})
         old = edges.get(contact.target)
         if old is not None and old[1] >= contact.sequence:
@@ -73,7 +74,7 @@ class FollowGraph:
         return found
 
     def relax(self, found: dict[FeedId, float], start: FeedId, hops_max: int) -> bool:
-        """Carry the distance of ``start`` on to all that it brings nearer, in ``found``.
+        """Propagate the distance of ``start`` to the feeds that it brings nearer, in ``found``.
 
         Return False if a feed that was reachable no longer is: what had been reached through it
         is then wrong in ``found``. It cannot happen when ``found`` held nothing but ``start``.
@@ -103,11 +104,11 @@ class Changes(msgspec.Struct, frozen=True):
     refused: tuple[tuple[FeedId, FeedId], ...]
     """(author, peer) pairs: the author has blocked the peer, or is hidden from it."""
     allowed: tuple[tuple[FeedId, FeedId], ...]
-    """(author, peer) pairs: that has ended."""
+    """(author, peer) pairs for which that has ended."""
 
 
 class Replication:
-    """The replication set of one node, kept up with contacts as they come."""
+    """The replication set of a node, updated incrementally from contacts."""
 
     __slots__ = (
         "_allowed",
@@ -131,46 +132,45 @@ class Replication:
         self.own = own
         self.hops_max = 0
         self.wanted: dict[FeedId, FeedId] = {own: own}
-        """The feeds to replicate, nearest first, each under itself: what peers send names feeds
-        by texts of its own, and the one kept here stands for all of them in memory."""
+        """The feeds to replicate, nearest first. Each maps to itself, to intern received ids."""
         self.blocked_by: dict[FeedId, dict[FeedId, None]] = {}
         """Peer to the feeds that are withheld from it: they block it, or are hidden from it."""
         self._blockers: dict[FeedId, dict[FeedId, None]] = {}
         """Peer to the authors that block it."""
         self._hidden: dict[FeedId, None] = {}
-        """The part of ``wanted`` that is there only for a group, or for a private holder."""
+        """The feeds that are wanted only for a group or a private holder."""
         self.graph = FollowGraph()
         self.hops: dict[FeedId, float] = {own: 0}
-        """How far away each known feed is; negative: blocked, or followed no longer."""
+        """The distance of each known feed; negative if it is blocked or unfollowed."""
         self._is_stale = True
         self._members: dict[FeedId, None] = {}
         self._kept: dict[FeedId, bool] = {}
-        """Further feeds, and whether strangers may know of each."""
+        """The extra feeds, and whether strangers may know of each."""
         self.further: dict[FeedId, FeedId] = {}
-        """The part of ``wanted`` that is there only because of ``set_kept``."""
+        """The feeds that are wanted only because of ``set_extra``."""
         self._nearer: dict[FeedId, None] = {}
         self._refused: dict[tuple[FeedId, FeedId], None] = {}
         self._allowed: dict[tuple[FeedId, FeedId], None] = {}
 
     def set_hops_max(self, hops_max: int) -> None:
-        """Change how far to replicate; in force after the next ``update``."""
+        """Set the hops limit, effective after the next ``update``."""
         self.hops_max = max(0, min(hops_max, HOPS_LIMIT))
         self._is_stale = True
 
     def set_members(self, feeds: Sequence[FeedId]) -> None:
-        """Say who is in private groups, oldest first; in force after the next ``update``."""
+        """Set the members of private groups, oldest first; effective after the next ``update``."""
         self._members = dict.fromkeys(feeds[:MEMBERS_MAX])
         self._is_stale = True
 
     def set_kept(self, feeds: dict[FeedId, bool]) -> bool:
-        """Name further feeds; tell whether ``update`` has something to do because of it."""
+        """Set the extra feeds; return whether ``update`` is needed."""
         if feeds == self._kept:
             return False
         self._kept, self._is_stale = feeds, True
         return True
 
     def add(self, contact: Contact) -> bool:
-        """Take in a contact message; tell whether ``update`` has something to do because of it."""
+        """Add a contact message; return whether ``update`` is needed."""
         source, target = contact.source, contact.target
         old = self.graph.value(source, target)
         if not self.graph.add(contact):
@@ -185,18 +185,18 @@ class Replication:
         return is_news or source == self.own
 
     def withhold(self, author: FeedId, peer: FeedId, is_withheld: bool) -> None:
-        """Act on a block that no message states, after the next ``update``; a stated one stays."""
+        """Set or clear an unpublished block, effective after ``update``. A published one stays."""
         if self.graph.value(author, peer) != BLOCK:
             self._note_block(author, peer, is_withheld, was_block=not is_withheld)
 
     def hide_members(self, peer: FeedId, *, hides: bool) -> Changes:
-        """Withhold from a peer, or not, the feeds that would tell who is in private groups.
+        """Withhold from a peer, or release, the feeds that would reveal members of groups.
 
         It is in force at once, and has to be repeated after each ``update``.
         """
         before = self.blocked_by.pop(peer, {})
         after = self._blockers.get(peer, {}) | (self._hidden if hides else {})
-        after.pop(peer, None)  # its own feed tells it nothing new
+        after.pop(peer, None)  # its own feed reveals nothing to it
         if after:
             self.blocked_by[peer] = after
         refused = tuple((feed, peer) for feed in after if feed not in before)
@@ -214,7 +214,7 @@ class Replication:
             self._allowed[pair] = None
 
     def _note_edge(self, target: FeedId, candidate: float, *, is_new: bool) -> None:
-        """See whether an edge moves anything.
+        """Update the hops for one edge, or mark them as stale.
 
         A new one that brings a feed nearer can be carried on from there; one that is not nearer
         than what is known changes nothing.
@@ -265,28 +265,28 @@ class Replication:
         return wanted
 
     def is_friend(self, peer: FeedId) -> bool:
-        """Tell whether a peer's feed is replicated, and not only as a further one."""
+        """Return whether a peer's feed is replicated, and not only as an extra feed."""
         return peer in self.wanted and peer not in self.further
 
     def is_wanted(self, feed: FeedId) -> bool:
-        """Tell whether a feed is replicated."""
+        """Return whether a feed is replicated."""
         return feed in self.wanted
 
     def is_shared(self, feed: FeedId, peer: FeedId) -> bool:
-        """Tell whether a feed is exchanged with a peer: replicated, and not withheld from it."""
+        """Return whether a feed is exchanged with a peer: replicated, and not withheld from it."""
         if feed not in self.wanted:
             return False
         blockers = self.blocked_by.get(peer)
         return blockers is None or feed not in blockers
 
     def is_member(self, feed: FeedId) -> bool:
-        """Tell whether somebody is in a private group of the own feed, and not blocked by it."""
+        """Return whether a feed is in one of the owner's private groups, and not blocked."""
         return feed in self._members and not self.is_blocked(feed)
 
     def is_followed(self, peer: FeedId) -> bool:
-        """Tell whether the own feed itself follows a peer."""
+        """Return whether the own feed itself follows a peer."""
         return self.graph.value(self.own, peer) == FOLLOW
 
     def is_blocked(self, peer: FeedId) -> bool:
-        """Tell whether the own feed blocks a peer."""
+        """Return whether the own feed blocks a peer."""
         return self.graph.value(self.own, peer) == BLOCK

@@ -1,7 +1,7 @@
-"""What two peers have told each other over one ebt.replicate call.
+"""The state of one ebt.replicate call.
 
-Per feed a slot: does the peer want messages, do we ask for them, how far were they sent. The
-peer's claims (what it says it has) stand apart, because they outlive the session as its clock.
+Each feed has a slot: whether the peer wants messages, whether we ask for them, and how many were
+sent. The peer's claims are stored separately, because they outlive the session as its clock.
 """
 
 from collections.abc import Callable
@@ -15,11 +15,11 @@ from lichen.gossip.exchange.notes import encode_note
 from lichen.gossip.limits import BROKEN_PROMISES_MAX
 
 UNTOLD = -1
-"""``Slot.sent`` before the peer has said where it stands."""
+"""``Slot.sent`` before the peer's first note for the feed."""
 
 
 class Slot(msgspec.Struct, gc=False):
-    """What is agreed about one feed. There are millions in a lab: it is small, and no garbage."""
+    """The state of one feed. Small and not tracked by the GC, as simulations have millions."""
 
     wants: bool = False
     """The peer's last note was even: send what follows ``sent``."""
@@ -27,9 +27,9 @@ class Slot(msgspec.Struct, gc=False):
     is_asked: bool = False
     """Our last note was even: this peer is the feed's source."""
     is_refused: bool = False
-    """The peer sent something invalid: nothing of this feed is taken from it any more."""
+    """The peer sent invalid messages, so this feed is not accepted from it."""
     broken: int = 0
-    """Promises in a row that the peer did not keep."""
+    """Consecutive times that the peer did not send what it claimed."""
     asked_at: float = 0.0
     heard_at: float = 0.0
     """When the peer last sent a new message, or announced one while it was not the source."""
@@ -82,15 +82,15 @@ class EbtSession:
         self.peer = peer
         self.call = call
         self.has_heard = False
-        """The peer's first notes have come."""
+        """The peer's first notes have arrived."""
         self.announces = False
         """The peer has shown that it sends further notes when it gets messages."""
         self.is_mute = False
-        """The peer is taken to send no notes but its first (``choosing.mute``)."""
+        """The peer is assumed to send no notes after its first (``selection.mute``)."""
         self.unasked: dict[FeedId, None] = {}
         """Feeds that a mute peer is not asked for at present."""
         self.on_unasked: Callable[[], None] = lambda: None
-        """Called when there is one more."""
+        """Called when a feed is added to ``unasked``."""
         self.unconfirmed: dict[FeedId, int] = {}
         """The last message of each feed that a mute peer has sent since our last notes."""
         self.begun_at = 0.0
@@ -104,54 +104,55 @@ class EbtSession:
         """The next notes go out even when there are none."""
         self.heard_at = 0.0
         self.heard_count = 0
-        """Notes and messages heard, so that an unchanged clock is not saved again."""
+        """Notes and messages received, so that an unchanged clock is not saved again."""
         self.backlog_at = 0.0
         """When the peer last sent a message that it had claimed before."""
         self.recent_count = 0
-        """Such messages since a backlog was last shared out."""
+        """Such messages since the backlog was last balanced."""
         self.misses = 0
         """Times that the peer was asked in vain, for any feed, since it last sent a new message."""
         self.claims: dict[FeedId, int] = {}
         self.slots: dict[FeedId, Slot] = {}
         self.unsaved: dict[FeedId, None] = {}
-        """Feeds left out of the clock that outlives the session: what the peer sent of them was
-        invalid, or we had declined them before on this call, and it may not hear otherwise."""
+        """Feeds omitted from the saved clock.
+
+        Either the peer sent invalid messages of them, or we declined them earlier on this call and
+        it may have missed the retraction.
+        """
         self.declined: dict[FeedId, int] = {}
-        """Feeds that we said -1 to, with what the peer had noted."""
+        """Feeds that we answered with -1, with the peer's note."""
         self.notes: dict[FeedId, int] = {}
-        """Notes to send, merged until there is room."""
+        """Notes to send, merged while the buffer is full."""
         self.going: FeedId | None = None
-        """The feed that is being sent, as a whole: a person reads a whole feed, not all feeds'
-        oldest messages."""
+        """The feed being sent. Feeds are sent whole, because users read feed by feed."""
         self.ready: dict[FeedId, None] = {}
-        """Feeds of which the peer can be sent messages after that one, first come first served:
-        the peer notes those nearest to it first."""
+        """The feeds to send after it, in order of request: a peer notes its nearest feeds first."""
         self.fresh: dict[FeedId, None] = {}
-        """Feeds that have grown by a little: every other run is one of these."""
+        """Feeds with a few new messages. Every other run is taken from these."""
         self._was_fresh = False
         self._dirty = dirty
 
     @property
     def is_doubted(self) -> bool:
-        """Tell whether the peer was asked in vain so often that any other is preferred."""
+        """Return whether the peer was asked in vain so often that any other is preferred."""
         return self.misses >= BROKEN_PROMISES_MAX
 
     def can_send(self, feed: FeedId, sequence: int) -> bool:
-        """Tell whether the peer claims a feed up to a sequence, and is believed."""
+        """Return whether the peer claims a feed up to a sequence, and is believed."""
         if self.claims.get(feed, -1) < sequence:
             return False
         slot = self.slots.get(feed)
         return slot is not None and not slot.is_refused and slot.broken < BROKEN_PROMISES_MAX
 
     def note(self, feed: FeedId, sequence: int, *, receives: bool) -> None:
-        """Write a note to be sent with the next ones."""
+        """Queue a note."""
         if self.is_mute:
             self._note_to_mute(feed, receives=receives)
         self.notes[feed] = encode_note(sequence, receives=receives)
         self._dirty[self.connection] = None
 
     def _note_to_mute(self, feed: FeedId, *, receives: bool) -> None:
-        """Confirm what has come: at any note, go-ssb repeats every feed from its last note on."""
+        """Confirm received messages: on any note, go-ssb resends every feed from its last note."""
         for each, sequence in self.unconfirmed.items():
             if each not in self.unasked:
                 self.notes.setdefault(each, encode_note(sequence, receives=True))
@@ -163,17 +164,17 @@ class EbtSession:
             self.on_unasked()
 
     def make_ready(self, feed: FeedId) -> None:
-        """Put a feed in the row of those to be sent from."""
+        """Queue a feed for sending."""
         self.ready[feed] = None
         self._dirty[self.connection] = None
 
     def make_fresh(self, feed: FeedId) -> None:
-        """Have the news of a feed sent before what has long been there."""
+        """Queue the new messages of a feed ahead of any backlog."""
         self.fresh[feed] = None
         self._dirty[self.connection] = None
 
     def go_on(self, feed: FeedId) -> None:
-        """Send more of a feed before another one is begun."""
+        """Continue with a feed before starting another."""
         if self.going not in (None, feed):
             self.make_ready(feed)
         else:
@@ -182,11 +183,11 @@ class EbtSession:
 
     @property
     def is_ready(self) -> bool:
-        """Tell whether there is a feed to be sent from."""
+        """Whether there is a feed to send from."""
         return bool(self.ready or self.fresh or self.going)
 
     def take_ready(self) -> FeedId:
-        """Take the feed to send a run of. There is one."""
+        """Pop the feed to send the next run from. Requires ``is_ready``."""
         rest = self.going is not None or bool(self.ready)
         self._was_fresh = bool(self.fresh) and not (self._was_fresh and rest)
         if not self._was_fresh and self.going is not None:
@@ -205,11 +206,11 @@ class EbtSession:
             self.going = None
 
     def mark_dirty(self) -> None:
-        """Have the session looked after at the end of this event."""
+        """Schedule a flush at the end of this event."""
         self._dirty[self.connection] = None
 
     def decline(self, feed: FeedId) -> None:
-        """Say that a feed is not exchanged with this peer, and remember what it had noted."""
+        """Decline a feed with a -1 note, and retain what the peer had noted."""
         slot = self.slots.pop(feed, None)
         claim = self.claims.pop(feed, UNTOLD)
         self.drop_ready(feed)

@@ -1,15 +1,15 @@
-"""Whom we ask for each feed: one peer at a time, and another as soon as that one fails.
+"""The source of each feed: one peer at a time, replaced as soon as it fails.
 
-EBT keeps every message to about one transmission per peer by asking a single peer (an even note)
-and telling the others not to send (odd notes). This module holds that choice. Unlike the
-JavaScript original it is kept in one table, so that no feed has two sources or is forgotten when
-its source goes. A source that promised messages and sends none is replaced after ``STALL_S``; one
-that did so three times in a row is a last resort only. ``choosing`` looks for better sources,
-and asks spare ones for a single message after links were lost.
+EBT limits each message to about one transmission per peer by asking a single peer (an even note)
+and telling the others not to send (odd notes). Unlike in the JavaScript original, the choice is
+held in one table, so no feed has two sources or is forgotten when its source leaves. A source that
+claims messages and sends none is replaced after ``STALL_S``; after three such failures in a row it
+is only a last resort. ``selection`` looks for better sources, and asks spares after links were
+lost.
 
-The source is told what was received, everybody else what was audited: so nobody sends again what
-is here, and nobody is promised what may yet turn out to be wrong. Hence a peer that has less than
-we is not asked for a feed that is still being audited.
+Notes to the source give the received sequence, and notes to other peers the audited one. So nothing
+is sent twice, and no peer is promised a message that may prove invalid. For the same reason, a peer
+that is behind is not asked for a feed that is still being audited.
 """
 
 from collections.abc import Container, Iterator
@@ -30,7 +30,7 @@ from lichen.gossip.ports import Log
 
 
 class Sources:
-    """The peer that each feed is asked of, and the feeds that somebody has more of than we."""
+    """The source of each feed, and the feeds on which we are behind."""
 
     __slots__ = (
         "_doubted",
@@ -52,20 +52,20 @@ class Sources:
         self._source: dict[FeedId, ConnectionId] = {}
         """In the order in which the feeds were asked for."""
         self._doubted: dict[FeedId, None] = {}
-        """Feeds of which a source broke its word so often that another peer may be asked."""
+        """Feeds whose source has failed so often that another peer may be asked."""
         self.behind: dict[FeedId, None] = {}
-        """Feeds of which a peer claims more than we have; looked over every ``STALL_S``."""
+        """Feeds of which a peer claims more than we have; checked every ``STALL_S``."""
         self.frozen: dict[FeedId, None] = {}
-        """Forked and paused feeds: what we have is given on, nothing is asked for."""
+        """Forked and paused feeds, which are served but not requested."""
         self.unstored: dict[FeedId, int] = {}
         """The last message of each feed that has come and waits for the store."""
 
     def arrived(self, feed: FeedId) -> int:
-        """Return up to where a feed has come, stored or not."""
+        """Return the last sequence that has arrived, stored or not."""
         return max(self._log.received(feed), self.unstored.get(feed, 0))
 
     def promised(self) -> Iterator[tuple[FeedId, EbtSession, int]]:
-        """Yield feed, source and how many messages it has still to send, first asked first."""
+        """Yield feed, source and the number of outstanding messages, in order of request."""
         for feed in self._source:
             if feed in self.behind and (source := self.source(feed)) is not None:
                 count = source.claims.get(feed, 0) - self.arrived(feed)
@@ -73,12 +73,12 @@ class Sources:
                     yield feed, source, count
 
     def source(self, feed: FeedId) -> EbtSession | None:
-        """Return the session that a feed is asked of."""
+        """Return the session that is a feed's source, or None."""
         connection = self._source.get(feed)
         return None if connection is None else self._sessions.get(connection)
 
     def ask(self, session: EbtSession, feed: FeedId, now: float) -> None:
-        """Ask this peer for a feed; whoever was asked before is told to stop."""
+        """Make this peer the source of a feed, and ask the previous source to stop."""
         old = self.source(feed)
         own = self._log.received(feed)
         if old is not None and old is not session:
@@ -92,14 +92,14 @@ class Sources:
         session.note(feed, own, receives=True)
 
     def _stop(self, session: EbtSession, feed: FeedId) -> None:
-        """Ask this peer for a feed no longer, and tell it so."""
+        """Ask this peer to stop sending a feed."""
         slot = session.slots.get(feed)
         if slot is not None and slot.is_asked:
             self.release(session, feed)
             session.note(feed, self._log.audited(feed), receives=False)
 
     def release(self, session: EbtSession, feed: FeedId) -> bool:
-        """Take a feed from a session without a word; tell whether it was the source."""
+        """Unassign a feed from a session without a note; return whether it was the source."""
         slot = session.slots.get(feed)
         if slot is not None:
             slot.is_asked = False
@@ -109,7 +109,7 @@ class Sources:
         return True
 
     def is_free(self, feed: FeedId) -> bool:
-        """Tell whether a peer may be asked for a feed without taking it from a good source."""
+        """Return whether a peer may be asked for a feed without taking it from a good source."""
         if feed in self.frozen:
             return False
         if self._source.get(feed) not in self._sessions:
@@ -120,7 +120,7 @@ class Sources:
         return source is None or source.slots[feed].broken >= BROKEN_PROMISES_MAX
 
     def may_ask(self, session: EbtSession, feed: FeedId) -> bool:
-        """Tell whether a peer may be asked for a feed that is free: not if it has less than we.
+        """Return whether a peer may be asked for a free feed: not if it is behind during an audit.
 
         It would take the question for an offer of what is not audited yet.
         """
@@ -161,7 +161,7 @@ class Sources:
         )
 
     def hand_over(self, feed: FeedId, after: ConnectionId, now: float) -> bool:
-        """Ask the next peer in rotation that claims more than we have; tell whether one does."""
+        """Ask the next peer in rotation that claims more than we have; return whether any does."""
         if feed in self.frozen:
             return False
         own = self._log.received(feed)
@@ -182,7 +182,7 @@ class Sources:
         return last_resort is not None
 
     def settle(self, feed: FeedId, now: float) -> None:
-        """Ask somebody for a feed that was not asked of anybody before it was audited."""
+        """Find a source for a feed that had none during its audit."""
         if self.source(feed) is not None or self.hand_over(feed, ConnectionId(0), now):
             return
         best: EbtSession | None = None
@@ -196,7 +196,7 @@ class Sources:
             self.ask(best, feed, now)
 
     def ask_again(self, feed: FeedId, now: float) -> None:
-        """Ask for what a feed has lost, as its source believes that it is here."""
+        """Request messages that a feed has lost, which its source believes we have."""
         if not self._replication.is_wanted(feed):
             return
         self.behind[feed] = None
@@ -210,13 +210,13 @@ class Sources:
             self._stop(source, feed)
 
     def hand_over_idle(self, feed: FeedId, now: float) -> None:
-        """Ask the successor of a source that is gone, so that the next message comes at once."""
+        """Ask the successor of a lost source, so that the next message arrives at once."""
         successor = self.successor(feed, self._log.received(feed))
         if successor is not None:
             self.ask(successor, feed, now)
 
     def successor(self, feed: FeedId, sequence: int) -> EbtSession | None:
-        """Return who told of a message first, apart from the source."""
+        """Return the peer other than the source that announced a message first."""
         if feed in self.frozen:
             return None
 
@@ -240,7 +240,7 @@ class Sources:
                 yield session
 
     def resync(self, session: EbtSession, feed: FeedId, now: float) -> None:
-        """Repeat the question after messages that did not fit what we have; not too often."""
+        """Repeat the request after messages that did not fit the log. Rate-limited."""
         slot = session.slots.get(feed)
         if slot is None or not slot.is_asked or now < slot.resync_at:
             return
@@ -248,7 +248,7 @@ class Sources:
         session.note(feed, self._log.received(feed), receives=True)
 
     def check_stalls(self, now: float, busy: Container[ConnectionId]) -> None:
-        """Look over the feeds that somebody has more of; replace sources that do not send.
+        """Check the feeds on which we are behind, and replace stalled sources.
 
         ``busy`` are connections whose messages wait for our own store: those peers are not to
         blame for the silence.
@@ -269,14 +269,14 @@ class Sources:
                 self._check_source(source, feed, idle, now)
 
     def grew(self, feed: FeedId, last: int) -> None:
-        """Look over a feed no longer if it has grown to what everybody claims."""
+        """Stop watching a feed once it has reached every claim."""
         if self.unstored.get(feed, inf) <= last:
             del self.unstored[feed]
         if feed in self.behind and not self._claims_exceed(feed, last):
             del self.behind[feed]
 
     def is_behind(self, feed: FeedId) -> bool:
-        """Tell whether a connected peer claims more of a wanted feed than we have."""
+        """Return whether a connected peer claims more of a wanted feed than we have."""
         return self._claims_exceed(feed, self._log.received(feed))
 
     def _claims_exceed(self, feed: FeedId, own: int) -> bool:
@@ -296,7 +296,7 @@ class Sources:
         return max(0, max(claims, default=0) - self._log.received(feed))
 
     def _counts(self, session: EbtSession, feed: FeedId) -> bool:
-        """Tell whether what a peer claims to have of a feed concerns us."""
+        """Return whether a peer's claim on a feed is relevant to us."""
         if feed in self.frozen or not self._replication.is_shared(feed, session.peer):
             return False
         slot = session.slots.get(feed)
@@ -322,12 +322,12 @@ class Sources:
         if self.hand_over(feed, source.connection, now):
             self.count_broken(source, feed)
         elif silent_s >= wait_s + source.lag_s and now - source.arriving_at >= STALL_S:
-            # Not while question or answer may be on a slow line: all would be sent twice.
+            # Not while request or answer may be on a slow link: all would be sent twice.
             self.count_broken(source, feed)
             self.ask(source, feed, now)
 
     def count_broken(self, session: EbtSession, feed: FeedId) -> None:
-        """Count a promise that was not kept."""
+        """Count a failure to send claimed messages."""
         session.misses += 1
         slot = session.slots[feed]
         slot.broken += 1

@@ -1,4 +1,3 @@
-"""What a holder, such as an app, asks for. Each event replaces the holder's last of its kind."""
 
 from collections.abc import Mapping
 
@@ -8,7 +7,7 @@ from lichen.feed.message import BlobId, FeedId
 
 
 class FeedsKept(msgspec.Struct, frozen=True):
-    """Further feeds to replicate, and by how many bytes each and all may grow in the log.
+    """A holder's extra feeds, with byte quotas per feed and in total. Replaces its last event.
 
     ``stopped``: feeds of which no more is fetched, however near they are. ``is_private``: the
     feeds are hidden from strangers, as members of groups are.
@@ -22,7 +21,7 @@ class FeedsKept(msgspec.Struct, frozen=True):
 
 
 class BlobsSought(msgspec.Struct, frozen=True):
-    """Blobs to look for, each for a feed, and the bytes that each feed and all have room for.
+    """A holder's wanted blobs by feed, with quotas per feed and in total. Replaces its last event.
 
     They take none of the places of what people want to see.
     """
@@ -34,7 +33,7 @@ class BlobsSought(msgspec.Struct, frozen=True):
 
 
 class FeedWithheld(msgspec.Struct, frozen=True):
-    """A feed is not exchanged with a peer, as if its author had blocked it; or that has ended."""
+    """A feed is withheld from a peer as if its author had blocked it, or is released again."""
 
     feed: FeedId
     peer: FeedId

@@ -1,4 +1,4 @@
-"""A feed without room is paused: what is here is served, and nobody is asked for more."""
+"""Pauses feeds that have used up their quota: they are served but not requested."""
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.history import HistoryCalls
@@ -7,7 +7,7 @@ from lichen.gossip.parts import Parts
 
 
 class Pauses:
-    """Freezes feeds as if they were forked, until there is room or they are followed."""
+    """Freezes feeds like forked ones, until they have quota again or are followed."""
 
     __slots__ = ("_history", "_parts", "feeds")
 
@@ -17,7 +17,7 @@ class Pauses:
         self.feeds: dict[FeedId, None] = {}
 
     def review(self, now: float) -> None:
-        """Pause and resume feeds, as their room says."""
+        """Pause and resume feeds according to their quotas."""
         parts, sources = self._parts, self._parts.ebt.sources
         full = {feed: None for feed in parts.replication.further if not parts.quotas.has_room(feed)}
         full |= parts.quotas.stopped()
@@ -29,7 +29,7 @@ class Pauses:
             sources.unstored.pop(feed, None)
         for feed in resumed:
             del self.feeds[feed]
-            sources.frozen.pop(feed, None)  # if it has forked meanwhile, the store says so again
+            sources.frozen.pop(feed, None)  # if it has forked, the store reports that again
             sources.ask_again(feed, now)
         if paused:
             for session in parts.sessions.values():

@@ -1,7 +1,3 @@
-"""Blobs that a holder looks for. One is fetched only if the size that a peer states fits.
-
-A download is cut off at that size, so a peer gains nothing by stating less.
-"""
 
 from collections.abc import Mapping
 
@@ -12,7 +8,7 @@ from lichen.gossip.limits import BLOB_BYTES_MAX
 
 
 class Sought:
-    """The missing blobs of one holder, and the room that is left for them."""
+    """The missing blobs of one holder, and the remaining quota for them."""
 
     __slots__ = ("_largest", "_room_bytes", "_rooms", "blobs")
 
@@ -23,7 +19,7 @@ class Sought:
         self._room_bytes = event.room_bytes
 
     def fits(self, blob: BlobId, size: int | None, downloads: Mapping[BlobId, Download]) -> bool:
-        """Tell whether a blob fits beside those under way. An unknown size is the largest."""
+        """Return whether a blob fits besides running downloads. An unknown size is the maximum."""
         feed = self.blobs.get(blob)
         if feed is None:
             return False
@@ -33,7 +29,7 @@ class Sought:
         return of_feed <= self._rooms.get(feed, 0) and sum(coming.values()) <= self._room_bytes
 
     def stored(self, blob: BlobId, size: int) -> None:
-        """Count a blob that has come."""
+        """Charge a stored blob to the quota."""
         if feed := self.blobs.pop(blob, None):
             self._rooms[feed] = self._rooms.get(feed, 0) - size
             self._room_bytes -= size

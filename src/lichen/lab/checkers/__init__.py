@@ -1,1 +1,1 @@
-"""What must hold in a world, looked at while it runs and when it has come to rest."""
+"""Invariants of a simulation, checked while it runs and after it has settled."""

@@ -1,7 +1,7 @@
-"""While a friend answers, one link is a friend's: strangers must not surround a peer.
+"""Checks that a peer has a link to a friend whenever one answers, despite any strangers.
 
-A dial takes time, so the checker measures how long the rule was broken. It looks at the links of
-the world, not at what the core believes.
+A dial takes time, so the checker measures how long the rule was violated. It inspects the simulated
+links, not the state of the core.
 """
 
 from collections.abc import Iterable
@@ -12,11 +12,11 @@ from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 
 LOOK_S: Final = 0.5
-"""Between two looks: about the time of a dial."""
+"""The interval between checks: about the time of a dial."""
 
 
 class FriendWatch:
-    """Watches some peers from now on."""
+    """Measures how long the given peers are without a friend."""
 
     def __init__(self, world: World, peers: Iterable[LabPeer]) -> None:
         self._world = world
@@ -33,7 +33,7 @@ class FriendWatch:
 
 
 def lacks_friend(peer: LabPeer) -> bool:
-    """Tell whether no working link is a friend's, although one would answer at a known address."""
+    """Return whether no working link is to a friend, although one at a known address answers."""
     if not peer.is_up:
         return False
     world, edges = peer.world, peer.node.graph.edges(peer.id)

@@ -1,4 +1,4 @@
-"""What was truly written: every message of every author, in each version of a feed."""
+"""The ground truth: every message of every author, in each branch of a feed."""
 
 from typing import Final
 
@@ -10,7 +10,7 @@ ONE_VERSION: Final = 1
 
 
 class Ledger:
-    """The truth, noted down as it is written."""
+    """Records messages as they are published."""
 
     __slots__ = ("_format", "_known", "versions")
 
@@ -20,7 +20,7 @@ class Ledger:
         self._known: dict[bytes, None] = {}
 
     def write(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> bool:
-        """Note a message; False if the author had written another one in its place."""
+        """Record a message; return False if the author wrote another with that sequence."""
         versions = self.versions.setdefault(peer.id, [])
         while len(versions) <= branch:
             versions.append([])
@@ -31,11 +31,11 @@ class Ledger:
         return version[sequence - 1 : sequence] == [data]
 
     def is_known(self, data: bytes) -> bool:
-        """Tell whether a message was written by its author."""
+        """Return whether a message was written by its author."""
         return data in self._known
 
     def has_id(self, feed: FeedId, data: bytes) -> bool:
-        """Tell whether a text has the id of the message that its author wrote in this place."""
+        """Return whether a text has the id of the author's message with that sequence."""
         message = self._chain(data)
         return message is not None and any(
             (written := self._chain(version[message.sequence - 1])) is not None
@@ -50,7 +50,7 @@ class Ledger:
         return chained if isinstance(chained, ChainedMessage) else None
 
     def is_forked(self, feed: FeedId) -> bool:
-        """Tell whether a feed was written in more than one version."""
+        """Return whether a feed was written in more than one version."""
         return len(self.versions.get(feed, ())) > ONE_VERSION
 
     def length(self, feed: FeedId) -> int:
@@ -58,7 +58,7 @@ class Ledger:
         return max(map(len, self.versions.get(feed, ())), default=0)
 
     def is_prefix(self, feed: FeedId, held: list[bytes]) -> bool:
-        """Tell whether messages are the beginning of a feed, in one of its versions."""
+        """Return whether messages are a prefix of one branch of a feed."""
         if self.is_forked(feed):
             return self._is_chain(held)
         versions = self.versions.get(feed, ())

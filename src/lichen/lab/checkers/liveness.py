@@ -1,7 +1,7 @@
-"""What must have come about a while after the last fault: everybody has what they want.
+"""Liveness: some time after the last fault, every peer has what it wants.
 
-Two honest peers with a link hold the same of every feed that both replicate and exchange. Feeds
-that were written in two versions are left out: their readers agree that it is over, not where.
+Two linked honest peers hold the same messages of every feed that they exchange. Forked feeds are
+exempt: their readers agree that they have ended, but not where.
 """
 
 from collections.abc import Collection
@@ -15,7 +15,7 @@ from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 
 CALM_S: Final = 120.0
-"""Time in which all must be well again after the last fault."""
+"""The time allowed for recovery after the last fault."""
 
 CHECKS: Final = (
     "same: two linked peers hold the same of what both want",
@@ -31,7 +31,7 @@ _NAMES = {words.partition(":")[0]: words for words in CHECKS}
 
 
 class Liveness:
-    """Looks at a world that has come to rest."""
+    """Checks a world that has settled."""
 
     def __init__(self, ledger: Ledger, tally: Tally, crooks: frozenset[int]) -> None:
         self._ledger = ledger
@@ -49,7 +49,7 @@ class Liveness:
         ]
 
     def look_at_logs(self, peer: LabPeer) -> None:
-        """Compare a peer with each one it is linked with."""
+        """Compare a peer's log with those of its neighbours."""
         near = peer.node._parts.replication
         for end in self._honest_ends(peer):
             other = end.other.owner
@@ -66,7 +66,7 @@ class Liveness:
                         self._hold("skipping", held[0] == held[1], words)
 
     def look_at_truth(self, peer: LabPeer, cuts: Collection[FeedId]) -> None:
-        """See whether all was audited, and whether what had failed has come again."""
+        """Check that everything is audited and that truncated feeds are restored."""
         left = peer.log.unaudited_count
         self._hold("audited", not left, f"{peer.name} has not audited {left} messages")
         for feed, held in peer.log.feeds.items():
@@ -84,7 +84,7 @@ class Liveness:
                     self._hold("healed", is_whole, words)
 
     def look_at_link(self, first: LabPeer, second: LabPeer) -> None:
-        """See whether two peers have the link that they should have."""
+        """Check that two peers are linked unless one blocks the other."""
         if first.number in self._crooks or second.number in self._crooks:
             return
         pairs = ((first, second), (second, first))
@@ -94,7 +94,7 @@ class Liveness:
         self._hold("joined", joined == may, f"{first.name} and {second.name}: {joined}, not {may}")
 
     def look_at_guard(self, peer: LabPeer) -> None:
-        """See whether a restored peer came through its guard; three friends are enough.
+        """Check that a restored peer's guard was lifted; three friends are enough.
 
         Crooks may hold it, by claiming what they do not send, but nothing else may.
         """
@@ -113,7 +113,7 @@ class Liveness:
             self._hold("guard", is_well, f"{peer.name} may still not write")
 
     def look_at_blob(self, peer: LabPeer, blob: BlobId) -> None:
-        """See whether a blob has come that a linked peer holds, may be asked for and may give."""
+        """Check that a blob has arrived if a linked peer has it, may be asked and may serve it."""
         others = (end.other.owner for end in self._honest_ends(peer))
         if any(
             blob in other.blobs.held

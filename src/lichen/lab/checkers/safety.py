@@ -1,7 +1,7 @@
-"""What must hold at every step, whatever went wrong before.
+"""Safety: the invariants that hold at every step, whatever faults came before.
 
-Cheap looks are taken at every event of every core; dear ones, which go over the whole state of a
-peer, every ``DEAR_EVENTS`` events.
+Cheap checks run at every event. Those that scan a peer's whole state run every
+``FULL_CHECK_EVENTS`` events.
 """
 
 from collections.abc import Callable, Sequence
@@ -34,11 +34,11 @@ from lichen.wire.events import BodyType, Command, SendItems
 
 DEAR_EVENTS: Final = 25
 PENDING_MAX: Final = PENDING_MESSAGES_HIGH + INGEST_BATCH_MAX
-"""What may wait for the disk: the bound, and one frame more that was under way."""
+"""Messages that may wait for the disk: the limit, plus one frame in transit."""
 QUEUED_BYTES_MAX: Final = 768 * 1024
-"""What may wait in a pipe: room, a run of blob and one of the short messages of a life, notes."""
+"""Bytes that may wait in a pipe: the low mark, a blob run, a run of short messages and notes."""
 TIMERS_MAX: Final = 2_000
-"""Deadlines in the heap of one core, the overtaken ones among them."""
+"""Deadlines in the heap of one core, including replaced ones."""
 
 CHECKS: Final = (
     "prefix: what was audited is the beginning of what its author wrote",
@@ -63,14 +63,14 @@ _NAMES = {words.partition(":")[0]: words for words in CHECKS}
 
 
 class Safety:
-    """Watches a world."""
+    """A watcher that checks the invariants."""
 
     def __init__(self, ledger: Ledger, *, crooks: frozenset[int] = frozenset()) -> None:
         self.ledger = ledger
         self.tally = Tally()
         self._crooks = crooks
         self._blamed: dict[tuple[int, str], None] = {}
-        """(peer, other) where the one has found that the other sent what was wrong."""
+        """(peer, other) pairs where a message from the other failed the peer's audit."""
         self.cuts: dict[int, dict[FeedId, None]] = {}
         """Peer to the feeds that have failed an audit there."""
         self._events = 0
@@ -83,15 +83,15 @@ class Safety:
     def _hold(self, check: str, claim: bool, words: str) -> None:
         self.tally.hold(_NAMES[check], claim, words)
 
-    # What the world reports
+    # Reports of the world
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Note what was written."""
+        """Record a published message."""
         is_first = self.ledger.write(peer, sequence, data, branch)
         self._hold("own", is_first, f"{peer.name} wrote number {sequence} twice")
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at what has come to the end of a link."""
+        """Check a delivered command."""
         if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
             return
         parse = end.owner.world.feed_format.parse
@@ -106,7 +106,7 @@ class Safety:
                 self._hold("durable", raw.sequence <= written, words)
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Look at one step of a core."""
+        """Check one step of a core."""
         if peer.number in self._crooks or not isinstance(peer.core, Node):
             return
         if type(event) is events.Ingested:
@@ -128,7 +128,7 @@ class Safety:
         if self._events % DEAR_EVENTS == 0:
             self.look_at_all(peer)
 
-    # Cheap looks
+    # Checks of every event
 
     def _look_at_log(self, peer: LabPeer, event: events.Ingested) -> None:
         for progress in event.progress:
@@ -203,17 +203,17 @@ class Safety:
     def _look_at_note(
         self, peer: LabPeer, connection: ConnectionId, feed: FeedId, note: int
     ) -> None:
-        """See that a note says no more than was audited, but for what its reader has as well."""
+        """Check that a note claims only audited messages, or ones that its reader has too."""
         audited = peer.log.audited(feed)
         session = peer.node._parts.ebt.sessions.get(connection)
         if note & 1 == 0 and session is not None:
             audited = max(audited, session.claims.get(feed, 0))
         self._hold("unaudited", note >> 1 <= audited, f"{peer.name} noted {note} of {feed[:6]}")
 
-    # Dear looks
+    # Full checks
 
     def look_at_all(self, peer: LabPeer) -> None:
-        """Go over the state of a peer."""
+        """Check the whole state of a peer."""
         if peer.is_up and peer.node._lifecycle._is_open:  # some events precede ``Started``
             self._look_at_bounds(peer)
             self._look_at_sources(peer)
@@ -269,7 +269,7 @@ class Safety:
                         self._hold("behind", feed in ebt.sources.behind, words)
 
     def _look_at_set(self, peer: LabPeer) -> None:
-        """Compute the replication set anew from the log, unless a change waits to be worked in."""
+        """Recompute the replication set from the log, unless an update is pending."""
         parts = peer.node._parts
         if ("graph", 0) in parts.timers._at or peer.untold:
             return

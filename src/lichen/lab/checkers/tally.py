@@ -1,11 +1,11 @@
-"""Counting what was looked at: a checker that never had anything to check proves nothing."""
+"""Counts the checks of a run: a checker that never had anything to check proves nothing."""
 
 from collections import Counter
 from collections.abc import Iterable
 
 
-class Broken(Exception):  # noqa: N818 (it says what is the matter)
-    """Something that must hold does not; ``check`` is the name of the checker that saw it."""
+class Broken(Exception):
+    """An invariant was violated. ``check`` names the checker that found it."""
 
     def __init__(self, check: str, words: str) -> None:
         super().__init__(f"{check}: {words}")
@@ -13,7 +13,7 @@ class Broken(Exception):  # noqa: N818 (it says what is the matter)
 
 
 class Tally:
-    """How often each checker had something to look at."""
+    """How often each check has run."""
 
     __slots__ = ("counts",)
 
@@ -21,21 +21,21 @@ class Tally:
         self.counts: Counter[str] = Counter()
 
     def hold(self, check: str, claim: bool, words: str) -> None:
-        """Count a look, and raise ``Broken`` if the claim does not hold."""
+        """Count a check, and raise ``InvariantError`` unless the claim holds."""
         self.counts[check] += 1
         if not claim:
             raise Broken(check, words)
 
     def add(self, other: "Tally") -> None:
-        """Add the looks of another life."""
+        """Add the counts of another run."""
         self.counts.update(other.counts)
 
     def idle(self, checks: Iterable[str]) -> list[str]:
-        """Return the checkers that have never looked at anything."""
+        """Return the checks that have never run."""
         return [check for check in checks if not self.counts[check]]
 
     def fault(self, checks: Iterable[str]) -> str | None:
-        """Return in a sentence what was never looked at, None if everything was."""
+        """Return a sentence that lists the checks that never ran, or None."""
         idle = self.idle(checks)
         if not idle:
             return None

@@ -1,1 +1,1 @@
-"""Recordings of real cores, played again: the same events give the same effects everywhere."""
+"""Checks that the lab behaves like real peers, by replaying recordings and using real framing."""

@@ -1,10 +1,10 @@
-"""A core that writes down everything it is told, everything it looks at, and what it answers.
+"""A core that records its events, its lookups and its effects.
 
-``Recorder`` takes the place of a ``Node`` in a running peer; nothing else in the peer changes. What
-it writes down is whole: with it a fresh core can be brought through the same run again, on another
-machine, without network, disk or clock (``lichen.lab.conformance.replay``).
+``Recorder`` replaces the ``Node`` of a running peer, and nothing else changes. The recording is
+complete: ``lichen.lab.conformance.replay`` can take a fresh core through the same run on another
+machine, without network, disk or clock.
 
-A recording is text, a step in a line: plain JSON, bytes in base64, times to the last digit.
+The format is one JSON line per step, with bytes in base64 and times at full precision.
 """
 
 from collections.abc import Callable
@@ -23,23 +23,23 @@ from lichen.wire import events as wire_events
 from lichen.wire.events import MuxrpcEvent
 
 RECORDING_BYTES_MAX: Final = 100_000_000
-"""A longer file is none of ours: a second of a busy peer takes a megabyte."""
+"""The size limit of a recording. A second of a busy peer takes a megabyte."""
 
 Plain = dict[str, object]
-"""A value as JSON holds it, with the name of its type under ``is``."""
+"""A value as JSON, with the name of its type under ``is``."""
 Sight = tuple[str, str, int | float | None]
-"""What a core looked at, of whom, and what it saw."""
+"""One read of a port by the core: method, argument and result."""
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One event: when it was told, what the core looked at, what it answered."""
+    """One event with its time, the core's lookups and the resulting effects."""
 
     now: float
     event: Plain
     sights: tuple[Sight, ...] = ()
     effects: tuple[Plain, ...] = ()
     texts: tuple[bytes, ...] = ()
-    """What the event is about, where it does not hold that itself: own messages, added blobs."""
+    """Data that the event only refers to: own messages and added blobs."""
 
 
 class Recording(msgspec.Struct, frozen=True):
@@ -58,7 +58,7 @@ class _Head(msgspec.Struct, frozen=True):
 
 
 def plain(value: Event | Effect) -> Plain:
-    """Return an event or an effect as JSON holds it."""
+    """Convert an event or an effect to JSON."""
     fields: Plain = msgspec.json.decode(msgspec.json.encode(value))
     made: Plain = {"is": type(value).__name__, **fields}
     if isinstance(value, FromPeer):
@@ -69,7 +69,7 @@ def plain(value: Event | Effect) -> Plain:
 
 
 def event_of(made: Plain) -> Event:
-    """Return the event that was written down."""
+    """Convert JSON back to an event."""
     name = str(made["is"])
     if name == FromPeer.__name__:
         said: MuxrpcEvent = msgspec.convert(
@@ -82,7 +82,7 @@ def event_of(made: Plain) -> Event:
 
 
 class _Witness:
-    """Log, blobs and chance of a core, and what it saw of them while it was thinking."""
+    """Wraps the log, blobs and random generator of a core, and records their reads."""
 
     __slots__ = ("_blobs", "_log", "_rng", "is_thinking", "sights")
 
@@ -119,7 +119,7 @@ class _Witness:
 
 
 class Recorder(Node):
-    """A core whose life is written down; ``texts`` finds what an event does not hold itself."""
+    """A core that records its run. ``texts`` returns the data that an event refers to."""
 
     __slots__ = ("_has_blobs", "_own", "_steps", "_texts", "_witness")
 
@@ -141,7 +141,7 @@ class Recorder(Node):
         super().__init__(own, witness, witness, parse, None if blobs is None else witness)
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Think, and write it down."""
+        """Handle an event and record the step."""
         witness = self._witness
         texts, told = self._texts(event), plain(event)
         witness.is_thinking = True
@@ -153,7 +153,7 @@ class Recorder(Node):
         return out
 
     def recording(self) -> Recording:
-        """Return what was written down so far."""
+        """Return the recording so far."""
         return Recording(self._own, self._has_blobs, tuple(self._steps))
 
 

@@ -1,11 +1,11 @@
-"""Playing a recording again: in a bare core, and in a peer of the lab.
+"""Replays a recording in a bare core or in a simulated peer.
 
-``replay`` asks a fresh core event by event; it must look at the same things and answer the same.
+``replay`` feeds the events to a fresh core, which must make the same lookups and return the same
+effects.
 
-``replay_in_lab`` gives the same events to a ``LabPeer`` in a ``World``, which performs what the
-core wants. Here the lab is what is tested: the calls on its links must tell of a peer's words what
-the real session told, and its log, blobs and pipes must report of each effect what the real ones
-reported.
+``replay_in_lab`` feeds them to a ``LabPeer`` in a ``World``, which performs the effects. This tests
+the lab: its links must produce the same muxrpc events as the real session, and its log, blobs and
+pipes must report the same results.
 """
 
 from collections import deque
@@ -45,17 +45,17 @@ _REPORTS: Final = (
     events.BlobFailed,
     events.Ingested,
 )
-"""What comes back of an effect, whatever the speed of machines and networks."""
+"""The results of effects that do not depend on the speed of machines and networks."""
 _WIDE_BYTES_PER_S: Final = 1e15
 _NEVER_S: Final = 1e9
 
 
-class Deviates(Exception):  # noqa: N818 (it says what is the matter)
-    """A run went another way than the one that was recorded."""
+class Deviates(Exception):
+    """A replay differs from its recording."""
 
 
 class _Memory:
-    """Log, blobs and chance as a recorded core saw them, in the same order."""
+    """Answers a core's lookups from a recording, in the recorded order."""
 
     __slots__ = ("_rest",)
 
@@ -89,7 +89,7 @@ class _Memory:
 
 
 class _Replayer:
-    """A fresh core on the way through a recording."""
+    """A fresh core that follows a recording."""
 
     __slots__ = ("_memory", "node")
 
@@ -99,7 +99,7 @@ class _Replayer:
         self.node = Node(recording.own, memory, memory, ClassicFormat().parse, blobs)
 
     def handle(self, step: Step, event: Event) -> list[Effect]:
-        """Ask the core, and compare what it answers. Raises Deviates."""
+        """Handle an event and compare the effects. Raises ``DeviationError``."""
         self._memory.begin(step)
         answer = self.node.handle(event, step.now)
         _compare(step.effects, tuple(map(plain, answer)))
@@ -115,7 +115,7 @@ def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
 
 
 def replay(recording: Recording) -> int:
-    """Bring a fresh core through a recording; return how many effects were the same.
+    """Replay a recording in a fresh core; return the number of matching effects.
 
     Raises Deviates at the first event that is answered differently.
     """
@@ -130,17 +130,17 @@ def replay(recording: Recording) -> int:
 
 
 class Compared(msgspec.Struct, frozen=True):
-    """What a replay in the lab could compare."""
+    """The counts of what a replay in the lab has compared."""
 
     effects: int
     said: int
-    """Things a peer said, which the lab's calls turned into the same events."""
+    """Muxrpc events that the lab's links reproduced."""
     reports: dict[str, int]
-    """Kind of event to how many the lab gave back as the real peer had."""
+    """The results that the lab reported like the real peer, by event type."""
 
 
 class _LabReplay:
-    """A recording on its way through a peer of the lab."""
+    """Replays a recording in a simulated peer."""
 
     def __init__(self, recording: Recording) -> None:
         self._steps = recording.steps
@@ -158,10 +158,10 @@ class _LabReplay:
             LabPeer(self.world, 0, own=recording.own, make_core=lambda _peer: self)
         )
 
-    # The core of the lab's peer
+    # The core of the simulated peer
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Answer what was recorded; keep for comparison what the lab itself reports."""
+        """Handle a recorded event, or retain one of the lab's own for comparison."""
         if self._step is None:
             self._heard.append(event)
             return []
@@ -169,10 +169,10 @@ class _LabReplay:
         return self._replayer.handle(self._step, event)
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Tell whether to accept a peer: nobody comes but whom the recording names."""
+        """Return whether to accept a peer. Only recorded peers connect."""
         return self._replayer.node.may_connect(peer)
 
-    # The way through
+    # The replay
 
     def run(self) -> Compared:
         for number, step in enumerate(self._steps):
@@ -189,12 +189,12 @@ class _LabReplay:
             self._expect(event)
         self._effects += len(step.effects)
         self._step = step
-        # While the core answers, what the lab reports at once would be taken for the recording's.
+        # While ``_step`` is set, events count as recorded ones, not as the lab's.
         self.world.tell(self.peer, event)
         self._step = None
 
     def _prepare(self, step: Step, event: Event) -> None:
-        """Bring the lab to where the real peer stood when this happened."""
+        """Bring the simulated peer into the state that the real one had at this event."""
         peer = self.peer
         match event:
             case events.Connected():
@@ -220,7 +220,7 @@ class _LabReplay:
                 pass
 
     def _audit(self, event: events.Audited | events.AuditFailed) -> None:
-        """Audit the lab's log as far as the real one was; it must come to the same."""
+        """Audit the lab's log as far as the real one was, and compare the result."""
         log = self.peer.log
         if isinstance(event, events.Audited):
             for feed, last in event.progress:
@@ -235,7 +235,7 @@ class _LabReplay:
         self._same(event, news)
 
     def _connect(self, event: events.Connected) -> None:
-        """Make a link whose other end is whoever the recording says."""
+        """Create a link to the recorded peer."""
         number = len(self.world.by_id)
         other = self.world.by_id.get(event.peer) or LabPeer(self.world, number, own=event.peer)
         near = End(self.peer, event.connection, is_client=event.is_client, address=event.address)
@@ -247,7 +247,7 @@ class _LabReplay:
             end.owner.ends[event.connection] = end
 
     def _hear(self, end: End | None, said: MuxrpcEvent) -> None:
-        """Let the lab's calls hear what the peer did, and compare what they make of it."""
+        """Pass the remote peer's command through the lab's call table, and compare the event."""
         if end is None or isinstance(said, FrameArriving):  # the lab's links carry whole frames
             return
         heard, answer = end.calls.receive(_command(said))
@@ -258,7 +258,7 @@ class _LabReplay:
         self._said += 1
 
     def _expect(self, event: Event) -> None:
-        """Take the lab's own report for this event, and compare it."""
+        """Find the lab's own report of this event, and compare it."""
         wanted = _timeless(event)
         for place, heard in enumerate(self._heard):
             if type(heard) is type(event) and _of(heard) == _of(event):
@@ -275,12 +275,12 @@ class _LabReplay:
 
 
 def replay_in_lab(recording: Recording) -> Compared:
-    """Bring a peer of the lab through a recording. Raises Deviates."""
+    """Replay a recording in a simulated peer. Raises ``DeviationError``."""
     return _LabReplay(recording).run()
 
 
 def _lose(_end: End, _command: Command, _size: int) -> None:
-    """Let a command arrive nowhere: what the others do of it stands in the recording."""
+    """Discard a command: the other side's response is in the recording."""
 
 
 def _of(event: Event) -> tuple[ConnectionId | None, int | None]:
@@ -289,14 +289,14 @@ def _of(event: Event) -> tuple[ConnectionId | None, int | None]:
 
 
 def _timeless(event: Event) -> Event:
-    """Return an event without what depends on the speed of networks: how full a pipe is."""
+    """Return an event without the size of the send buffer, which depends on timing."""
     if isinstance(event, events.MessagesSent | events.BlobRead):
         return msgspec.structs.replace(event, queued_bytes=0)
     return event
 
 
 def _command(said: CallReceived | ItemsReceived | AnswerReceived | CallEnded) -> Command:
-    """Return what the other side did, in its own numbers, for us to hear this."""
+    """Return the remote command that causes this event, with the remote call number."""
     match said:
         case CallReceived():
             return OpenCall(-said.call, said.name, said.args, said.kind)

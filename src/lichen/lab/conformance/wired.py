@@ -1,9 +1,8 @@
 """A world whose links are real connections: handshake, boxes and frames at both ends.
 
-Everything else is as in any world. What a link carries are the bytes of two ``wire.Connection``;
-what a core hears is what they make of these bytes. Each command must come out as the same event
-that the plain links report, and take as many bytes as they count: then both worlds have the same
-trace.
+Each link carries the bytes of two ``wire.Connection`` objects, and cores receive the events parsed
+from them. Every command must produce the same event and the same number of bytes as on a plain
+link, so both worlds have the same trace.
 """
 
 from __future__ import annotations
@@ -23,8 +22,8 @@ if TYPE_CHECKING:
 NETWORK_KEY = sha256(b"lichen lab").digest()
 
 
-class Unequal(AssertionError):  # noqa: N818 (it says what is the matter)
-    """The wire does something else than the plain links say."""
+class Unequal(AssertionError):
+    """The real wire protocol differs from the plain links."""
 
 
 class WiredPipe(Pipe):
@@ -38,7 +37,7 @@ class WiredPipe(Pipe):
         self.under_way: deque[bytes] = deque()
 
     def put(self, command: Command) -> None:
-        """Send a command on its way; the session has answered an end before it is told to."""
+        """Send a command. The session may already have answered an end by itself."""
         data = self._stack.data_to_send()
         if not data:
             self._stack.perform(command)
@@ -60,7 +59,7 @@ class WiredCalls(CallTable):
         self._source = source
 
     def receive(self, command: Command) -> tuple[MuxrpcEvent | None, EndCall | None]:
-        """Return what the session makes of the bytes of a command."""
+        """Return the event that the real session parses from the bytes of a command."""
         heard = self._stack.receive_data(self._source.under_way.popleft())
         event, answer = super().receive(command)
         if heard != ([] if event is None else [event]):
@@ -75,7 +74,7 @@ class WiredWorld(World):
         super().__init__(seed, is_sealed=False, **options)  # type: ignore[arg-type]
 
     def _fit(self, near: End, far: End) -> None:
-        """Shake hands, and lay both pipes of the new link."""
+        """Perform the handshake, and replace both pipes of a new link."""
         ours, theirs = (self._stack(end) for end in (near, far))
         while not (ours.is_ready and theirs.is_ready):
             theirs.receive_data(ours.data_to_send())

@@ -1,8 +1,8 @@
-"""A made-up network's log, the same for the same seed: for measuring and for trying things out.
+"""Generates the log of a fictional network from a seed, for benchmarks and tests.
 
-Real keys, real signatures, people who follow, write, answer, like and block one another, in many
-scripts, and the awkward part of life in known shares. Only ``Random.random`` of the standard
-library is drawn from, because Python promises its sequence; nothing here depends on a version.
+Keys and signatures are real. People follow, post, reply, like and block in many scripts, and edge
+cases occur in known shares. Only ``Random.random`` is used, because Python guarantees its sequence
+across versions.
 """
 
 from lichen.lab.corpus.generator import CorpusSummary, generate_corpus

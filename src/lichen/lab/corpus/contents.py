@@ -1,7 +1,7 @@
-"""What people publish: one maker for each common type of message.
+"""Message contents, with one generator for each common type.
 
-Shapes are those that the clients of the network write (ssb-typescript, ssb-git-repo, patchcore).
-Hosts end in ``.invalid``, so that nobody ever dials them.
+The shapes are those of real clients (ssb-typescript, ssb-git-repo, patchcore). Hosts end in
+``.invalid``, so that they are never dialled.
 """
 
 from collections import deque
@@ -22,7 +22,7 @@ HEADS_MAX: Final = 3
 
 
 class Thread:
-    """A thread as its writers know it: the root, and the messages that nobody answered yet."""
+    """A thread's root and its unanswered messages."""
 
     __slots__ = ("author", "heads", "root")
 
@@ -33,7 +33,7 @@ class Thread:
 
 
 class Contents:
-    """Makes contents that fit what was published before."""
+    """Generates contents that refer to earlier messages."""
 
     __slots__ = ("_dice", "_gatherings", "_messages", "_people", "_repos", "_threads")
 
@@ -46,12 +46,12 @@ class Contents:
         self._gatherings: list[MsgId] = []
 
     def make(self, author: Author) -> Content | str:
-        """Return the next content of an author; a string is private text."""
+        """Return an author's next content. A string is a private message."""
         maker = MAKERS[self._dice.weighted(_WEIGHTS)][1]
         return maker(self, author)
 
     def published(self, content: Content | str, key: MsgId, author: FeedId) -> None:
-        """Remember what others may now like, answer and mention."""
+        """Record a message, so that others can like, answer and mention it."""
         if isinstance(content, str):
             return
         self._messages.append((key, author))
@@ -84,7 +84,7 @@ class Contents:
         return content
 
     def introduce(self, author: Author) -> Content:
-        """Return an author's first words about themselves."""
+        """Return an author's profile."""
         content: Content = {"type": "about", "about": author.id, "name": author.name}
         if self._dice.chance(0.6):
             content["image"] = self._image()
@@ -277,7 +277,7 @@ MAKERS: Final[tuple[tuple[float, Maker], ...]] = (
     (0.7, Contents._blog),
     (1.8, Contents._unknown),
 )
-"""Maker by weight; roughly the shares of the public network."""
+"""The generators with their weights: roughly the shares in the public network."""
 
 _WEIGHTS = Weighted([weight for weight, _maker in MAKERS])
 

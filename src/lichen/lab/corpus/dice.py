@@ -1,4 +1,4 @@
-"""Chance from a seed: everything the corpus draws goes through here."""
+"""The seeded random generator of the corpus."""
 
 import hashlib
 from base64 import b64encode
@@ -12,7 +12,7 @@ Item = TypeVar("Item")
 
 
 class Weighted:
-    """What to draw from, some of it more often than the rest."""
+    """A weighted distribution over indexes."""
 
     __slots__ = ("_sums",)
 
@@ -25,29 +25,29 @@ class Weighted:
 
 
 class Dice:
-    """Draws of all kinds, made of ``Random.random`` alone."""
+    """A random generator built only on ``Random.random``."""
 
     __slots__ = ("_counter", "_random", "_seed")
 
     def __init__(self, seed: int) -> None:
-        self._random = Random(seed).random  # noqa: S311 (a corpus must come out the same each time)
+        self._random = Random(seed).random  # noqa: S311 (must be reproducible)
         self._seed = f"lichen corpus {seed}"
         self._counter = 0
 
     def chance(self, probability: float) -> bool:
-        """Return True as often as said."""
+        """Return True with the given probability."""
         return self._random() < probability
 
     def below(self, end: int) -> int:
-        """Return a whole number from 0 to ``end - 1``."""
+        """Return an integer from 0 to ``end - 1``."""
         return int(self._random() * end)
 
     def between(self, first: int, last: int) -> int:
-        """Return a whole number, both ends included."""
+        """Return an integer, both ends included."""
         return first + self.below(last - first + 1)
 
     def small(self, end: int) -> int:
-        """Return a whole number below ``end``, small ones much more often."""
+        """Return an integer below ``end``, strongly biased towards small ones."""
         drawn = self._random()
         return int(drawn * drawn * drawn * end)
 
@@ -56,7 +56,7 @@ class Dice:
         return items[self.below(len(items))]
 
     def recent(self, items: Sequence[Item]) -> Item:
-        """Return one of the items, the last ones much more often."""
+        """Return one of the items, strongly biased towards the last ones."""
         return items[len(items) - 1 - self.small(len(items))]
 
     def weighted(self, weights: Weighted) -> int:
@@ -68,7 +68,7 @@ class Dice:
         return self._random()
 
     def octets(self, count: int) -> bytes:
-        """Return that many bytes, different ones each time."""
+        """Return ``count`` random bytes."""
         self._counter += 1
         return hashlib.shake_256(f"{self._seed} {self._counter}".encode()).digest(count)
 
@@ -77,9 +77,9 @@ class Dice:
         return hashlib.sha256(f"{self._seed} author {number}".encode()).digest()
 
     def hexadecimal(self) -> str:
-        """Return what looks like a git object's name."""
+        """Return a random git object id."""
         return self.octets(20).hex()
 
     def base64(self, count: int) -> str:
-        """Return that many bytes in base64."""
+        """Return ``count`` random bytes in base64."""
         return b64encode(self.octets(count)).decode("ascii")

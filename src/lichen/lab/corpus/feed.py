@@ -1,4 +1,4 @@
-"""One made-up author: a key, and all messages of its feed in order."""
+"""A generated author, with a key and the messages of its feed."""
 
 import json
 
@@ -8,11 +8,11 @@ from lichen.feed.message import FeedState, Message, RawMessage
 
 _FORMAT = ClassicFormat()
 BEGAN_MS = 1.6e12
-"""What the first message claims as its time, if nothing else is said."""
+"""The default timestamp of the first message."""
 
 
 class SignedFeed:
-    """Signs contents one after the other, also those that Lichen refuses to publish."""
+    """Signs contents in sequence, including those that Lichen refuses to publish."""
 
     def __init__(self, identity: Identity) -> None:
         self.identity = identity
@@ -21,7 +21,7 @@ class SignedFeed:
 
     @property
     def state(self) -> FeedState | None:
-        """Return where the feed stands."""
+        """The sequence and key of the last message."""
         last = self.messages[-1] if self.messages else None
         return None if last is None else FeedState(last.sequence, last.key)
 
@@ -33,11 +33,11 @@ class SignedFeed:
         return self.messages[-1]
 
     def after(self, sequence: int, count: int | None = None) -> list[RawMessage]:
-        """Return what follows a sequence, as a peer would give it."""
+        """Return the messages after a sequence, as a peer would send them."""
         end = None if count is None else sequence + count
         return [RawMessage(m.author, m.sequence, m.data) for m in self.messages[sequence:end]]
 
     @property
     def sent(self) -> list[RawMessage]:
-        """Return everything, as a peer would give it."""
+        """All messages, as a peer would send them."""
         return self.after(0)

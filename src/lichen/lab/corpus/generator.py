@@ -1,8 +1,8 @@
-"""Writing a corpus: who publishes what when, in the order in which the first author received it.
+"""Writes a corpus, in the order in which its first author received the messages.
 
-The folder then holds ``corpus.jsonl.gz`` (a line ``{"key","value","timestamp"}`` each),
-``secret`` (the first author's key file), ``follow-graph.json`` (source to target to true, false for
-a block, null for neither any more) and ``corpus.json`` (what is in it).
+The folder holds ``corpus.jsonl.gz`` (one ``{"key","value","timestamp"}`` per line), ``secret`` (the
+first author's key file), ``follow-graph.json`` (source to target to true, false for a block, or
+null for neither) and ``corpus.json`` (a summary).
 """
 
 import gzip
@@ -29,19 +29,19 @@ CORPUS_FILE: Final = "corpus.jsonl.gz"
 START_MS: Final = 1_577_836_800_000
 """The first message is written at the beginning of 2020."""
 PAUSE_MS_MAX: Final = 600_000
-"""Time between one message of the network and the next, at most."""
+"""The longest time between two messages of the network."""
 FRACTIONAL_SHARE: Final = 0.05
 """Share of messages with a fractional timestamp."""
 ODD_SHARE: Final = 0.008
 """Share of messages with odd JSON."""
 NEAR_LIMIT_SHARE: Final = 0.002
-"""Share of messages of about the greatest length, some of exactly that."""
+"""Share of messages near the length limit, some exactly at it."""
 TEXT_UNITS_MAX: Final = 8192
 COMPRESSION_LEVEL: Final = 6
 
 
 class CorpusSummary(msgspec.Struct, frozen=True, rename="camel"):
-    """What a corpus holds; written beside it as ``corpus.json``."""
+    """The summary of a corpus, saved as ``corpus.json``."""
 
     messages: int
     authors: int
@@ -50,17 +50,17 @@ class CorpusSummary(msgspec.Struct, frozen=True, rename="camel"):
     longest: int
     """Messages of the longest feed."""
     bytes: int
-    """Of the lines, before compression."""
+    """The size of the lines before compression."""
     non_ascii: int
     """Messages whose content is not ASCII."""
     fractional: int
     """Messages with a fractional timestamp."""
     odd: int
-    """Messages with odd JSON, those near the greatest length among them."""
+    """Messages with odd JSON, including those near the length limit."""
 
 
 class _Draft(msgspec.Struct, frozen=True):
-    """What somebody is about to publish; ``content`` where others may refer to it."""
+    """An unsigned message. ``content`` is set if others may refer to it."""
 
     text: bytes
     kind: str
@@ -68,7 +68,7 @@ class _Draft(msgspec.Struct, frozen=True):
 
 
 class _Generator:
-    """The network of one corpus, writing."""
+    """Generates the messages of one corpus."""
 
     __slots__ = (
         "_bytes",
@@ -106,7 +106,7 @@ class _Generator:
             yield self._arrive(under_way)
 
     def summary(self, seed: int) -> CorpusSummary:
-        """Return what was written."""
+        """Return the summary of what was generated."""
         states = [author.state.sequence for author in self.people.authors if author.state]
         return CorpusSummary(
             messages=sum(states),
@@ -126,7 +126,7 @@ class _Generator:
         return line
 
     def _introduce(self) -> Iterator[tuple[Author, Content]]:
-        """Yield what everybody says first: who they are, and whom they follow."""
+        """Yield everybody's first messages: a profile and follows."""
         contents = self._contents
         yield self.people.authors[0], contents.introduce(self.people.authors[0])
         for author, target in self.people.introductions():
@@ -160,7 +160,7 @@ class _Generator:
         return _draft_of(self._contents.make(author))
 
     def _draft_long(self, author: Author) -> _Draft:
-        """Return a draft whose message has about the greatest length, or exactly that."""
+        """Return a draft whose message is near or at the length limit."""
         units = self._dice.pick(
             (TEXT_UNITS_MAX, TEXT_UNITS_MAX - 1, self._dice.between(7800, TEXT_UNITS_MAX))
         )
@@ -173,7 +173,7 @@ class _Generator:
         return _Draft(_draft_of(content).text, "odd")
 
     def _create(self, author: Author, draft: _Draft) -> Message | None:
-        """Sign a draft; None: it is too long to be a message."""
+        """Sign a draft; return None if it is too long."""
         try:
             return self._format.create(draft.text, author.identity, author.state, author.clock_ms)
         except ContentError as error:
@@ -191,7 +191,7 @@ class _Generator:
 def generate_corpus(
     messages: int, authors: int, seed: int, path: Path, hmac_key: bytes | None = None
 ) -> CorpusSummary:
-    """Write a corpus into a folder, made if need be; return what it holds.
+    """Write a corpus into a folder, creating it if needed; return the summary.
 
     Raises FileExistsError rather than replace a secret file that is not this corpus' own.
     """

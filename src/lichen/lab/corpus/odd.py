@@ -1,8 +1,8 @@
-"""The awkward part of life: contents that are valid, and that careless JSON code breaks.
+"""Edge cases: valid contents that break careless JSON code.
 
-Each maker returns the JSON text of a content. Lone surrogates and members called ``__proto__`` are
-left out, though valid: ssb-db2 cannot keep them in its own storage without changing them. So is
-null in a list, at which the link index of ssb-db fails for good.
+Each generator returns the JSON text of a content. Lone surrogates and members called ``__proto__``
+are valid but omitted, because ssb-db2 cannot store them unchanged. So is null in a list, which
+permanently breaks the link index of ssb-db.
 """
 
 # ruff: noqa: SIM905 (numbers and keys read best as a line)
@@ -72,7 +72,7 @@ def _nesting(dice: Dice) -> str:
 
 
 def _layout(dice: Dice) -> str:
-    """White space, escapes and number forms that canonical text does not keep."""
+    """Return white space, escapes and number forms that canonical JSON does not preserve."""
     return (
         '{ "\\u0074ype" :\t"odd-layout" ,\n "list": [ 1.50 , 2E3, true,false , -0.0e1 ],"no" :null,'
         f' "text":"caf\\u00e9 \\/ {dice.below(100)}" }}'

@@ -1,4 +1,4 @@
-"""The people of a corpus: their keys, where their feeds stand, and who follows whom."""
+"""The authors of a corpus, with their keys, feed states and follows."""
 
 from typing import Final
 
@@ -7,7 +7,7 @@ from lichen.feed.message import FeedId, FeedState
 from lichen.lab.corpus.dice import Dice, Weighted
 
 LAG_MS_MAX: Final = 2 * 24 * 3600 * 1000
-"""How late somebody's messages reach the main author at most: two days."""
+"""The longest delay of an author's messages to the first author: two days."""
 
 Graph = dict[FeedId, dict[FeedId, bool | None]]
 """Source to target to True (follows), False (blocks) or None (neither any more)."""
@@ -28,7 +28,7 @@ class Author:
 
 
 class People:
-    """Everybody, and the follow graph among them.
+    """The authors and their follow graph.
 
     Everyone but the first joins through somebody who was there before, and both follow each other
     for good, so the graph is connected. Whoever came early writes most.
@@ -51,7 +51,7 @@ class People:
         self.weights = Weighted([1 / (rank + 3) for rank in range(count)])
 
     def introductions(self) -> list[tuple[Author, Author]]:
-        """Return who follows whom to begin with, in the order in which they do."""
+        """Return the initial follows, in order."""
         pairs = []
         for number in range(1, len(self.authors)):
             new, known = self.authors[number], self.authors[self._dice.small(number)]
@@ -60,15 +60,15 @@ class People:
         return pairs
 
     def writer(self) -> Author:
-        """Return who writes next."""
+        """Return the author of the next message."""
         return self.authors[self._dice.weighted(self.weights)]
 
     def somebody(self) -> Author:
-        """Return anybody, the active more often."""
+        """Return a random author, biased towards the active ones."""
         return self.authors[self._dice.small(len(self.authors))]
 
     def change_of_mind(self, author: Author, target: Author) -> bool | None:
-        """Return how an author comes to see somebody: mostly follows, else block or neither."""
+        """Return an author's new edge to a target: mostly a follow, else a block or neither."""
         if frozenset((author.id, target.id)) in self._ties:
             return True
         if target.id in self.graph.get(author.id, {}):
@@ -76,5 +76,5 @@ class People:
         return self._dice.chance(0.93)
 
     def set_edge(self, author: Author, target: Author, edge: bool | None) -> None:
-        """Remember how an author sees somebody."""
+        """Record an edge of the follow graph."""
         self.graph.setdefault(author.id, {})[target.id] = edge

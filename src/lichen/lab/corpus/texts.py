@@ -1,4 +1,4 @@
-"""What people write: sentences of common words in many scripts."""
+"""Generated text: sentences of common words in many scripts."""
 
 # ruff: noqa: RUF001, SIM905 (letters that look alike are the point; words read best as a line)
 
@@ -7,7 +7,7 @@ from typing import Final
 from lichen.lab.corpus.dice import Dice
 
 NON_ASCII_SHARE: Final = 0.45
-"""Share of texts that are not ASCII; as votes and private texts mostly are, it is less of all."""
+"""Share of non-ASCII texts. It is lower among messages, as votes and boxes are mostly ASCII."""
 
 ENGLISH: Final = (
     "the a of and to in moss lichen river mountain garden boat harbour bread rain letter friend "

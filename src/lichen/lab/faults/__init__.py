@@ -1,1 +1,1 @@
-"""What goes wrong in a world: as values, drawn from a seed, shrunk when they break something."""
+"""Fault injection: plans drawn from a seed, run in a world, and shrunk when they fail."""

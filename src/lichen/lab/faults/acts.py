@@ -1,4 +1,4 @@
-"""What can happen in a life: each kind of fault is a method that takes the fault."""
+"""Injects faults. Each kind of fault is a method, and saved plans refer to it by name."""
 
 from __future__ import annotations
 
@@ -20,20 +20,20 @@ SLOW_BYTES_PER_S = 1_000.0
 
 
 class Acts:
-    """Does to a world what a plan says."""
+    """Applies the faults of a plan to a world."""
 
     def __init__(self, world: World, ledger: Ledger) -> None:
         self._world = world
         self._ledger = ledger
         self._chance = Chance(world.seed, "acts")
         self.restored: dict[int, None] = {}
-        """Peers that came back from a backup: what they had written since, only others have."""
+        """Peers restored from a backup. Only other peers have their later messages."""
         self.blobs: list[BlobId] = []
         self.wanted: dict[tuple[int, BlobId], int] = {}
-        """(peer, blob) that a person wanted, to the run in which they did."""
+        """The run in which a user wanted a blob, by (peer, blob)."""
 
     def perform(self, fault: Fault) -> None:
-        """Do one thing."""
+        """Inject one fault."""
         getattr(self, fault.kind)(fault)
 
     def _pair(self, fault: Fault) -> tuple[LabPeer, LabPeer]:
@@ -46,7 +46,7 @@ class Acts:
     # Writing
 
     def _may_write(self, peer: LabPeer) -> bool:
-        """Tell whether a store would let this peer write.
+        """Return whether a store would let this peer write.
 
         What no other peer holds is lost with a restore, and no guard can know of it: such a peer
         writes no more, for it would write twice in one place.
@@ -78,7 +78,7 @@ class Acts:
         self._contact(fault, following=True)
 
     def unfollow(self, fault: Fault) -> None:
-        """Follow somebody no longer."""
+        """Unfollow somebody."""
         self._contact(fault, following=False)
 
     def block(self, fault: Fault) -> None:
@@ -86,13 +86,13 @@ class Acts:
         self._contact(fault, blocking=True)
 
     def unblock(self, fault: Fault) -> None:
-        """Block somebody no longer, and follow again."""
+        """Unblock and follow somebody."""
         self._contact(fault, blocking=False, following=True)
 
     # Runs
 
     def start(self, fault: Fault) -> None:
-        """Start a peer that is down, the given one if it is, else the next."""
+        """Start the given peer if it is down, or else the next one that is."""
         peers = self._world.peers
         for step in range(len(peers)):
             peer = peers[(fault.first + step) % len(peers)]
@@ -101,7 +101,7 @@ class Acts:
                 return
 
     def stop(self, fault: Fault) -> None:
-        """End a run in good order."""
+        """Stop a peer cleanly."""
         peer = self._world.peers[fault.first]
         if peer.is_up:
             peer.stop()
@@ -112,7 +112,7 @@ class Acts:
         self._crash(self._world.peers[fault.first])
 
     def tear(self, fault: Fault) -> None:
-        """Cut the power: what was not flushed survives up to anywhere."""
+        """Cut the power: a random prefix of the unflushed data survives."""
         self._world.is_torn = True
         self._crash(self._world.peers[fault.first])
 
@@ -121,23 +121,23 @@ class Acts:
             peer.crash()
 
     def relapse(self, fault: Fault) -> None:
-        """Break a link, let it come again, and lose what came over it then in a crash."""
+        """Break a link, let it reconnect, and lose what it then delivered in a crash."""
         first, second = self._pair(fault)
         self._world.break_between(first, second, "reset")
         self._world.after(3.0, self._write, second)
         self._world.after(3.6, self._crash, first)
 
     def restore(self, fault: Fault) -> None:
-        """Put an old backup back."""
+        """Restore an old backup."""
         peer = self._world.peers[fault.first]
         if isinstance(peer, TwoFaced):
-            return  # its versions would get mixed up
+            return  # its branches would get mixed up
         self.restored[peer.number] = None
         peer.restore((fault.count, 4))
         peer.start()
 
     def detour(self, fault: Fault) -> None:
-        """Give a peer by another way what its neighbour cannot write, and let it lose that again.
+        """Let a peer get messages that its neighbour cannot store, and then lose them.
 
         Then the neighbour has heard of more than is there, and is the only one to bring it back.
         """
@@ -166,23 +166,23 @@ class Acts:
         self._world.connect(*self._pair(fault))
 
     def cut(self, fault: Fault) -> None:
-        """Part two peers."""
+        """Partition two peers."""
         self._world.cut(*self._pair(fault))
 
     def sever(self, fault: Fault) -> None:
-        """Break a link; what is on its way is lost, and dialling works."""
+        """Break a link. Data in transit is lost, but redialling works."""
         self._world.break_between(*self._pair(fault), "reset")
 
     def cut_one_way(self, fault: Fault) -> None:
-        """Let nothing get from one peer to another."""
+        """Drop everything that one peer sends to another."""
         self._world.cut_one_way(*self._pair(fault))
 
     def heal(self, fault: Fault) -> None:
-        """Let everybody reach everybody."""
+        """Remove all partitions."""
         self._world.heal()
 
     def freeze(self, fault: Fault) -> None:
-        """Let nothing through a link any more, and tell nobody."""
+        """Silently drop everything on a link."""
         for end in self._links(fault):
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
 
@@ -192,7 +192,7 @@ class Acts:
             end.pipe.clogged_until = self._world.now + fault.count
 
     def swizzle(self, fault: Fault) -> None:
-        """Clog links one after the other, and let them go in another order."""
+        """Clog links one after the other, and release them in another order."""
         ends = [end for peer in self._world.peers for end in peer.ends.values()]
         for end in ends:
             if self._chance.happens(0.5):
@@ -200,7 +200,7 @@ class Acts:
                 self._world.after(self._chance.within(0.0, 0.5), _clog, end, until)
 
     def slow(self, fault: Fault) -> None:
-        """Make a link as slow as a bad telephone line."""
+        """Limit a link to a few kilobytes per second."""
         for end in self._links(fault):
             end.pipe.bytes_per_s = SLOW_BYTES_PER_S * fault.count
 
@@ -215,7 +215,7 @@ class Acts:
         self._world.peers[fault.first].slowness = fault.count
 
     def jump(self, fault: Fault) -> None:
-        """Put the clock of a peer forward, by a time that no float holds exactly."""
+        """Advance a peer's clock, by a time that no float represents exactly."""
         self._world.peers[fault.first].jump_clock(fault.count + 0.1)
 
     # Disks
@@ -225,7 +225,7 @@ class Acts:
         self._world.peers[fault.first].disk.is_full = True
 
     def empty(self, fault: Fault) -> None:
-        """Make room on all disks."""
+        """Free up all full disks."""
         for peer in self._world.peers:
             peer.disk.is_full = False
 
@@ -233,38 +233,38 @@ class Acts:
         """Let the next writes of a disk fail."""
         self._world.peers[fault.first].disk.faults_left = fault.count
 
-    # What people do
+    # Actions of users
 
     def change_hops(self, fault: Fault) -> None:
-        """Change how far to replicate."""
+        """Change the hops limit."""
         peer = self._world.peers[fault.first]
         peer.hops_max = fault.count
         self._world.tell(peer, events.HopsChanged(fault.count))
 
     def see(self, fault: Fault) -> None:
-        """Let one peer hear another announce itself nearby, for some seconds."""
+        """Announce one peer to another on the local network, for a few seconds."""
         first, second = self._pair(fault)
         for step in range(3):
             self._world.after(2.0 * step, self._world.see, first, second)
 
     def dismiss(self, fault: Fault) -> None:
-        """Want no connection with a peer."""
+        """Dismiss a peer."""
         first, second = self._pair(fault)
         self._world.tell(first, events.PeerDismissed(second.id))
 
     def forget_address(self, fault: Fault) -> None:
-        """Take an address out of the address book."""
+        """Delete an address from the address book."""
         first, second = self._pair(fault)
         self._world.tell(first, events.AddressForgotten(second.address))
 
     def push_blob(self, fault: Fault) -> None:
-        """Add a blob that others are to have."""
+        """Add and push a blob."""
         peer = self._world.peers[fault.first]
         if peer.is_up:
             self.blobs.append(peer.add_blob(self._chance.octets(8) * (fault.count // 8 + 1)))
 
     def keep_blob(self, fault: Fault) -> None:
-        """Have two peers hold the same blob for anybody who asks; nobody pushes it."""
+        """Let two peers offer the same blob, without pushing it."""
         data = self._chance.octets(8) * (fault.count // 8 + 1)
         for peer in self._pair(fault):
             if peer.is_up:
@@ -284,7 +284,7 @@ class Acts:
             self._world.tell(peer, events.BlobWanted(blob))
 
     def remove_blob(self, fault: Fault) -> None:
-        """Throw a blob away."""
+        """Delete a blob."""
         peer = self._world.peers[fault.first]
         if self.blobs and peer.is_up:
             blob = self.blobs[fault.count % len(self.blobs)]
@@ -294,7 +294,7 @@ class Acts:
 
 
 def next_post(peer: LabPeer) -> dict[str, object]:
-    """Return a post to be written: every third has a letter that an id does not bind."""
+    """Return the next post. Every third has a letter that the message id does not fully cover."""
     first = "Ł" if peer.log.received(peer.id) % 3 == 2 else "x"
     return {"type": "post", "text": first + "x" * 39}
 

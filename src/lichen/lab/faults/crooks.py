@@ -1,8 +1,7 @@
-"""Byzantine peers: an honest core whose words are twisted on their way out.
+"""Byzantine peers: an honest core whose outgoing commands are tampered with.
 
-So they take part in everything, and lie where it hurts. ``Old`` is no crook: it is a peer of the
-days before EBT. ``TwoFaced`` writes its own feed in two versions and shows each to one half of the
-others.
+They take part in the whole protocol, and lie selectively. ``Old`` is honest but lacks EBT.
+``TwoFaced`` forks its own feed and shows each branch to half of the other peers.
 """
 
 from __future__ import annotations
@@ -23,11 +22,11 @@ if TYPE_CHECKING:
     from lichen.lab.world.links import End
 
 FORKS_AFTER: Final = 3
-"""Messages that both versions of a two-faced feed share."""
+"""Messages that both branches of a forked feed share."""
 _ITEMS_KEPT: Final = 50
 _SPLICED_MIN: Final = 3
 _HIGH: Final = "Ł".encode()
-"""A letter of two bytes, 0x41 the lower one of its UTF-16 unit."""
+"""A two-byte letter whose UTF-16 unit has the low byte 0x41."""
 _LOW: Final = b"A"
 
 
@@ -36,10 +35,10 @@ def _is_message(item: bytes) -> bool:
 
 
 class Mute:
-    """Says nothing at all."""
+    """Sends nothing."""
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Return nothing."""
+        """Drop the command."""
         return None
 
 
@@ -47,7 +46,7 @@ class Liar:
     """Claims a thousand messages more of every feed than it has, and wants none."""
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Twist notes."""
+        """Inflate notes."""
         if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
             return command
         return SendItems(command.call, command.body_type, tuple(map(self._twist, command.items)))
@@ -65,10 +64,10 @@ class Liar:
 
 
 class Withholder:
-    """Tells truly what it has, sends nothing of it, and ends no stream that it was asked for."""
+    """Announces truthfully, but sends no messages or blobs and never ends a requested stream."""
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Keep messages and blobs back."""
+        """Drop messages and blobs."""
         if isinstance(command, EndCall) and command.call < 0:
             return None
         if not isinstance(command, SendItems):
@@ -78,7 +77,7 @@ class Withholder:
 
 
 class Replayer:
-    """Sends what it sent before over and over, in any order."""
+    """Resends earlier items in random order."""
 
     def __init__(self, chance: Chance) -> None:
         self._chance = chance
@@ -97,13 +96,13 @@ class Replayer:
 
 
 class Babbler:
-    """Puts bytes that mean nothing between the others, and cuts some of those short."""
+    """Replaces some items with garbage, and truncates others."""
 
     def __init__(self, chance: Chance) -> None:
         self._chance = chance
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Spoil some items."""
+        """Corrupt some items."""
         chance = self._chance
         if not isinstance(command, SendItems):
             return command
@@ -128,7 +127,7 @@ class Babbler:
 
 
 class Forger:
-    """Changes a letter in what others have written, and passes it on."""
+    """Changes a letter in the messages that it relays."""
 
     def __init__(self, chance: Chance) -> None:
         self._chance = chance
@@ -145,7 +144,7 @@ class Forger:
 
 
 class Lowerer:
-    """Swaps letters of what it relays for others that an id does not tell from them.
+    """Replaces letters in relayed messages with others that give the same message id.
 
     The last message of a run it leaves as it is: that one's signature is checked on receipt.
     """
@@ -154,7 +153,7 @@ class Lowerer:
         self._chance = chance
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Lower some messages."""
+        """Alter some messages."""
         if not isinstance(command, SendItems):
             return command
         lowered = [
@@ -165,7 +164,7 @@ class Lowerer:
 
 
 class Splicer:
-    """Puts the messages of a run together in another way than their author has."""
+    """Rearranges the messages of a run."""
 
     def __init__(self, chance: Chance) -> None:
         self._chance = chance
@@ -197,13 +196,13 @@ def _renumbered(item: bytes) -> bytes:
 
 
 class Old:
-    """Knows no ebt.replicate: never calls it, and refuses it in the usual words."""
+    """Lacks ebt.replicate: never calls it, and refuses it with the usual error."""
 
     def __init__(self) -> None:
         self._unsaid: dict[tuple[int, int], None] = {}
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Leave EBT out."""
+        """Drop the commands of EBT calls."""
         call = (end.connection, command.call)
         if isinstance(command, OpenCall) and command.name == EBT_REPLICATE:
             self._unsaid[call] = None
@@ -211,10 +210,10 @@ class Old:
 
 
 class TwoFaced(LabPeer):
-    """A peer that shows one half of the world another feed than the other half."""
+    """A peer that shows a different branch of its feed to each half of the world."""
 
     def publish(self, content: dict[str, object] | None = None) -> int:
-        """Write a message, and another one in its place for the others."""
+        """Publish a message, and a different one on the second branch."""
         sequence = super().publish(content)
         if not hasattr(self, "second"):
             self.second: list[bytes] = []
@@ -231,7 +230,7 @@ class TwoFaced(LabPeer):
         return sequence
 
     def read(self, feed: FeedId, first: int, last: int, end: End) -> tuple[bytes, ...]:
-        """Show each half its own version."""
+        """Return the branch for the peer at the other end."""
         if feed == self.id and end.other.owner.number % 2:
             return tuple(self.second[first - 1 : last])
         return super().read(feed, first, last, end)
@@ -246,7 +245,7 @@ def _state_of(peer: LabPeer, data: bytes) -> FeedState:
 
 
 def make_crook(role: str, chance: Chance) -> Crook | None:
-    """Return what twists the words of a peer with this role."""
+    """Return the tampering for a role, or None if it has none."""
     makers: dict[str, Callable[[], Crook]] = {
         "mute": Mute,
         "lie": Liar,

@@ -1,4 +1,4 @@
-"""Drawing a life from a seed: a small world, mostly friendly, in which much goes wrong at once."""
+"""Draws a plan from a seed: a small, mostly honest world with many overlapping faults."""
 
 import itertools
 from typing import Final
@@ -10,7 +10,7 @@ ROLES: Final = (
     *("mute", "lie", "withhold", "replay", "garbage", "forge", "lower", "splice"),
     *("equivocate", "old"),
 )
-"""What a peer can be besides honest."""
+"""The roles of peers that are not ordinary."""
 
 _ACTS: Final = (
     *("publish",) * 10,
@@ -30,11 +30,11 @@ _ACTS: Final = (
 _ON_LINKS: Final = frozenset(
     {"cut", "sever", "relapse", "cut_one_way", "freeze", "connect", "clog", "slow", "detour"}
 )
-"""What happens between two peers that have a link."""
+"""The faults that apply to a link."""
 
 
 def draw_plan(seed: int, faults: int = 40) -> Plan:
-    """Return the life of a seed."""
+    """Return the plan of a seed."""
     chance = Chance(seed, "plan")
     peers = chance.between(2, 6)
     roles = _draw_roles(chance, peers)
@@ -69,7 +69,7 @@ def draw_plan(seed: int, faults: int = 40) -> Plan:
 
 
 def _draw_time_faults(chance: Chance, peers: int, end_s: float) -> list[Fault]:
-    """In some lives delays change or a clock jumps."""
+    """Return changes of delay and clock jumps, which only some plans have."""
     return [
         Fault(round(chance.within(2.0, end_s), 3), kind, chance.below(peers), count=chance.pick(by))
         for kind, by in (("lag", (3, 10, 30)), ("jump", (5, 700, 100_000)))
@@ -78,7 +78,7 @@ def _draw_time_faults(chance: Chance, peers: int, end_s: float) -> list[Fault]:
 
 
 def _draw_roles(chance: Chance, peers: int) -> dict[int, str]:
-    """At most a third of all peers are crooks, in half of the lives none."""
+    """Return the roles: at most a third of the peers are faulty, and in half the plans none."""
     if chance.happens(0.5):
         return {}
     count = chance.between(1, max(1, peers // 3))

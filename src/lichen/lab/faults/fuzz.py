@@ -1,6 +1,6 @@
-"""Many lives, one seed after the other; the first that fails is made small.
+"""Runs the plans of many seeds until one fails.
 
-A run in which some checker never had anything to check counts as failed: it proves nothing.
+A campaign in which some checker never had anything to check also fails, as it proves nothing.
 """
 
 from collections.abc import Callable, Iterable
@@ -15,7 +15,7 @@ from lichen.lab.faults.shrink import shrink
 
 
 class Fuzzed(msgspec.Struct, frozen=True):
-    """What came of many lives."""
+    """The result of a fuzzing campaign."""
 
     lives: int
     events: int
@@ -23,7 +23,7 @@ class Fuzzed(msgspec.Struct, frozen=True):
     failures: tuple[Outcome, ...]
     looks: dict[str, int]
     fault: str | None
-    """In a sentence why the run counts as failed; None if all was well."""
+    """Why the campaign failed, or None."""
 
 
 def fuzz(
@@ -32,7 +32,7 @@ def fuzz(
     failures_max: int = 1,
     on_life: Callable[[Outcome], None] | None = None,
 ) -> Fuzzed:
-    """Live the lives of all seeds, until so many have failed."""
+    """Run the plan of each seed, until ``failures_max`` have failed."""
     tally = Tally()
     failures: list[Outcome] = []
     lives, events, virtual_s = 0, 0, 0.0

@@ -1,7 +1,7 @@
-"""Living a plan: a world is made, things go wrong, calm comes, and all is looked at.
+"""Runs a plan: builds the world, injects the faults, lets it settle and checks it.
 
-``live(plan)`` is the whole of it. Whatever goes wrong, also an exception inside a core, is the
-outcome, in words; nothing is raised.
+``run_plan`` raises nothing. Any failure, including an exception in a core, is reported in the
+outcome.
 """
 
 import msgspec
@@ -21,24 +21,24 @@ from lichen.lab.world.world import World
 
 CHECKS = (*SAFETY, *LIVENESS)
 STEPS_MAX = 3_000_000
-"""Steps of one life: more means that peers chatter for ever."""
+"""The step limit of a run; more means that peers never go quiet."""
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """What came of a life."""
+    """The result of running a plan."""
 
     seed: int
     trace_hash: str
     events: int
     virtual_s: float
     failure: str | None
-    """What was wrong, in words; None if all was well."""
+    """The description of the failure, or None."""
     check: str | None
-    """Which checker saw it; ``exception`` if a core raised one."""
+    """The checker that failed; ``exception`` if a core raised one."""
 
 
 class Life:
-    """One plan, being lived."""
+    """One run of a plan."""
 
     def __init__(self, plan: Plan) -> None:
         self.plan = plan
@@ -55,11 +55,11 @@ class Life:
 
     @property
     def tally(self) -> Tally:
-        """Return what was looked at."""
+        """The checks made so far."""
         return self.safety.tally
 
     def live(self) -> None:
-        """Live to the end. Raises ``Broken``, or whatever a core raises."""
+        """Run to the end. Raises ``InvariantError``, or whatever a core raises."""
         self._begin()
         for fault in self.plan.faults:
             self.world.run(fault.at_s)
@@ -125,7 +125,7 @@ class Life:
 
 
 def live(plan: Plan, tally: Tally | None = None) -> Outcome:
-    """Live a plan; add what was looked at to a tally."""
+    """Run a plan, and add its checks to ``tally``."""
     life = Life(plan)
     failure = check = None
     try:

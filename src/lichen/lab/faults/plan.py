@@ -1,8 +1,7 @@
-"""A life of a world as a value: who there is, who follows whom, and what happens when.
+"""A plan describes a simulation as a value: peers, follows, links and timed faults.
 
-Everything that a life does is in its plan, and the rest follows from the seed, so that leaving out
-a fault changes nothing but what that fault caused. A plan that broke something is written down as
-JSON and played again by the tests.
+Everything else follows from the seed, so removing a fault changes only what that fault caused.
+Failing plans are saved as JSON and replayed by the tests.
 """
 
 from pathlib import Path
@@ -10,11 +9,11 @@ from pathlib import Path
 import msgspec
 
 PLAN_BYTES_MAX = 1_000_000
-"""A plan on disk is not longer; a life of an hour takes a tenth."""
+"""The size limit of a saved plan. A plan of an hour takes a tenth of it."""
 
 
 class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Something that happens at a time: ``kind`` is a method of ``acts.Acts``.
+    """A fault at a time. ``kind`` names a method of ``injector.Injector``.
 
     ``first`` and ``second`` are numbers of peers, ``count`` whatever the kind needs.
     """
@@ -27,7 +26,7 @@ class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Plan(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A whole life."""
+    """A complete simulation."""
 
     seed: int
     peers: int
@@ -36,20 +35,20 @@ class Plan(msgspec.Struct, frozen=True, omit_defaults=True):
     links: tuple[tuple[int, int], ...]
     """Who dials whom."""
     roles: dict[int, str]
-    """Peers that are not as others: a kind of crook, or ``old`` for one without EBT."""
+    """The special peers: a kind of faulty peer, or ``old`` for one without EBT."""
     posts: tuple[int, ...]
     """How many messages each peer has written before the start."""
     faults: tuple[Fault, ...]
     lasts_s: float = 60.0
-    """When the calm begins."""
+    """When the faults end and the world starts to settle."""
     sync_s: float = 1.0
-    """How long a power cut may cost others' messages."""
+    """How long messages of other feeds stay unflushed."""
     audit_s: float = 0.05
     """How long a step of an audit may take."""
 
 
 def write_plan(path: Path, plan: Plan) -> None:
-    """Write a plan as JSON, a fault a line."""
+    """Write a plan as JSON."""
     text = msgspec.json.format(msgspec.json.encode(plan), indent=1)
     path.write_bytes(text + b"\n")
 

@@ -1,7 +1,7 @@
-"""Making a failing plan small: faults are left out as long as the same checker still objects.
+"""Shrinks a failing plan by removing faults while the same checker still fails.
 
-The way is delta debugging (Zeller and Hildebrandt 2002): first large parts are left out, then
-smaller ones, at last single faults; then messages, follows, links and roles.
+This is delta debugging (Zeller and Hildebrandt 2002): large chunks are removed first, then smaller
+ones, then single faults. Links, follows, roles and messages follow.
 """
 
 from collections.abc import Callable, Sequence
@@ -13,13 +13,13 @@ from lichen.lab.faults.life import live
 from lichen.lab.faults.plan import Fault, Plan
 
 LIVES_MAX: Final = 400
-"""Lives lived to make one plan smaller."""
+"""The number of runs allowed for shrinking one plan."""
 
 Part = TypeVar("Part")
 
 
 class Shrinker:
-    """Makes one plan smaller."""
+    """Shrinks one plan."""
 
     def __init__(self, plan: Plan, fails: Callable[[Plan], bool]) -> None:
         self.plan = plan
@@ -62,14 +62,14 @@ class Shrinker:
 
 
 def shrink(plan: Plan) -> Plan:
-    """Return a plan with as few faults as possible at which the same checker objects."""
+    """Return a plan with as few faults as possible that fails the same checker."""
     check = live(plan).check
     assert check is not None, "only what fails can be made smaller"
     return Shrinker(plan, lambda smaller: live(smaller).check == check).shrink()
 
 
 def describe(faults: Sequence[Fault]) -> str:
-    """Return faults in a line each, for people."""
+    """Format faults, one per line."""
     return "\n".join(
         f"{fault.at_s:8.3f} s  {fault.kind} {fault.first} {fault.second} {fault.count}"
         for fault in faults

@@ -1,1 +1,1 @@
-"""Scenarios that measure the deployed core against fixed bounds, with rivals in the same run."""
+"""Acceptance tests: scenarios that measure the deployed core against bounds and baselines."""

@@ -1,8 +1,8 @@
-"""Gates on a follow graph in which every peer chooses its neighbours: reach, crash and attack.
+"""Acceptance tests in which all peers choose their neighbours: reach, crashes and attacks.
 
-People stand on a ring. Each makes friends nearby, who follow back, and follows one person anywhere,
-the popular more often. Most follow more people than they may dial. Each knows the addresses within
-two hops and those of some strangers. Nobody has met anybody before.
+People are placed on a ring. Each has mutual friends nearby and follows one person anywhere,
+preferring popular ones. Most follow more people than they may dial. Each knows the addresses within
+two hops and those of some strangers. No peers have met before.
 """
 
 from collections.abc import Sequence
@@ -18,7 +18,7 @@ from lichen.lab.world.world import World
 NEARBY: Final = 12
 """Friends are at most so many places apart."""
 STRANGERS: Final = 50
-"""Addresses of any peers that each one knows as well."""
+"""Random addresses that each peer also knows."""
 AUTHORS: Final = 50
 """Peers that write a message when reach is measured: some 3,000 deliveries."""
 SETTLE_S: Final = 120.0
@@ -82,7 +82,7 @@ def carriers(seed: int, size: int, rival: Rival) -> list[Figure]:
 
 
 def crash(seed: int, size: int, rival: Rival) -> list[Figure]:
-    """Let four in five crash. At that moment a survivor gets a message that all want."""
+    """Crash four in five peers, just as a survivor gets a message that all want."""
     world = settle(seed, size, rival)
     _remove(world.chance.sample(world.peers, size * 4 // 5))
     watch = FriendWatch(world, world.peers)
@@ -96,7 +96,7 @@ def crash(seed: int, size: int, rival: Rival) -> list[Figure]:
 
 
 def blackout(seed: int, size: int, rival: Rival) -> list[Figure]:
-    """Do the same with machines that lose power: nobody is told, and dials get no answer."""
+    """Let four in five peers lose power: links stay silent, and dials get no answer."""
     world = settle(seed, size, rival)
     for peer in world.chance.sample(world.peers, size * 4 // 5):
         peer.vanish()
@@ -112,7 +112,7 @@ def _time_to_all(world: World, wait_s_max: float) -> float:
 
 
 def attack(seed: int, size: int, rival: Rival) -> list[Figure]:
-    """Remove the fifth with the most links, and any fifth of the same world."""
+    """Remove the best connected fifth of the peers, and compare with a random fifth."""
     world = settle(seed, size, rival)
     _remove(sorted(world.peers, key=lambda peer: -len(peer.ends))[: size // 5])
     aimed = reach(world)

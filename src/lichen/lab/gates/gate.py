@@ -1,4 +1,4 @@
-"""A gate is a scenario whose figures must stay within bounds. ``make bench-network`` runs all."""
+"""A scenario whose figures must stay within bounds. ``make bench-network`` runs them all."""
 
 from collections.abc import Callable, Sequence
 
@@ -6,7 +6,7 @@ import msgspec
 
 
 class Figure(msgspec.Struct, frozen=True):
-    """One number of one run, its bound, and the same number of each rival."""
+    """A measured value with its bounds and, in ``rivals``, the value of each baseline."""
 
     name: str
     unit: str
@@ -18,13 +18,13 @@ class Figure(msgspec.Struct, frozen=True):
 
     @property
     def passes(self) -> bool:
-        """Tell whether the deployed core is within the bounds."""
+        """Whether the deployed core is within the bounds."""
         is_low_enough = self.at_most is None or self.ours <= self.at_most
         return is_low_enough and (self.at_least is None or self.ours >= self.at_least)
 
 
 class Gate(msgspec.Struct, frozen=True):
-    """A scenario under a short name."""
+    """A named scenario."""
 
     name: str
     measure: Callable[[int, int], Sequence[Figure]]

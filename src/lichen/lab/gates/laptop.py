@@ -1,4 +1,4 @@
-"""Gates on one peer that chooses among many addresses: waking, data volume, dials and friends.
+"""Acceptance tests of one peer with many addresses: waking, data volume, dials and friends.
 
 The laptop is peer 0. Nobody knows its address unless the scenario says so.
 """
@@ -16,7 +16,7 @@ from lichen.lab.world.peers import START_MS, LabPeer
 HOUR_S: Final = 3_600.0
 DAY_S: Final = 24 * HOUR_S
 LINK_S: Final = 600.0
-"""The mean life of a link on a bad line. Links that last need no dials."""
+"""The mean lifetime of a link on a bad connection. Links that last need no dials."""
 POST_S: Final = 300.0
 """The mean time between two messages at an address that brings news."""
 

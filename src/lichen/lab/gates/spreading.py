@@ -1,4 +1,4 @@
-"""How quickly messages spread over given links, and how many come twice.
+"""Acceptance tests on fixed links: how fast messages spread, and how many are duplicates.
 
 The deployed core, flood and Plumtree get the same links, delays, authors and faults. Nobody has
 an address to dial, so that the figures show the choice of sources and not that of neighbours.
@@ -30,7 +30,7 @@ LINKS = 8
 AUTHORS = 8
 MEDIAN_DELAY_S = 0.08
 WRITE_S = (0.001, 0.002)
-"""Storing one message in the mesh. The default of a world, up to 50 ms, is a busy disk."""
+"""The time to store one message. A world's default, up to 50 ms, models a busy disk."""
 PAUSE_S = 2.0
 """Between two messages."""
 SETTLE_S = 10.0
@@ -53,7 +53,7 @@ class _SameDelays:
 
 
 class _Stopwatch:
-    """Watches how long each message takes from its author into each other log."""
+    """Measures how long each message takes from its author to each other log."""
 
     def __init__(self) -> None:
         self.delays_s: list[float] = []
@@ -73,7 +73,7 @@ class _Stopwatch:
 
 
 class Outcome(NamedTuple):
-    """What a spell of messages cost. A message that never came took for ever."""
+    """The cost of a series of messages. A message that never arrived has an infinite delay."""
 
     delay_s: float
     surplus_percent: float
@@ -105,7 +105,7 @@ class Mesh:
             world.dial(world.peers[client], world.peers[server].address)
         world.run(SETTLE_S)
         self._asks_receipts = receipts and make_core is None
-        """As a running peer does: each neighbour sends an author its newest message back."""
+        """As in a running peer, each neighbour sends an author's newest message back."""
         if self._asks_receipts:
             for author in world.peers[:AUTHORS]:
                 for connection in author.ends:
@@ -113,7 +113,7 @@ class Mesh:
         self.spread(WARM_ROUNDS)
 
     def spread(self, rounds: int) -> Outcome:
-        """Have each author publish so often; return the 99th percentile of the delays."""
+        """Let each author publish ``rounds`` times; return the p99 delay and the surplus."""
         world, delays_s = self.world, self._watch.delays_s
         delays_s.clear()
         before = world.message_count
@@ -161,7 +161,7 @@ def measure_slowing(seed: int, size: int) -> list[Figure]:
 
 
 def measure_crash(seed: int, size: int) -> list[Figure]:
-    """Measure the first message of each feed after 30 % of the peers crashed, authors apart."""
+    """Measure the first message of each feed after 30 % of the peers, but no authors, crashed."""
     outcomes = {}
     for name, make_core in CORES.items():
         mesh = Mesh(seed, size, make_core)
@@ -172,7 +172,7 @@ def measure_crash(seed: int, size: int) -> list[Figure]:
 
 
 def sync_newcomer(seed: int, size: int, make_core: MakeCore) -> Outcome:
-    """Let a newcomer fetch so many messages of about 700 bytes from neighbours that have all."""
+    """Let a newcomer fetch ``size`` messages of about 700 bytes from neighbours that have all."""
     world = World(seed, latency=_SameDelays(seed))
     world.uplink_bytes_per_s = UPLINK_BYTES_PER_S
     watch = world.watcher = _Stopwatch()

@@ -1,4 +1,4 @@
-"""What the scenarios about neighbours share: peers from a follow graph, meters, and the rivals."""
+"""The setup of the neighbour scenarios: peers from a follow graph, meters and baselines."""
 
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -22,16 +22,16 @@ from lichen.wire.events import Command
 
 HANDSHAKE_BYTES: Final = 64 + 64 + 112 + 80
 STEP_S: Final = 0.05
-"""How exactly a waiting time is measured."""
+"""The resolution of measured waiting times."""
 
 Rival = Callable[[LabPeer], Core] | None
 """None is the deployed core."""
 Scenario = Callable[[int, int, Rival], list[Figure]]
-"""Takes a seed, a size and who chooses the neighbours."""
+"""Takes a seed, a size and the core that chooses the neighbours."""
 
 
 def with_rivals(name: str, scenario: Scenario, size: int) -> Gate:
-    """Return a gate that plays a scenario with the deployed core and again with each rival."""
+    """Return a test that runs a scenario with the deployed core and with each baseline."""
 
     def measure(seed: int, size: int) -> list[Figure]:
         runs = {who: scenario(seed, size, rival) for who, rival in DIALLERS.items()}
@@ -62,7 +62,7 @@ def populate(seed: int, follows: Mapping[int, Collection[int]], cores: Sequence[
 
 
 def offer_shuffled(peer: LabPeer, others: Sequence[LabPeer]) -> None:
-    """Offer addresses in an order that says nothing about them."""
+    """Offer addresses in random order."""
     peer.offer(*peer.world.chance.sample(others, len(others)))
 
 

@@ -1,1 +1,1 @@
-"""Other ways to spread messages and to choose neighbours. They run in the lab only."""
+"""Baselines: other ways to spread messages and choose neighbours, used only in the lab."""

@@ -1,4 +1,4 @@
-"""Other ways to choose neighbours. The deployed core replicates, but learns no address."""
+"""Baselines for neighbour selection. The deployed core replicates, but is given no addresses."""
 
 from collections.abc import Callable, Iterable
 from math import inf
@@ -14,13 +14,13 @@ from lichen.gossip.node import Node
 from lichen.lab.world.peers import LabPeer
 
 LOOK_S: Final = 2.0
-"""Between two looks at the address book, as in ssb-conn."""
+"""The interval between scans of the address book, as in ssb-conn."""
 DIAL_S_MAX: Final = 10.0
-"""ssb-conn gives up a dial after so long."""
+"""The dial timeout of ssb-conn."""
 LINK_S_MAX: Final = 1_800.0
 """ssb-conn closes a link of this age."""
 FRIENDS_MAX: Final = 3
-"""ssb-conn dials newly found friends until it has so many."""
+"""ssb-conn dials newly found friends until it has this many."""
 RANDOM_LINKS: Final = 8
 """As many as the deployed core dials."""
 
@@ -41,7 +41,7 @@ class _Entry:
         self.is_used = False
         """Being dialled, or connected."""
         self.is_ours = False
-        """Used, and we were the one to dial."""
+        """In use, and dialled by us."""
 
     def has_waited(self, step_s: float, wait_s_max: float, now: float) -> bool:
         return now > self.changed_at + min(step_s * (1 << min(self.failures, 20)), wait_s_max)
@@ -53,7 +53,7 @@ class _Entry:
 
 
 class _Dialler(Node):
-    """Keeps the address book. ``_choose`` says whom to dial."""
+    """A core with its own address book. Subclasses choose whom to dial."""
 
     __slots__ = ("_book", "_links", "_look_at", "_peer")
 
@@ -66,7 +66,7 @@ class _Dialler(Node):
         self._look_at = -inf
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Take the addresses out of an event, pass it on, and dial if it is time."""
+        """Remove the addresses from an event, pass it on, and dial when a scan is due."""
         if isinstance(event, events.Started | events.AddressesOffered):
             for each in event.addresses:
                 server = self._peer.world.by_address.get(each.address)
@@ -115,7 +115,7 @@ class _Dialler(Node):
 
 
 class RandomNeighbours(_Dialler):
-    """Keeps eight links to any addresses. One that fails waits twice as long, up to 10 minutes."""
+    """Holds eight links to random addresses, with exponential backoff up to 10 minutes."""
 
     __slots__ = ()
 
@@ -175,7 +175,7 @@ class SsbConn(_Dialler):
         pause_s: float,
         now: float,
     ) -> list[_Entry]:
-        """Return whom to dial of a group: nobody for ``pause_s`` after one of them failed."""
+        """Return the entries of a group to dial; none for ``pause_s`` after one has failed."""
         idle = [each for each in group if not each.is_used]
         free = quota - len([each for each in group if each.is_ours])
         if free <= 0 or not idle or now < max([each.changed_at for each in idle]) + pause_s:

@@ -1,7 +1,7 @@
-"""Flood: every message goes over every link. Without limits on bandwidth nothing is quicker.
+"""Flooding: every message crosses every link. With unlimited bandwidth nothing is faster.
 
-Unlike ``world.eager`` it drops copies before the store, and gives a new neighbour all that it has.
-It dials nobody: the scenario makes its links.
+Unlike ``world.eager``, it drops duplicates before the store and sends a new neighbour all its
+messages. It does not dial; the scenario creates its links.
 """
 
 from lichen.feed.message import FeedId, RawMessage
@@ -15,7 +15,7 @@ _OPEN = OpenCall(1, ("flood",), b"[]", CallKind.DUPLEX)
 
 
 class Flood:
-    """Passes what is new to every neighbour but the one it came from."""
+    """Forwards new messages to every neighbour except their sender."""
 
     __slots__ = ("_arrived", "_calls", "_peer")
 
@@ -25,11 +25,11 @@ class Flood:
         self._arrived: dict[FeedId, int] = {}
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Take everybody."""
+        """Accept every other peer."""
         return peer != self._peer.id
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Take what comes, and pass on what is new."""
+        """Store received messages, and forward the new ones."""
         out: list[Effect] = []
         match event:
             case events.FromPeer(event=ItemsReceived(items=items)):

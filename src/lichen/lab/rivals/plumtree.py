@@ -1,8 +1,8 @@
 """Plumtree (Leitão, Pereira and Rodrigues, 2007): one tree for all feeds, repaired on demand.
 
-A link carries messages until a second copy comes over it (prune); then it carries announcements.
-A message that was announced and does not come is asked for, and that link carries messages again
-(graft). The optional shortening of the tree by hop counts is left out.
+A link carries messages until it delivers a duplicate (prune), and only announcements after that. An
+announced message that does not arrive is requested, and that link carries messages again (graft).
+The optional optimisation of the tree by hop counts is omitted.
 """
 
 import orjson
@@ -32,7 +32,7 @@ class Plumtree(Flood):
         self._timers = Timers()
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Do as a flood does, and ask for what is overdue."""
+        """Flood, and request overdue messages."""
         out = super().handle(event, now)
         for feed, _ in self._timers.take_due(now):
             out += self._graft(FeedId(feed), now)

@@ -1,9 +1,9 @@
-"""Chance from a seed, the same on every machine and in every version of Python.
+"""A seeded random generator that gives the same numbers on every machine and Python version.
 
-A stream has a name (the seed, and whose it is), so that one peer drawing more often changes nothing
-for the others. Everything is made of whole random bits and of sums and products, which are exact:
-no ``random.shuffle`` or ``choices``, whose draws changed between versions, and nothing through the
-mathematics library, whose last digits differ between machines. Curves come from tables.
+Each generator has a name made of the seed and its owner, so extra draws by one peer do not affect
+the others. It uses only random bits, sums and products. It avoids ``random.shuffle`` and
+``choices``, whose draws have changed between versions, and the maths library, whose last digits
+differ between machines. Distributions come from tables.
 """
 
 from collections.abc import MutableSequence, Sequence
@@ -20,14 +20,14 @@ def _read(numbers: str) -> tuple[int, ...]:
     return tuple(map(int, numbers.split()))
 
 
-# Quantiles in thousandths at 0, 1/64 .. 1 of a lognormal curve with median 1 and sigma 0.5.
+# Quantiles in thousandths at 0, 1/64 .. 1 of a lognormal distribution (median 1, sigma 0.5).
 _LOGNORMAL = _read(
     "236 341 394 433 464 492 517 541 563 583 604 623 642 660 678 696 714 "
     "731 749 766 783 800 818 835 853 870 888 906 924 943 962 981 1000 1020 "
     "1040 1061 1082 1104 1126 1149 1173 1197 1223 1249 1277 1306 1336 1368 1401 1437 1474 "
     "1515 1558 1605 1657 1714 1777 1850 1933 2032 2153 2312 2538 2936 4233"
 )
-# The same of an exponential curve with mean 1, cut off where 1 in 1024 lies beyond.
+# The same for an exponential distribution with mean 1, without the top 1/1024.
 _EXPONENTIAL = _read(
     "0 16 32 48 65 81 98 116 134 152 170 189 208 227 247 267 288 "
     "309 330 352 375 398 421 445 470 495 521 548 575 604 633 662 693 725 "
@@ -37,23 +37,23 @@ _EXPONENTIAL = _read(
 
 
 class Chance:
-    """One stream of chance."""
+    """A random generator, seeded by its name."""
 
     __slots__ = ("_bits", "random")
 
     def __init__(self, *name: object) -> None:
         digest = blake2b(" ".join(map(str, name)).encode(), digest_size=16).digest()
-        source = Random(int.from_bytes(digest, "big"))  # noqa: S311 (a world is to be repeatable)
+        source = Random(int.from_bytes(digest, "big"))  # noqa: S311 (must be reproducible)
         self._bits = source.getrandbits
         self.random = source.random
-        """Returns a number in [0, 1): 53 bits, of which Python keeps the order for ever."""
+        """Return a number in [0, 1). Python guarantees this sequence across versions."""
 
     def below(self, end: int) -> int:
-        """Return a whole number from 0 to ``end - 1``."""
+        """Return an integer from 0 to ``end - 1``."""
         return (self._bits(64) * end) >> 64
 
     def between(self, first: int, last: int) -> int:
-        """Return a whole number, both ends included."""
+        """Return an integer, both ends included."""
         return first + self.below(last - first + 1)
 
     def within(self, low: float, high: float) -> float:
@@ -61,7 +61,7 @@ class Chance:
         return low + (high - low) * self.random()
 
     def happens(self, probability: float) -> bool:
-        """Return True as often as said."""
+        """Return True with the given probability."""
         return self.random() < probability
 
     def pick(self, items: Sequence[Item]) -> Item:
@@ -69,13 +69,13 @@ class Chance:
         return items[self.below(len(items))]
 
     def shuffle(self, items: MutableSequence[Item]) -> None:
-        """Put items into any order."""
+        """Shuffle items in place."""
         for last in range(len(items) - 1, 0, -1):
             other = self.below(last + 1)
             items[last], items[other] = items[other], items[last]
 
     def sample(self, items: Sequence[Item], count: int) -> list[Item]:
-        """Return ``count`` different ones of the items."""
+        """Return ``count`` of the items, without replacement."""
         rest = list(items)
         for place in range(count):
             other = place + self.below(len(rest) - place)
@@ -83,15 +83,15 @@ class Chance:
         return rest[:count]
 
     def octets(self, count: int) -> bytes:
-        """Return that many random bytes."""
+        """Return ``count`` random bytes."""
         return self._bits(8 * count).to_bytes(count, "big") if count else b""
 
     def exponential(self, mean: float) -> float:
-        """Return a time until something that happens at any moment alike."""
+        """Return an exponentially distributed number."""
         return mean * self._curve(_EXPONENTIAL)
 
     def lognormal(self, median: float) -> float:
-        """Return a number around ``median`` whose long tail goes up (sigma 0.5)."""
+        """Return a lognormally distributed number, with sigma 0.5."""
         return median * self._curve(_LOGNORMAL)
 
     def _curve(self, quantiles: Sequence[int]) -> float:

@@ -1,7 +1,7 @@
-"""A core that floods: whatever is new goes to every neighbour but the one it came from.
+"""A minimal flooding core, which forwards new messages to every neighbour but their sender.
 
-It stands beside the real core to check worlds against the array model of flooding. It asks for
-nothing, notes nothing and forgets no link.
+It serves to check simulations against the array model of flooding. It sends no requests or notes
+and never drops a link.
 """
 
 from lichen.feed.message import FeedId, RawMessage
@@ -25,11 +25,11 @@ class EagerCore:
         self._senders: dict[ConnectionId, FeedId] = {}
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Take everybody."""
+        """Accept every other peer."""
         return peer != self._peer.id
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Dial whom it knows, take what comes, pass on what is new."""
+        """Dial all known addresses, store received messages, and forward the new ones."""
         match event:
             case events.Started():
                 return [Dial(each.address, each.peer) for each in event.addresses]

@@ -1,11 +1,12 @@
-"""Feed formats of the lab: the classic one with seals, and a stand-in without any rules of text.
+"""The lab's feed formats: classic with cheap signatures, and a stand-in without text rules.
 
-``SealedFormat`` is the classic format to the letter: canonical text, ids, chains, lengths. Only the
-64 bytes of the signature are a hash under the author's name instead, which costs a twentieth. With
-``is_sealed=False`` they are real ones. What is read once is remembered by its bytes, so that a
+``SealedFormat`` is exactly the classic format: canonical text, ids, chains and lengths. Only the
+signature is replaced by a seal, a 64-byte hash keyed by the author's id, which costs a twentieth as
+much. With ``is_sealed=False`` signatures are real. Results are cached by message bytes, so a
 thousand peers that hold a message share one object and one check.
 
-``StandInFormat`` is for tests of a single core: messages that can be made without the one before.
+``StandInFormat`` is for tests of a single core. Its messages can be created without their
+predecessors.
 """
 
 from binascii import a2b_base64
@@ -32,11 +33,11 @@ from lichen.feed.message import (
 from lichen.feed.refs import feed_key_bytes
 
 REMEMBERED_MAX = 2_000_000
-"""Messages remembered at once, before all are forgotten: some 2 GB."""
+"""The cache is cleared at this many messages: some 2 GB."""
 
 
 def seal(public: bytes, signed: bytes) -> bytes:
-    """Return what stands for a signature."""
+    """Return the keyed hash that replaces a signature."""
     return blake2b(signed, digest_size=64, key=public).digest()
 
 
@@ -44,18 +45,18 @@ class SealedIdentity(Identity, frozen=True):
     """A key pair that seals instead of signing."""
 
     def sign(self, data: bytes) -> bytes:
-        """Return what stands for a signature."""
+        """Return a seal in place of a signature."""
         return seal(feed_key_bytes(self.id), data)
 
 
 def lab_identity(number: int, *, is_sealed: bool = True) -> Identity:
-    """Return the key pair of the peer with this number: real keys, also where they only seal."""
+    """Return the key pair of a peer number. The keys are real, even if they only seal."""
     made = generate_identity(sha256(f"lichen lab peer {number}".encode()).digest())
     return SealedIdentity(made.id, made.secret) if is_sealed else made
 
 
 class _Known:
-    """What is known of the bytes of one message."""
+    """The cached results for one message."""
 
     __slots__ = ("chained", "raw", "stamp", "verdict")
 
@@ -67,7 +68,7 @@ class _Known:
 
 
 class SealedFormat(ClassicFormat):
-    """The classic format, remembered, with seals or with signatures."""
+    """The classic format with a cache, and with seals or signatures."""
 
     __slots__ = ("_is_sealed", "_known")
 
@@ -125,7 +126,7 @@ class SealedFormat(ClassicFormat):
             return False
 
     def stamp(self, data: bytes) -> bytes:
-        """Return a hash of what a message says, whoever has signed it and how."""
+        """Return a hash of a message that does not depend on its signature."""
         raw = self.parse(data)
         if isinstance(raw, Rejected):
             return data
@@ -139,7 +140,7 @@ class SealedFormat(ClassicFormat):
 
 
 class StandIn(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A message of the stand-in format: ``valid`` False stands for a wrong signature."""
+    """A stand-in message. ``valid`` False represents an invalid signature."""
 
     author: FeedId
     sequence: int
@@ -165,7 +166,7 @@ def encode_message(
 
 
 def parse_message(data: bytes) -> RawMessage | Rejected:
-    """Read who claims to have written a stand-in, and where in the feed it stands."""
+    """Parse the author and sequence of a stand-in message."""
     try:
         message = _decode(data)
     except (msgspec.DecodeError, RecursionError):
@@ -176,7 +177,7 @@ def parse_message(data: bytes) -> RawMessage | Rejected:
 
 
 class StandInFormat:
-    """Messages with author, sequence, content and a mark; another ``branch`` stands for a fork."""
+    """A format of ``StandIn`` messages. A different ``branch`` represents a fork."""
 
     __slots__ = ()
 
@@ -211,7 +212,7 @@ class StandInFormat:
         return raw if isinstance(raw, Rejected) else self.chain_alone(raw)
 
     def verify(self, message: ChainedMessage) -> Message | Rejected:
-        """Look at the mark."""
+        """Check the ``valid`` flag."""
         if not self.is_signed(message.author, message.data):
             return Rejected(Reason.SIGNATURE, message.author, message.sequence)
         return Message(
@@ -225,17 +226,17 @@ class StandInFormat:
         )
 
     def is_signed(self, author: FeedId, data: bytes) -> bool:
-        """Look at the mark."""
+        """Return the ``valid`` flag."""
         return _decode(data).valid
 
     def has_key(self, data: bytes, key: bytes) -> bool:
-        """No disk of the lab changes a text."""
+        """Return True: simulated disks do not corrupt data."""
         return True
 
     def create(
         self, content: bytes, identity: Identity, state: FeedState | None, timestamp: float
     ) -> Message:
-        """Make the next message."""
+        """Create the next message."""
         sequence = 1 if state is None else state.sequence + 1
         raw = RawMessage(
             identity.id, sequence, encode_message(identity.id, sequence, orjson.loads(content))
@@ -245,7 +246,7 @@ class StandInFormat:
         return message
 
     def stamp(self, data: bytes) -> bytes:
-        """Return what stands for a message in the trace: itself."""
+        """Return the message itself as its entry in the trace."""
         return data
 
 
@@ -255,4 +256,4 @@ def _chained(outcome: ChainedMessage | Rejected) -> ChainedMessage:
 
 
 LabFormat = SealedFormat | StandInFormat
-"""What a world can be told to use."""
+"""The formats that a world can use."""

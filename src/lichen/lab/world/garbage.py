@@ -1,8 +1,11 @@
-"""Looking for garbage less often while a world runs.
+"""Tunes the garbage collector and memory pages for large simulations.
 
-A world of thousands of peers holds millions of objects that live as long as it does, and makes few
-cycles: a link that broke. Python looks through all of them again and again; in a world of 4,000
-peers that took a third of the time.
+A world of thousands of peers holds millions of long-lived objects and creates few cycles, such as a
+broken link. Python scans all of them repeatedly, which took a third of the time with 4,000 peers.
+
+A world of 10,000 peers is spread over some 5 GB, and each event touches a few hundred places, so 4
+KiB pages overflow the TLB. ``MADV_COLLAPSE`` (Linux 6.1) moves existing memory into 2 MiB pages.
+Other systems refuse the call, which is harmless.
 """
 
 import gc
@@ -13,16 +16,16 @@ from typing import Final
 from lichen.lab.world.pages import use_huge_pages
 
 OBJECTS_NEW_MAX: Final = 100_000
-"""So many new objects before Python looks for cycles among them: some 10 MB."""
+"""New objects between collections of the youngest generation: some 10 MB."""
 OLDER_AFTER: Final = 20
-"""And so many looks before one at what has survived."""
+"""Collections of a generation between those of the next older one."""
 LASTING_MIN: Final = 1_000_000
-"""Objects from which on it is worth the while to move them into big pages: some 100 MB."""
+"""The number of objects from which huge pages pay off: some 100 MB."""
 
 
 @contextmanager
 def rare_collections() -> Iterator[None]:
-    """Let Python look for cycles rarely until the block ends."""
+    """Collect garbage rarely within the block."""
     before = gc.get_threshold()
     gc.set_threshold(OBJECTS_NEW_MAX, OLDER_AFTER, OLDER_AFTER)
     try:
@@ -34,7 +37,7 @@ def rare_collections() -> Iterator[None]:
 
 @contextmanager
 def no_collections() -> Iterator[None]:
-    """Let Python not look for cycles while a world is set up, and never at what is made here.
+    """Disable garbage collection while a world is set up, and freeze the objects created.
 
     What is made in the block lasts as long as the world: it is looked at again after the end of
     ``rare_collections``.

@@ -1,12 +1,11 @@
-"""The lab's network: pipes with delay, bandwidth and a queue, and calls on top of them.
+"""The simulated network: pipes with delay, bandwidth and a queue, and calls on top of them.
 
-A link joins two peers with one pipe each way. What travels are muxrpc commands, turned into the
-events that the wire room would report on the other side: call numbers change their sign, an end is
-answered with an end, items of an ended call are dropped. Every command counts as many bytes as it
-has in real frames and boxes.
+A link has one pipe in each direction. It carries muxrpc commands and turns them into the events
+that ``wire`` would report on the other side: call numbers change sign, an end is answered with an
+end, and items of an ended call are dropped. Each command has the size of its real frames and boxes.
 
-A pipe computes when a command will have left and arrived as soon as it is put in, so that a command
-is one step of the world, not two. Commands arrive in order.
+A pipe computes a command's departure and arrival when it is queued, so a command costs one
+simulation step, not two. Commands arrive in order.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ if TYPE_CHECKING:
     from lichen.lab.world.world import World
 
 ROOM_BYTES = 128 * 1024
-"""Below this a pipe has room, as the shell of a real peer says."""
+"""A pipe counts as drained below this, as in the shell of a real peer."""
 
 
 def frame_bytes(command: Command) -> int:
@@ -103,16 +102,16 @@ class Pipe:
         self.delay_s = delay_s
         """The delay without jitter and slow peers. A change applies to what is sent after it."""
         self.clogged_until = 0.0
-        """Nothing arrives before; then all of it does, in order."""
+        """Nothing arrives before this time; then everything does, in order."""
         self.is_read = True
-        """The receiver reads; while it does not, everything waits."""
+        """The receiver is reading; otherwise commands queue up."""
         self.is_stuck = False
-        """Nothing gets through any more, and nobody is told."""
+        """All data is silently dropped."""
         self.queued_bytes_peak = self.bytes_sent = 0
 
     @property
     def queued_bytes(self) -> int:
-        """Return how many bytes have not left, or left in vain."""
+        """The bytes that have not been sent, or were sent and not read."""
         leaving, now = self._leaving, self._world.now
         while leaving and leaving[0][0] <= now:
             self._leaving_bytes -= leaving.popleft()[1]
@@ -120,16 +119,16 @@ class Pipe:
 
     @property
     def is_behind(self) -> bool:
-        """Tell whether something will arrive much later than the delay of the link explains."""
+        """Whether data will arrive much later than the delay of the link explains."""
         return self._arrives_at > self._world.now + 1.0
 
     @property
     def free_at(self) -> float:
-        """Return when everything that was put in has left."""
+        """When all queued data will have been sent."""
         return self._free_at
 
     def put(self, command: Command) -> None:
-        """Send a command on its way."""
+        """Queue a command."""
         size = frame_bytes(command)
         self.bytes_sent += size
         if self.is_stuck:
@@ -161,7 +160,7 @@ class Pipe:
         self.queued_bytes_peak = max(self.queued_bytes_peak, self.queued_bytes)
 
     def await_room(self) -> None:
-        """Report room as soon as there is some."""
+        """Report ``Drained`` as soon as the queue is short enough."""
         rest = self.queued_bytes
         at = self._world.now
         for left, size in self._leaving:
@@ -176,7 +175,7 @@ class Pipe:
         self._world.report_room(self._end)
 
     def set_read(self, *, is_read: bool) -> None:
-        """Let the receiver stop or go on reading."""
+        """Pause or resume the receiver's reading."""
         self.is_read = is_read
         if is_read and self._unread:
             self._world.at(self._world.now, self._drain)
@@ -209,7 +208,7 @@ class CallTable:
         self._calls: dict[int, tuple[CallKind, bool]] = {}
 
     def perform(self, command: Command) -> bool:
-        """Take note of a command of this side; tell whether it goes onto the wire."""
+        """Record a local command; return whether it is sent."""
         call = command.call
         if type(command) is SendItems:
             known = self._calls.get(call)
@@ -231,7 +230,7 @@ class CallTable:
         return True
 
     def receive(self, command: Command) -> tuple[MuxrpcEvent | None, EndCall | None]:
-        """Return what a command of the other side is here, and the end that answers an end."""
+        """Return the event for a remote command, and the end to send in reply to an end."""
         call = -command.call
         known = self._calls.get(call)
         if isinstance(command, SendItems):
@@ -287,5 +286,5 @@ class End:
 
     @property
     def is_stuck(self) -> bool:
-        """Tell whether nothing gets through, one way or the other."""
+        """Whether either direction drops all data."""
         return self.pipe.is_stuck or self.other.pipe.is_stuck

@@ -1,9 +1,8 @@
-"""The lab's log and blobs: in memory, decided by the store's own rules.
+"""The in-memory log and blobs of a simulated peer, validated by the real store's rules.
 
-``MemoryLog`` keeps what ``lichen.store.ingest.decide`` lets through, audits what that leaves to an
-audit, and knows what of it a power cut would leave: own messages always, for they are flushed
-before anybody hears of them, and with them all that came before; of the transactions since then any
-beginning.
+``MemoryLog`` stores what ``lichen.store.ingest.decide`` accepts and audits what it defers. It also
+models a power cut. Own messages survive, because they are flushed before they are sent, and so does
+everything before them. Of later transactions, any prefix may survive.
 """
 
 import hashlib
@@ -43,7 +42,7 @@ _FOR_EVER = 2**53
 
 
 class _Signatures:
-    """Checks signatures on the spot: in virtual time there is nothing to gain from threads."""
+    """Verifies signatures inline, since threads gain nothing in virtual time."""
 
     __slots__ = ("_found",)
 
@@ -62,13 +61,13 @@ class _Transaction(msgspec.Struct):
     """What a transaction changed, to be undone by a crash."""
 
     stretches: dict[FeedId, Stretches]
-    """What waited for the audit before, of the feeds for which that has changed."""
+    """The previous unaudited ranges of the feeds that it changed."""
     added: list[FeedId] = []
     """The feed of each message that was added, in order."""
 
 
 class MemoryLog:
-    """One peer's log, and what of it a crash would leave."""
+    """One peer's log, with a model of what survives a crash."""
 
     __slots__ = (
         "_format", "_formats", "_fresh", "_own", "_signatures", "_states", "doubted", "feeds",
@@ -82,18 +81,18 @@ class MemoryLog:
         self._signatures = _Signatures()
         self._states: dict[FeedId, FeedState] = {}
         self._fresh: list[_Transaction] = []
-        """What was not flushed yet, in order."""
+        """The unflushed transactions, in order."""
         self.feeds: dict[FeedId, list[bytes]] = {}
         self.forked: dict[FeedId, int] = {}
-        """Where a feed is proved to be forked."""
+        """The sequence at which each forked feed has forked."""
         self.unaudited: dict[FeedId, Stretches] = {}
-        """What waits for the audit, by feed."""
+        """The unaudited ranges of each feed."""
         self.doubted: list[tuple[FeedId, int]] = []
-        """Places to be audited before all others."""
+        """Messages to audit before all others."""
         self.lost_contacts: list[Contact] = []
-        """What was said about feeds in messages that had to go with a wrong one before them."""
+        """Contacts from messages that were removed after a failed audit."""
 
-    # What the core and the store's rules look at
+    # Queries
 
     def received(self, feed: FeedId) -> int:
         """Return the sequence of the last message held of a feed, 0 for none."""
@@ -101,7 +100,7 @@ class MemoryLog:
         return 0 if messages is None else len(messages)
 
     def state(self, feed: FeedId) -> FeedState | None:
-        """Return where a feed stands."""
+        """Return the last sequence and key of a feed, or None."""
         messages = self.feeds.get(feed)
         if not messages:
             return None
@@ -111,7 +110,7 @@ class MemoryLog:
         return state
 
     def audited(self, feed: FeedId) -> int:
-        """Return up to where every signature of a feed was checked."""
+        """Return the last sequence up to which every signature is verified."""
         if self.unaudited:
             stretches = self.unaudited.get(feed)
             if stretches:
@@ -120,17 +119,17 @@ class MemoryLog:
         return 0 if messages is None else len(messages)
 
     def is_audited(self, feed: FeedId, sequence: int) -> bool:
-        """Tell whether the signature of a message was checked."""
+        """Return whether the signature of a message was checked."""
         stretches = self.unaudited.get(feed, ())
         return not any(each.first <= sequence <= each.last for each in stretches)
 
     @property
     def unaudited_count(self) -> int:
-        """Return how many messages wait for the audit."""
+        """The number of unaudited messages."""
         return count(self.unaudited.values())
 
     def is_forked(self, feed: FeedId) -> bool:
-        """Tell whether a feed is known to be forked."""
+        """Return whether a feed is known to be forked."""
         return feed in self.forked
 
     def held(self, feed: FeedId, sequence: int) -> tuple[MsgId, bytes] | None:
@@ -148,7 +147,7 @@ class MemoryLog:
         return chained
 
     def contacts(self) -> tuple[Contact, ...]:
-        """Return what the held messages say about feeds."""
+        """Return the contacts of all stored messages."""
         return tuple(
             contact for messages in self.feeds.values() for contact in self._contacts_in(messages)
         )
@@ -157,7 +156,7 @@ class MemoryLog:
         found = (parse_contact(self._read(data)) for data in messages if b'"contact"' in data)
         return [contact for contact in found if contact is not None]
 
-    # What is done to it
+    # Changes
 
     def sync(self) -> None:
         """Flush everything: a crash loses nothing that is there now."""
@@ -165,11 +164,11 @@ class MemoryLog:
 
     @property
     def unflushed(self) -> int:
-        """Return how many transactions a crash may lose."""
+        """The number of transactions that a crash may lose."""
         return len(self._fresh)
 
     def crash(self, kept: int = 0) -> None:
-        """Lose what was not flushed, but for the first ``kept`` transactions of it."""
+        """Lose the unflushed transactions, except the first ``kept``."""
         for done in reversed(self._fresh[kept:]):
             for feed in reversed(done.added):
                 self._shorten(feed, len(self.feeds[feed]) - 1)
@@ -178,7 +177,7 @@ class MemoryLog:
         self.doubted.clear()
 
     def restore(self, feed: FeedId, length: int) -> None:
-        """Keep only the beginning of a feed, as a backup does; it ends with what was checked."""
+        """Truncate a feed as a restored backup does. It then ends with an audited message."""
         if not self.is_audited(feed, length):
             length = self.audited(feed)
         self._shorten(feed, length)
@@ -192,7 +191,7 @@ class MemoryLog:
             self.feeds.pop(feed, None)
 
     def _set_stretches(self, changed: Mapping[FeedId, Stretches]) -> Mapping[FeedId, Stretches]:
-        """Change what waits for the audit; return what was before."""
+        """Set unaudited ranges; return the previous ones."""
         before = {feed: self.unaudited.get(feed, ()) for feed in changed}
         for feed, stretches in changed.items():
             if stretches:
@@ -202,7 +201,7 @@ class MemoryLog:
         return before
 
     def append(self, data: bytes) -> Ingested:
-        """Keep an own message, durably."""
+        """Store an own message durably."""
         raw = self._format.parse(data)
         assert isinstance(raw, RawMessage), "it was made by this format"
         ingested = self.ingest(None, (raw,))
@@ -217,11 +216,11 @@ class MemoryLog:
         *,
         verifies_all: bool = True,
     ) -> Ingested:
-        """Decide a batch and keep what is good; return what it came to."""
+        """Validate a batch and store the valid messages; return the result."""
         return self.ingest_all(((connection, Claimed(batch, source, verifies_all)),))[0]
 
     def ingest_all(self, claims: Sequence[tuple[ConnectionId | None, Claimed]]) -> list[Ingested]:
-        """Decide batches of several peers together, as one transaction does."""
+        """Validate and store the batches of several peers in one transaction."""
         batches = [claim for _, claim in claims]
         decided = decide(batches, self._formats, self, self._signatures, self._own)
         feeds, added = self.feeds, []
@@ -248,7 +247,7 @@ class MemoryLog:
     # The audit
 
     def audit(self, messages_max: int) -> list[Audited | AuditFailed]:
-        """Check some of the signatures that wait; return what it came to."""
+        """Verify some unaudited signatures; return the results."""
         while self.doubted:
             feed, sequence = self.doubted.pop(0)
             if sequence <= self.received(feed) and not self.is_audited(feed, sequence):
@@ -257,12 +256,12 @@ class MemoryLog:
         return [] if oldest is None else self.audit_feed(oldest, messages_max)
 
     def audit_feed(self, feed: FeedId, messages_max: int) -> list[Audited | AuditFailed]:
-        """Check some of the signatures of a feed that wait, the oldest first."""
+        """Verify the oldest unaudited signatures of a feed."""
         oldest = self.unaudited[feed][0]
         return self._audit(feed, oldest.first, min(oldest.last, oldest.first + messages_max - 1))
 
     def _audit(self, feed: FeedId, first: int, last: int) -> list[Audited | AuditFailed]:
-        """Check a part of one stretch; cut the feed off before what is wrong in it."""
+        """Audit part of a range, and truncate the feed before the first invalid message."""
         before = self.audited(feed)
         stretches = self.unaudited[feed]
         source = next(each.source for each in stretches if each.first <= first <= each.last)
@@ -309,7 +308,7 @@ def _answer(connection: ConnectionId | None, result: IngestResult) -> Ingested:
 
 
 class MemoryBlobs:
-    """One peer's blobs, and those that are on their way."""
+    """One peer's blobs and partial downloads."""
 
     __slots__ = ("_coming", "held")
 
@@ -322,26 +321,26 @@ class MemoryBlobs:
         return len(self.held[blob]) if blob in self.held else None
 
     def add(self, data: bytes) -> BlobId:
-        """Keep bytes; return their id."""
+        """Store bytes; return their id."""
         blob = blob_id_from_bytes(hashlib.sha256(data).digest())
         self.held[blob] = data
         return blob
 
     def write(self, effect: WriteBlob) -> None:
-        """Add bytes to what comes on a call."""
+        """Append bytes to a download."""
         key = (effect.connection, effect.call)
         self._coming[key] = self._coming.get(key, b"") + b"".join(effect.items)
 
     def drop(self, connection: ConnectionId, call: int) -> None:
-        """Forget what came on a call."""
+        """Discard a download."""
         self._coming.pop((connection, call), None)
 
     def crash(self) -> None:
-        """Forget all that was on its way."""
+        """Discard all downloads."""
         self._coming.clear()
 
     def finish(self, effect: FinishBlob, *, is_disk_full: bool) -> BlobStored | BlobFailed:
-        """Keep what came on a call if it is the blob; return what it came to."""
+        """Store a download if its hash matches; return the result."""
         connection, call, blob = effect.connection, effect.call, effect.blob
         data = self._coming.pop((connection, call), b"")
         if is_disk_full:

@@ -1,7 +1,7 @@
-"""How far apart peers are: the delay of a link, drawn once for each direction of each connection.
+"""Latency models. A delay is drawn once for each direction of each connection.
 
-``Steady`` is the same everywhere; ``Uniform`` any of a range; ``Square`` puts peers on a map and
-counts distance; ``Lognormal`` is the heavy tail that measurements of the internet show.
+``Steady`` is constant, ``Uniform`` draws from a range, ``Square`` uses distances on a map, and
+``Lognormal`` has the heavy tail measured on the internet.
 """
 
 from typing import Protocol
@@ -18,7 +18,7 @@ class Latency(Protocol):
 
 
 class Steady:
-    """The same delay between any two."""
+    """A constant delay."""
 
     __slots__ = ("_delay_s",)
 
@@ -31,7 +31,7 @@ class Steady:
 
 
 class Uniform:
-    """Any delay of a range."""
+    """A uniformly distributed delay."""
 
     __slots__ = ("_high_s", "_low_s")
 
@@ -45,7 +45,7 @@ class Uniform:
 
 
 class Lognormal:
-    """A median and a long tail."""
+    """A lognormal delay, which has a long tail."""
 
     __slots__ = ("_median_s",)
 
@@ -58,7 +58,7 @@ class Lognormal:
 
 
 class Square:
-    """Peers on a square map, each at a place of its own; far apart is slow."""
+    """A delay that grows with the distance between random points on a square."""
 
     __slots__ = ("_near_s", "_places", "_seed", "_side_s")
 
@@ -69,7 +69,7 @@ class Square:
         self._places: dict[int, tuple[float, float]] = {}
 
     def place(self, peer: int) -> tuple[float, float]:
-        """Return where a peer is, in shares of the side."""
+        """Return a peer's position, as fractions of the side."""
         found = self._places.get(peer)
         if found is None:
             chance = Chance(self._seed, "place", peer)
@@ -83,7 +83,7 @@ class Square:
 
 
 def _root(square: float) -> float:
-    """Return a square root from sums and quotients alone: the same last digit everywhere."""
+    """Return a square root from basic arithmetic, so that it is the same on every machine."""
     if square <= 0.0:
         return 0.0
     root = 1.0

@@ -1,4 +1,4 @@
-"""A peer of the lab: a core, a log in memory, and what it would have on disk."""
+"""A simulated peer: a core, an in-memory log, and the state that it would have on disk."""
 
 from __future__ import annotations
 
@@ -25,38 +25,38 @@ if TYPE_CHECKING:
     from lichen.wire.events import Command
 
 START_MS = 1_577_836_800_000
-"""What peers take for the time at second 0."""
+"""The peers' wall-clock time at second 0."""
 NOTICE_S = 2.0
-"""A real peer looks at its clocks this often, so it notices a sleep at most this late."""
+"""A real peer checks its clocks this often, so it notices a sleep at most this late."""
 
 
 class Core(Protocol):
     """What a world can run as a peer: a ``Node``, or a script that misbehaves."""
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Take in what happened; return what is to be done."""
+        """Handle an event; return the effects to perform."""
         ...
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Tell whether to accept a peer."""
+        """Return whether to accept a peer."""
         ...
 
 
 class Crook(Protocol):
-    """What a byzantine peer makes of the words of its honest core."""
+    """Alters the outgoing commands of an honest core, to make its peer Byzantine."""
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Return what is sent in place of a command, None for nothing."""
+        """Return the command to send instead, or None to drop it."""
         ...
 
 
 def lab_feed_id(number: int, seed: str = "") -> FeedId:
-    """Return an id for tests of a single core, of which nobody has the key."""
+    """Return an id without a known key, for tests of a single core."""
     return feed_id_from_bytes(sha256(f"{seed} peer {number}".encode()).digest())
 
 
 class Disk:
-    """How a peer's disk does: writes fail while it is full, or the next few by themselves."""
+    """A simulated disk. Writes fail while it is full or has ``faults_left``."""
 
     __slots__ = ("faults_left", "is_full", "write_s")
 
@@ -122,7 +122,7 @@ class LabPeer:
         self.audit_chance = Chance(world.seed, "audit", number)
         self.distrusted: dict[FeedId, None] = {}
         self.untold = 0
-        """Batches and audits that have changed the log, of which the core does not know yet."""
+        """Changes of the log that have not been reported to the core yet."""
         self.uplink_bytes_per_s = world.uplink_bytes_per_s
         self.uplink_free_at = 0.0
         self.slowness = 1.0
@@ -138,26 +138,26 @@ class LabPeer:
         world.register(self)
 
     def _set_up_local_state(self) -> None:
-        """Begin with nothing of what a peer keeps between runs besides its log and blobs."""
+        """Initialise the state that survives a restart, apart from log and blobs."""
         self.pushes: dict[BlobId, tuple[FeedId, ...]] = {}
         self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
         self.addresses: dict[str, Address] = {}
         self.offered: dict[str, Address] = {}
-        """Addresses that nobody asked for: the core chooses among them."""
+        """Offered addresses, among which the core chooses."""
         self.dials_all = False
-        """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
+        """Dial all ``addresses`` from the next start on, for scenarios with a fixed graph."""
         self.is_guarded = False
         self.asked_peers: tuple[FeedId, ...] = ()
 
     @property
     def node(self) -> Node:
-        """Return the core, if it is a real one."""
+        """The core, which must be a real ``Node``."""
         assert isinstance(self.core, Node), "a script has no such state"
         return self.core
 
     @property
     def is_disk_full(self) -> bool:
-        """Tell whether nothing more can be written."""
+        """Whether the disk is full."""
         return self.disk.is_full
 
     @is_disk_full.setter
@@ -165,7 +165,7 @@ class LabPeer:
         self.disk.is_full = is_full
 
     def start(self) -> None:
-        """Begin a run; after a crash the saved clocks of others are not trusted."""
+        """Start a run. After a crash, the saved clocks of other peers are discarded."""
         self.is_up, self.is_silent = True, False
         self.run_count += 1
         self.dials.clear()
@@ -208,7 +208,7 @@ class LabPeer:
         self.world.tell(self, events.AddressesOffered(addresses))
 
     def vanish(self) -> None:
-        """Stand still without telling anybody. The links carry nothing ever again."""
+        """Stop the machine without notice. Its links never carry anything again."""
         self._write_down()
         self.is_up, self.is_silent = False, True
         for end in self.ends.values():
@@ -238,16 +238,16 @@ class LabPeer:
             self.world.tell(self, events.Disconnected(end.connection, "reset"))
 
     def jump_clock(self, by_s: float) -> None:
-        """Put the clock of the core forward, or back; the core sets its alarm again."""
+        """Move the core's clock forward or back. The core then resets its timer."""
         self.clock_offset_s -= by_s
         self.world.tell(self, events.Woke())
 
     def distrust_clocks(self) -> None:
-        """Forget what others had: messages may have been lost since it was written down."""
+        """Discard the saved clocks, since messages may have been lost after they were saved."""
         self.saved_clocks.clear()
 
     def stop(self) -> None:
-        """End the run in good order."""
+        """Stop the peer cleanly."""
         self._write_down()
         for end in list(self.ends.values()):
             self.world.break_link(end, "stopping")
@@ -257,12 +257,12 @@ class LabPeer:
         self._drop_memory()
 
     def _write_down(self) -> None:
-        """Finish the writes that wait, as a store does before it closes."""
+        """Finish pending writes, as a store does before it closes."""
         if self.waiting and self.is_up:
             self.world.write(self, self.run_count)
 
     def crash(self) -> None:
-        """End the run at once, and lose what was not flushed, or its end."""
+        """Kill the peer, and lose some or all of the unflushed data."""
         self.is_up = False
         unflushed = self.log.unflushed
         self.log.crash(self.chance.below(unflushed + 1) if self.world.is_torn else 0)
@@ -275,7 +275,7 @@ class LabPeer:
         self.blobs.crash()
 
     def restore(self, shares: tuple[int, int]) -> None:
-        """Come back from an older backup: of each feed only so many parts of so many are left."""
+        """Restore an older backup, which has the fraction ``shares`` of each feed."""
         if self.is_up:
             self.crash()
         for feed in list(self.log.feeds):
@@ -285,12 +285,12 @@ class LabPeer:
         self.distrust_clocks()
 
     def sync(self, run: int) -> None:
-        """Flush the log, if this run is still on."""
+        """Flush the log, unless this run has ended."""
         if self.run_count == run and self.is_up:
             self.log.sync()
 
     def publish(self, content: dict[str, object] | None = None) -> int:
-        """Write a message, durable before anybody hears of it; return its sequence."""
+        """Store a message durably and then announce it; return its sequence."""
         state = self.log.state(self.id)
         text = orjson.dumps(content or {"type": "post", "text": "x" * 40})
         at = START_MS + int(self.world.now * 1000)
@@ -306,12 +306,12 @@ class LabPeer:
         return tuple(self.log.feeds.get(feed, [])[first - 1 : last])
 
     def answers(self, caller: LabPeer) -> bool:
-        """Tell whether a dial of another peer would succeed now."""
+        """Return whether a dial of another peer would succeed now."""
         is_reached = self.is_up and not self.world.is_cut(caller, self)
         return is_reached and self.core.may_connect(caller.id)
 
     def open_end(self, connection: ConnectionId) -> End | None:
-        """Return the end of a link that has come up and is not gone."""
+        """Return our end of a link if it is open."""
         end = self.ends.get(connection)
         return end if end is not None and end.is_open else None
 
@@ -321,7 +321,7 @@ class LabPeer:
             self.publish({"type": "contact", "contact": other.id, "following": True})
 
     def unfollow(self, other: LabPeer) -> None:
-        """Follow a peer no longer."""
+        """Unfollow a peer."""
         self.publish({"type": "contact", "contact": other.id, "following": False})
 
     def block(self, other: LabPeer) -> None:
@@ -329,13 +329,13 @@ class LabPeer:
         self.publish({"type": "contact", "contact": other.id, "blocking": True})
 
     def import_message(self, data: bytes) -> None:
-        """Take in a message of somebody else's from a file."""
+        """Import a message of another feed, as from a file."""
         raw = self.world.feed_format.parse(data)
         assert isinstance(raw, RawMessage), "it was read before"
         self.world.tell(self, self.log.ingest(None, (raw,)))
 
     def add_blob(self, data: bytes) -> BlobId:
-        """Add a blob of a public message, for others to have; return its id."""
+        """Add and push a blob of a public message; return its id."""
         blob = self.blobs.add(data)
         self.world.tell(self, events.BlobStored(blob, len(data)))
         self.world.tell(self, events.BlobsNamed((blob,), {}))
@@ -343,7 +343,7 @@ class LabPeer:
         return blob
 
     def save_push(self, effect: effects.SavePush) -> None:
-        """Remember who has a blob that others are to have."""
+        """Save which peers have a pushed blob."""
         self.pushes.pop(effect.blob, None)
         if effect.peers is not None:
             self.pushes[effect.blob] = effect.peers
@@ -353,5 +353,5 @@ class LabPeer:
         return self.log.received(feed.id)
 
     def wants(self, feed: FeedId) -> bool:
-        """Tell whether a feed is to be replicated, by the state of the core."""
+        """Return whether a feed is to be replicated, by the state of the core."""
         return self.node.hops().get(feed, -1) >= 0

@@ -1,4 +1,4 @@
-"""Doing what a core wants done, in virtual time: the part that sockets and files have in life."""
+"""The simulated shell, which performs effects in virtual time instead of on sockets and files."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Performer:
-    """Performs effects of cores: each comes back as the event that ``gossip.effects`` names."""
+    """Performs effects and reports the events that ``gossip.effects`` specifies."""
 
     __slots__ = ("_world", "handlers")
 
@@ -47,8 +47,7 @@ class Performer:
             effects.DropBlob: lambda peer, effect: peer.blobs.drop(effect.connection, effect.call),
             effects.SavePush: lambda peer, effect: peer.save_push(effect),
         }
-        """What to call with a peer and an effect, for each kind of effect. Nothing is done on a
-        link that is gone."""
+        """The handler of each type of effect. Effects on a closed link are ignored."""
 
     # Links
 
@@ -120,7 +119,7 @@ class Performer:
     # Disk and clock
 
     def _ingest(self, peer: LabPeer, effect: effects.Ingest) -> None:
-        """Have messages written with the next transaction, together with what else waits."""
+        """Queue messages for the next transaction."""
         peer.waiting.append(effect)
         if len(peer.waiting) == 1:
             delay_s = peer.chance.within(*peer.disk.write_s)
@@ -156,7 +155,7 @@ class Performer:
             peer.woken_at = peer.wake_at
             self._world.at(peer.wake_at, self._wake, peer, run, peer.wake_at)
 
-    # What is remembered
+    # Saved state
 
     def _save_clock(self, peer: LabPeer, effect: effects.SaveClock) -> None:
         peer.saved_clocks[effect.peer] = effect.clock

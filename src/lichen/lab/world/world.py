@@ -1,9 +1,9 @@
-"""A world of peers under a virtual clock: the same cores as in a running peer, in one heap.
+"""A discrete-event simulation of peers that run the real core under a virtual clock.
 
-``World`` performs every effect of every core: it delivers messages with delay and bandwidth,
-ingests them after a while into a log in memory, dials, closes, crashes and restarts peers. Nothing
-depends on anything but the seed: each peer draws from a stream of its own, steps at the same time
-go by their number, and the hash of all that was delivered (``trace_hash``) proves it.
+``World`` performs the effects of every core. It delivers messages with delay and limited bandwidth,
+stores them in memory after a delay, and dials, closes, crashes and restarts peers. A run depends
+only on the seed: each peer has its own random generator, and simultaneous steps run in the order of
+scheduling. ``trace_hash``, a hash of all deliveries, verifies this.
 
     world = World(seed=1)
     alice, bob = world.add_peer(), world.add_peer()
@@ -35,33 +35,33 @@ _delivery = struct.Struct("<dqqi").pack
 AUDIT_MESSAGES = 25
 """Signatures checked in one step of an audit."""
 BREAK_S = 0.001
-"""A link that is not open on one side yet is looked at again after so long."""
+"""The retry interval of a delivery to an end that is not open yet."""
 SILENCE_S = 15.0
-"""A real peer gives up a dial without any answer after so long."""
+"""The dial timeout of a real peer."""
 
 
-class TooLong(Exception):  # noqa: N818 (it says what is the matter)
-    """More steps than a world may take: peers chatter without end."""
+class TooLong(Exception):
+    """A world exceeded its step limit, because its peers never go quiet."""
 
 
 class Watcher(Protocol):
-    """Somebody who is told of every step, and raises what is wrong with it."""
+    """Observes every step, and may raise an error."""
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Look at what a core was told and answered; nothing of it is performed yet."""
+        """Observe an event and its effects, before they are performed."""
         ...
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at a command that has come to the end of a link."""
+        """Observe a delivered command."""
         ...
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Note a message that a peer has written, in one version of its feed."""
+        """Observe a message published on one branch of a feed."""
         ...
 
 
 class World:
-    """Peers, the links between them, and the heap of what happens next."""
+    """The peers, their links and the queue of scheduled steps."""
 
     def __init__(
         self,
@@ -71,7 +71,7 @@ class World:
         feed_format: LabFormat | None = None,
         is_sealed: bool = True,
     ) -> None:
-        """``is_sealed`` False signs for real."""
+        """With ``is_sealed`` False, signatures are real."""
         self.seed = seed
         self.chance = Chance(seed, "world")
         self.is_sealed = is_sealed
@@ -82,29 +82,29 @@ class World:
         """Share by which a delay may be longer than the link's own."""
         self.bytes_per_s = 10_000_000.0
         self.uplink_bytes_per_s = 0.0
-        """What all links of a peer share; 0 for no such bound."""
+        """The bandwidth that all links of a peer share; 0 for unlimited."""
         self.ingest_s = (0.001, 0.05)
         self.verifies_all = False
         """Every signature is checked on receipt; nothing is left to an audit."""
         self.audit_s = (0.001, 0.05)
         """How long a step of the audit takes."""
         self.sync_s = 1.0
-        """How long others' messages may be lost by a crash."""
+        """How long messages of other feeds stay unflushed."""
         self.is_torn = False
-        """A crash leaves any beginning of what was not flushed, instead of nothing."""
+        """A crash leaves a random prefix of the unflushed data, instead of none."""
         self.peers: list[LabPeer] = []
         self.by_address: dict[str, LabPeer] = {}
         self.by_id: dict[str, LabPeer] = {}
         self.cuts: dict[tuple[int, int], None] = {}
-        """(sender, receiver) by number: nothing gets from one to the other."""
+        """(sender, receiver) numbers between which nothing gets through."""
         self.watcher: Watcher | None = None
         self.transmissions: Counter[tuple[str, str, int]] | None = None
-        """(receiver, author, sequence) to how often the message came, if anybody counts."""
+        """The copies delivered by (receiver, author, sequence), if counting is on."""
         self.message_count = self.note_count = self.byte_count = 0
         """Messages, other items and bytes that were delivered."""
         self.event_count = self.step_count = 0
         self.steps_max = 0
-        """Steps after which ``run`` gives up with ``TooLong``; 0 for never."""
+        """Steps after which ``run`` raises ``StepLimitError``; 0 for no limit."""
         self._heap: list[tuple[float, int, Callable[..., object], tuple[object, ...]]] = []
         self._order = 0
         self._connection_last = self._dial_last = 0
@@ -113,23 +113,23 @@ class World:
 
     @property
     def trace_hash(self) -> str:
-        """Return the hash of everything that was delivered, and of when, where and how much."""
+        """The hash of all deliveries, with their times, connections and sizes."""
         return self._trace.hexdigest()
 
     # Time
 
     def at(self, at: float, action: Callable[..., object], *args: object) -> None:
-        """Do something at a time; what is due at the same time goes by order."""
+        """Schedule an action at a time. Simultaneous actions run in the order of scheduling."""
         self._order += 1
         heappush(self._heap, (at, self._order, action, args))
 
     def after(self, delay_s: float, action: Callable[..., object], *args: object) -> None:
-        """Do something later."""
+        """Schedule an action after a delay."""
         self._order += 1
         heappush(self._heap, (self.now + delay_s, self._order, action, args))
 
     def run(self, until: float) -> None:
-        """Let everything happen up to a time."""
+        """Run all steps up to a time."""
         heap = self._heap
         steps, steps_max = self.step_count, self.steps_max
         try:
@@ -156,12 +156,12 @@ class World:
         return peer
 
     def register(self, peer: LabPeer) -> None:
-        """Have a peer found under its addresses."""
+        """Index a peer by its addresses and id."""
         self.by_address[peer.address] = self.by_address[peer.lan_address] = peer
         self.by_id[peer.id] = peer
 
     def tell(self, peer: LabPeer, event: Event) -> None:
-        """Give an event to a peer's core and perform what it answers."""
+        """Pass an event to a peer's core and perform the effects."""
         if not peer.is_up:
             return
         self.event_count += 1
@@ -173,12 +173,12 @@ class World:
             perform[type(effect)](peer, effect)
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, *, branch: int = 0) -> None:
-        """Take note that a peer has written a message, in one version of its feed."""
+        """Report a published message to the watcher."""
         if self.watcher is not None:
             self.watcher.published(peer, sequence, data, branch)
 
     def write(self, peer: LabPeer, run: int) -> None:
-        """Make a transaction of all messages that wait for it."""
+        """Store all waiting messages of a peer in one transaction."""
         if peer.run_count != run or not peer.is_up:
             return
         claims = [
@@ -204,7 +204,7 @@ class World:
         self.audit_later(peer)
 
     def audit_later(self, peer: LabPeer) -> None:
-        """Have a peer check the next signatures that it has left for later, if there are any."""
+        """Schedule a peer's next audit step, if it has unaudited messages."""
         if peer.log.unaudited and not peer.is_auditing:
             peer.is_auditing = True
             self.after(peer.audit_chance.within(*self.audit_s), self._audit, peer, peer.run_count)
@@ -232,17 +232,17 @@ class World:
         self.tell(client, events.AddressAdded(Address(server.address, server.id)))
 
     def see(self, peer: LabPeer, other: LabPeer) -> None:
-        """Let a peer hear another one announce itself nearby."""
+        """Announce another peer to this one on the local network."""
         if not self.is_cut(peer, other):
             self.tell(peer, events.PeerSeen(other.lan_address, other.id, is_verified=True))
 
     def cut(self, first: LabPeer, second: LabPeer) -> None:
-        """Let two peers not reach each other; a link between them breaks."""
+        """Partition two peers, and break their links."""
         self.cuts[first.number, second.number] = self.cuts[second.number, first.number] = None
         self.break_between(first, second, "cut")
 
     def cut_one_way(self, sender: LabPeer, receiver: LabPeer) -> None:
-        """Let nothing get from one peer to another: what is sent is lost, and nobody is told."""
+        """Silently drop everything that one peer sends to another."""
         self.cuts[sender.number, receiver.number] = None
         for end in sender.ends.values():
             if end.other.owner is receiver:
@@ -255,16 +255,16 @@ class World:
                 self.break_link(end, reason)
 
     def heal(self) -> None:
-        """Let everybody reach everybody again; links that were stuck break."""
+        """Remove all partitions."""
         self.cuts.clear()
 
     def is_cut(self, first: LabPeer, second: LabPeer) -> bool:
-        """Tell whether two peers cannot have a link: a handshake needs both directions."""
+        """Return whether two peers cannot have a link: a handshake needs both directions."""
         pair = (first.number, second.number)
         return pair in self.cuts or pair[::-1] in self.cuts
 
     def dial(self, client: LabPeer, address: str) -> None:
-        """Try to open a link; both ends hear of it, the server first."""
+        """Try to open a link. The server is notified first."""
         server = self.by_address.get(address)
         self._dial_last += 1
         dial = client.dials[address] = self._dial_last
@@ -303,7 +303,7 @@ class World:
         )
 
     def _fit(self, near: End, far: End) -> None:
-        """Do what else a new link needs: here nothing."""
+        """Let subclasses set up a new link."""
 
     def _make_end(self, peer: LabPeer, *, is_client: bool, address: str) -> End:
         self._connection_last += 1
@@ -363,13 +363,13 @@ class World:
                 update(item)
 
     def report_room(self, end: End) -> None:
-        """Tell a peer that a pipe has room again."""
+        """Report to a peer that a pipe has drained."""
         if end.is_alive and end.is_open:
             drained = events.Drained(end.connection, end.pipe.queued_bytes)
             self.tell(end.owner, drained)
 
     def break_link(self, end: End, reason: str) -> None:
-        """Break a link: nothing in it arrives, both ends hear of it."""
+        """Break a link: data in transit is lost, and both ends are notified."""
         for each in (end, end.other):
             self._drop(each, reason)
 
@@ -380,7 +380,7 @@ class World:
                 self.tell(end.owner, events.Disconnected(end.connection, reason))
 
     def _forget(self, end: End) -> None:
-        """Drop an end; what has not left is dropped, and the uplink is free for others."""
+        """Remove an end. Its unsent data is dropped, which frees the uplink."""
         end.is_alive = False
         owner = end.owner
         del owner.ends[end.connection]
@@ -389,7 +389,7 @@ class World:
             owner.uplink_free_at = max(busy, default=self.now)
 
     def close(self, end: End) -> None:
-        """Close a link from one side; the other side hears of it after what was sent before."""
+        """Close a link from one side. The other side is notified after a delay."""
         self._forget(end)
         lost = events.Disconnected(end.connection, "closed")
         self.after(0.0, self.tell, end.owner, lost)

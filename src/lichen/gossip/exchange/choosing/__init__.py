@@ -1,1 +1,1 @@
-"""Finding better sources: the quickest for the news of a feed, and idle ones for a backlog."""
+"""Source selection: the fastest peer for new messages, and idle peers for a backlog."""

@@ -1,9 +1,9 @@
-"""Whom to hear first: the peer that tells of a message first sends the feed's next one.
+"""Switches a feed's source to the peer that announces its messages first.
 
-Peers that are not a feed's source announce each message with a note. A note that comes before the
-message shows a quicker path. To ask that peer at once would bring a second copy, because the
-source's is usually under way. So the source is changed when the message is stored, or when it is
-still missing after ``PATIENCE_S``. Only the even and odd notes of EBT are used.
+Peers other than the source announce each message with a note. A note that arrives before the
+message reveals a faster path. Asking that peer at once would cause a duplicate, because the
+source's copy is usually in transit. So the source is switched once the message is stored, or if it
+is still missing after ``ANNOUNCED_WAIT_S``. Only the standard even and odd EBT notes are used.
 """
 
 from collections.abc import Container
@@ -17,18 +17,17 @@ from lichen.gossip.ports import Log
 from lichen.gossip.timers import Timers
 
 PATIENCE_S = 0.1
-"""An announced message is awaited from the source for so long: asking another takes a round trip,
-which is about as long."""
+"""How long the source has to deliver an announced message: about one round trip to another peer."""
 
 MESSAGE_S = 0.02
-"""And so much longer for each further one, up to ``STALL_S``: a slow uplink needs that time."""
+"""Extra time for each further message, up to ``STALL_S``, for slow uplinks."""
 
 ANSWER_S_MAX = 1.0
-"""A peer that told first, was asked, and sends nothing at all for so long gives way to the next."""
+"""A peer that announced first and then sends nothing for this long is replaced."""
 
 
 class FirstWord:
-    """The messages that were announced and have not come from their source yet."""
+    """Tracks messages that were announced and have not arrived from their source."""
 
     __slots__ = ("_deadlines", "_log", "_overtaken", "_since", "_sources")
 
@@ -36,14 +35,14 @@ class FirstWord:
         self._log = log
         self._sources = sources
         self._deadlines = Timers()
-        """When to look whether a message has come, by feed."""
+        """When to check for the message, by feed."""
         self._since: dict[FeedId, float] = {}
         """Since when each of them is awaited."""
         self._overtaken: dict[FeedId, ConnectionId] = {}
-        """The source of each feed of which another peer told first."""
+        """The source of each feed for which another peer announced first."""
 
     def hear(self, session: EbtSession, feed: FeedId, now: float) -> None:
-        """Take note that a peer other than the source announces a message that is not stored."""
+        """Handle the announcement of a missing message by a peer other than the source."""
         source, claim = self._sources.source(feed), session.claims[feed]
         if source is None or claim <= self._sources.arrived(feed):
             return
@@ -59,7 +58,7 @@ class FirstWord:
         self._deadlines.set(feed, since + wait_s)
 
     def grew(self, feed: FeedId, now: float) -> None:
-        """Change to who told first if a feed is complete; else wait for the rest."""
+        """Switch to the first announcer if the feed is complete; otherwise keep waiting."""
         self._deadlines.cancel(feed)
         self._since.pop(feed, None)
         sources = self._sources
@@ -82,7 +81,7 @@ class FirstWord:
                 sources.ask(first, feed, now)
 
     def arm(self, timers: Timers) -> None:
-        """Have the node woken at the next deadline."""
+        """Set the node's timer to the next deadline."""
         if not self._deadlines.is_changed:
             return
         at = self._deadlines.next_at()
@@ -92,7 +91,7 @@ class FirstWord:
             timers.set("first-word", at)
 
     def check(self, now: float, busy: Container[ConnectionId]) -> None:
-        """Ask for overdue messages. ``busy``: connections whose messages wait for our store."""
+        """Request overdue messages. ``busy`` are connections whose messages await our store."""
         for feed, _ in self._deadlines.take_due(now):
             self._check(FeedId(feed), now, busy)
 
@@ -105,7 +104,7 @@ class FirstWord:
         is_untried = 0 < slot.heard_at <= slot.asked_at
         has_promised = source.claims.get(feed, 0) > own
         if has_promised and (not is_untried or source.connection in busy):
-            return  # it works through a backlog, which ``check_stalls`` watches
+            return  # it is sending a backlog, which ``check_stalls`` watches
         wait_s = PATIENCE_S
         if has_promised:
             since, wait_s = max(slot.asked_at, source.heard_at), ANSWER_S_MAX

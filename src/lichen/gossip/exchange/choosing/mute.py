@@ -22,17 +22,17 @@ WAIT_S = 4.0
 
 
 def is_of_go_ssb(notes: bytes) -> bool:
-    """Tell whether an object of notes ends as Go's JSON encoder ends it; no test is needed then."""
+    """Return whether notes end in a newline, as Go's JSON does. No test is needed then."""
     return notes.endswith(b"\n")
 
 
 def asks_for_all(peer: FeedId, notes: Mapping[str, object]) -> bool:
-    """Tell whether notes ask for every feed that they name, except perhaps the peer's own."""
+    """Return whether notes ask for every feed that they name, except perhaps the peer's own."""
     return all(decode_note(note).receives or feed == peer for feed, note in notes.items())
 
 
 def unasked_feeds(session: EbtSession) -> Iterable[FeedId]:
-    """Return the feeds that a peer was told not to send in this session."""
+    """Return the feeds that a peer was asked not to send in this session."""
     if session.is_mute:
         return session.unasked
     return (feed for feed, slot in session.slots.items() if not slot.is_asked)
@@ -50,13 +50,13 @@ class MutePeers:
         self._sources = sources
 
     def test(self, session: EbtSession) -> bool:
-        """Note less of one feed than a peer has; tell whether silence would show it to be mute.
+        """Note a lower sequence than the peer has; return whether silence would prove it mute.
 
         Not of its own feed, which it would take for a receipt. Without a feed for the test, a peer
         that has asked for its own feed is not go-ssb.
         """
         if not session.slots:
-            return False  # both sides have left out all feeds, as go-ssb never does
+            return False  # both sides omitted all feeds, which go-ssb never does
         for feed, claim in session.claims.items():
             common = min(claim, self._log.audited(feed))
             if common <= 0 or feed == session.peer or not self._is_open(session, feed):
@@ -67,7 +67,7 @@ class MutePeers:
         return not session.slots.get(session.peer, Slot()).wants
 
     def adopt(self, session: EbtSession) -> None:
-        """Take a peer for mute. It is sent the feeds that it has left out since it had them."""
+        """Treat a peer as mute, and send it new messages of the feeds that it omitted."""
         session.is_mute = True
         for feed in self._replication.wanted:
             if not self._is_open(session, feed):
@@ -88,7 +88,7 @@ class MutePeers:
                 session.note(feed, self._log.received(feed), receives=True)
 
     def _is_open(self, session: EbtSession, feed: FeedId) -> bool:
-        """Tell whether both sides may exchange a feed."""
+        """Return whether both sides may exchange a feed."""
         slot = session.slots.get(feed)
         if session.claims.get(feed) == -1 or (slot is not None and slot.is_refused):
             return False

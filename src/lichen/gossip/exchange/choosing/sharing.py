@@ -1,8 +1,8 @@
-"""Sharing out a backlog: feeds that their source has not begun move to idle neighbours.
+"""Backlog balancing: feeds that their source has not started move to idle neighbours.
 
-A source sends feeds in the order in which they were asked for. What is at the front of that row
-may be under way already and would come twice, so feeds are taken from its end. A long feed at
-the front moves only to a much quicker peer.
+A source sends feeds in the order of request. Those at the front of its queue may be in transit and
+would arrive twice, so feeds are taken from the end. A long feed at the front moves only to a much
+faster peer.
 """
 
 from collections.abc import Mapping
@@ -13,26 +13,26 @@ from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.exchange.sources import Sources
 
 SHARE_S = 0.5
-"""How often a backlog is shared out while messages come; a shorter sync is left to one link."""
+"""The interval of rebalancing while messages arrive; a shorter sync uses one link."""
 
 UNDER_WAY_MESSAGES = 400
-"""The front of a source's row, which stays with it: about what fills its queue, and one run."""
+"""The front of a source's queue, which is not moved: about one send buffer and one run."""
 
 STORE_BUSY_MESSAGES = 2_000
-"""While more wait for our store, it is slower than the links, and more links would gain nothing."""
+"""With more messages pending, the store is the bottleneck and more links gain nothing."""
 
 QUICKER_MIN = 3.0
-"""An idle peer that sent so many times as fast takes over a long feed, although it is begun."""
+"""An idle peer that is this many times faster takes over a long feed already started."""
 
 TRIAL_S = 1.5
-"""The pace of a source is not held against it before it has had so long."""
+"""A source's rate counts against it only after this time."""
 
 PACE_S = 10.0
-"""About how far back the pace of a peer is remembered."""
+"""The approximate window over which a peer's rate is measured."""
 
 
 class _Pace:
-    """How fast a peer sent while it had something to send."""
+    """The rate at which a peer sent while it had a backlog."""
 
     __slots__ = ("count", "seconds", "since")
 
@@ -55,7 +55,7 @@ class _Pace:
 
 
 class Sharing:
-    """Moves feeds from peers that have much to send to those that have nothing."""
+    """Moves feeds from peers with a large backlog to idle ones."""
 
     __slots__ = ("_paces", "_sessions", "_sources")
 
@@ -65,13 +65,13 @@ class Sharing:
         self._paces: dict[ConnectionId, _Pace] = {}
 
     def share_out(self, now: float) -> None:
-        """Even out what the peers have still to send."""
+        """Even out the backlogs of the peers."""
         self._paces = {each: self._paces.get(each) or _Pace() for each in self._sessions}
         loads = dict.fromkeys(self._sessions.values(), 0)
         row: list[tuple[FeedId, EbtSession, int, bool]] = []
         for feed, source, count in self._sources.promised():
             slot = source.slots[feed]
-            # A quick link has more under way: as much again as it brought since the last time.
+            # A fast link has more in transit: add what it delivered since the last round.
             front = UNDER_WAY_MESSAGES + source.recent_count
             is_waiting = loads[source] >= front and slot.heard_at <= slot.asked_at
             loads[source] += count
@@ -102,7 +102,7 @@ class Sharing:
     def _is_sooner(
         self, taker: EbtSession, share: int, source: EbtSession, load: int, is_waiting: bool
     ) -> bool:
-        """Tell whether a peer would be done with its share before the source with its load."""
+        """Return whether a peer would be done with its share before the source with its load."""
         new, old = self._paces[taker.connection], self._paces[source.connection]
         is_ahead = share * old.per_s < load * new.per_s
         if old.seconds >= TRIAL_S and new.per_s > QUICKER_MIN * old.per_s:

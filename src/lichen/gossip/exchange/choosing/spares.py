@@ -1,8 +1,8 @@
 """Spare sources: after links were lost, three peers are asked for a feed's next message.
 
-A successor replaces a source that is gone. But when many peers fail together, a source that is
-still there may have lost its own, and successors may wait for each other. No note tells of that.
-So two more peers are asked, for one message, and the first to bring it becomes the source.
+A lost source is replaced by a successor. But in a mass failure a surviving source may have lost its
+own source, and successors may wait for each other; notes do not reveal this. So two more peers are
+asked for one message, and the first to deliver it becomes the source.
 """
 
 from collections import deque
@@ -19,13 +19,13 @@ TOGETHER_S = 5.0
 """Links lost within this time count as one failure."""
 
 LOST_SHARE_MIN = 0.1
-"""Of the links: fewer are the usual coming and going at a server."""
+"""The share of links that must be lost; fewer are the normal churn at a server."""
 
 ACTIVE_S = 60.0
 """One lost link is weak evidence: then only feeds that grew within this time get spares."""
 
 GATHER_S = 0.02
-"""Spares are asked so long after a loss, once for all links that broke in the same moment."""
+"""The delay after a loss, so that links that break together cause one request."""
 
 SPARES_MAX = 2
 """Peers asked beside the source of a feed: each costs two notes and a copy of one message."""
@@ -47,11 +47,11 @@ class Spares:
         self._sessions = sessions
         self._lost_at: deque[float] = deque()
         self._grown_at: dict[FeedId, float] = {}
-        """The feeds that peers brought last, oldest first."""
+        """The feeds that grew most recently, oldest first."""
         self._asked: dict[FeedId, list[ConnectionId]] = {}
 
     def count_loss(self, session: EbtSession, now: float) -> bool:
-        """Count an ended session if it ever had news; tell whether spares are needed."""
+        """Count an ended session if it ever had new messages; return whether spares are needed."""
         if not any(slot.heard_at for slot in session.slots.values()):
             return False
         self._lost_at.append(now)
@@ -61,7 +61,7 @@ class Spares:
         return left > 1 and lost >= LOST_SHARE_MIN * (lost + left)
 
     def ask(self, now: float) -> None:
-        """Ask spares for the complete feeds that had news last."""
+        """Ask spares for the complete feeds that grew most recently."""
         log, sources = self._log, self._sources
         for feed, grown_at in self._grown_at.items():
             if len(self._lost_at) == 1 and now - grown_at > ACTIVE_S:
@@ -87,7 +87,7 @@ class Spares:
         self._asked[feed] = asked
 
     def dismiss(self, feed: FeedId) -> None:
-        """Tell the spares of a feed to send no more."""
+        """Ask the spares of a feed to stop sending."""
         for connection in self._asked.pop(feed, ()):
             session = self._sessions.get(connection)
             slot = None if session is None else session.slots.get(feed)
