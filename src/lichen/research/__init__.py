@@ -1,1 +1,1 @@
-"""Research beside the lab: models of spreading as arrays, published tables, experiments."""
+"""Research on gossip: array models, reproductions of published tables, and experiments."""

@@ -1,8 +1,8 @@
-"""Chance for arrays: one seed, a stream of its own for every purpose, the same bytes each time.
+"""Seeded random arrays, with an independent stream for each purpose.
 
-Only raw 64-bit words are drawn from numpy (PCG64, whose stream numpy promises to keep); fractions,
-whole numbers and orders are made of them here. So a figure does not depend on the version of numpy
-or of Python, nor on PYTHONHASHSEED, nor on which other streams were used before.
+Only raw 64-bit words are drawn from numpy (PCG64, whose stream numpy guarantees), and all
+distributions are derived here. So results do not depend on the versions of numpy and Python, on
+PYTHONHASHSEED, or on the use of other streams.
 """
 
 import hashlib
@@ -18,11 +18,11 @@ Flags = npt.NDArray[np.bool_]
 
 _FRACTION_BITS = 53
 _COUNT_MAX = 1_000
-"""No number drawn one by one goes further: means lie far below."""
+"""The largest count that is drawn by summation; the means in use are far lower."""
 
 
 class Chance:
-    """Draws of all kinds from one stream, named by a seed and words."""
+    """A stream of random arrays, identified by a seed and names."""
 
     __slots__ = ("_name", "_words")
 
@@ -32,7 +32,7 @@ class Chance:
         self._words = np.random.PCG64(int.from_bytes(digest[:16], "big"))
 
     def stream(self, *names: str | int) -> "Chance":
-        """Return a stream of its own; drawing from one never changes another."""
+        """Return an independent substream."""
         made = Chance.__new__(Chance)
         made._name = "/".join([self._name, *map(str, names)])
         digest = hashlib.sha256(made._name.encode()).digest()
@@ -46,11 +46,11 @@ class Chance:
         return np.asarray(whole * 2.0**-_FRACTION_BITS, dtype=np.float64)
 
     def below(self, end: int, *shape: int) -> Ints:
-        """Return whole numbers from 0 to ``end - 1``."""
+        """Return integers from 0 to ``end - 1``."""
         return (self.fractions(*shape) * end).astype(np.int64)
 
     def flags(self, probability: float, *shape: int) -> Flags:
-        """Return True as often as said."""
+        """Return booleans that are True with the given probability."""
         return np.asarray(self.fractions(*shape) < probability)
 
     def order(self, count: int) -> Ints:
@@ -58,7 +58,7 @@ class Chance:
         return np.argsort(self._words.random_raw(count), kind="stable")
 
     def others(self, count: int, places: Ints) -> Ints:
-        """Return for each place one of ``count`` places that is not it."""
+        """Return, for each index, a different random index below ``count``."""
         return np.asarray((places + 1 + self.below(count - 1, *places.shape)) % count)
 
     def normal(self, *shape: int) -> Floats:
@@ -73,7 +73,7 @@ class Chance:
         return _count_up(drawn, term, lambda number, before: before * means / number)
 
     def binomial(self, counts: Ints, probability: Floats) -> Ints:
-        """Return how many of each count say yes; meant for few: the work grows with the result."""
+        """Return a binomial number for each count. The cost grows with the result."""
         odds = probability / (1 - probability)
         term = np.exp(counts * np.log1p(-probability))
         return np.minimum(

@@ -1,4 +1,3 @@
-"""numba where it is installed (extra ``lab-fast``), numpy alone where it is not; equal results."""
 
 import functools
 import importlib.util
@@ -8,7 +7,7 @@ from typing import Any
 
 
 class Engine(StrEnum):
-    """What computes: the results are the same."""
+    """The library that computes a model. The results are the same."""
 
     NUMPY = "numpy"
     NUMBA = "numba"
@@ -21,7 +20,7 @@ def best_engine() -> Engine:
 
 @functools.cache
 def compiled(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Return a function of arrays and numbers as machine code. Needs numba."""
+    """Compile a function of arrays and numbers with numba."""
     import numba  # noqa: PLC0415 (optional)
 
     made: Callable[..., Any] = numba.njit(cache=False)(function)

@@ -1,4 +1,7 @@
-"""What the lab needs beside a peer, and whether it is there. Imports none of it."""
+"""The lab's optional libraries, which are detected without importing them.
+
+numba (extra ``lab-fast``) is used if it is installed, and numpy otherwise, with equal results.
+"""
 
 import importlib.util
 import os
@@ -15,7 +18,7 @@ def missing() -> list[str]:
 
 
 def one_thread_each() -> None:
-    """Keep linear algebra to one thread a process; call it before numpy is imported.
+    """Limit linear algebra to one thread per process. Call it before numpy is imported.
 
     Our matrices are small: threads cost more than they bring, every core has a run of its own, and
     sums come out the same whatever the number of cores.

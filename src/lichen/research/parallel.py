@@ -1,7 +1,7 @@
 """Many independent computations at once: on all cores, or on a Dask cluster.
 
-Tasks and results are plain values; what a task gives does not depend on where or when it ran. Every
-result is handed on as soon as it is there, so that an interruption loses only what was under way.
+Tasks and results are plain values, and a result does not depend on where or when its task ran. Each
+result is yielded at once, so an interruption loses only the running tasks.
 """
 
 import logging
@@ -20,17 +20,17 @@ Task = TypeVar("Task")
 Result = TypeVar("Result")
 
 CONNECT_S_MAX = 5
-"""A scheduler that does not answer in this time is not there."""
+"""The timeout for connecting to a scheduler."""
 WORKERS_S_MAX = 10
-"""A cluster without any worker in this time does nothing."""
+"""The time to wait for a cluster's first worker."""
 
 
-class ClusterFault(Exception):  # noqa: N818 (it says what is the matter)
-    """The scheduler or the workers of a cluster cannot be used, or are lost; in words."""
+class ClusterFault(Exception):
+    """A cluster's scheduler or workers are unavailable or were lost."""
 
 
-class WorkerLost(Exception):  # noqa: N818 (it says what is the matter)
-    """A process of this machine ended in the middle of its work."""
+class WorkerLost(Exception):
+    """A local worker process died during its task."""
 
 
 def perform_here(
@@ -83,7 +83,7 @@ def perform_on_cluster(
 def _connect(address: str) -> Any:
     import distributed  # noqa: PLC0415 (see above)
 
-    # A cluster that is lost is said once, by us; its own log would add a page of traces.
+    # We report a lost cluster once; Dask's own log would add a page of tracebacks.
     for name in list(logging.root.manager.loggerDict):
         if name.startswith("distributed"):
             logging.getLogger(name).setLevel(logging.CRITICAL)
@@ -103,13 +103,13 @@ def _connect(address: str) -> Any:
 
 
 def _begin_worker() -> None:
-    # Ctrl-C goes to the whole terminal; the parent alone decides what becomes of the work.
+    # Ctrl-C reaches the whole process group, but only the parent should handle it.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_leave_with_parent, daemon=True).start()
 
 
 def _leave_with_parent() -> None:
-    """End this process when its parent does: killed, a parent cannot tell its workers to stop."""
+    """Exit when the parent does, since a killed parent cannot stop its workers."""
     parent = multiprocessing.parent_process()
     assert parent is not None, "a worker has a parent"
     parent.join()

@@ -1,9 +1,9 @@
-"""Seeds as a person writes them: ``7``, ``1-20``, ``1,2,5-9``."""
+"""Parses lists of seeds such as ``7``, ``1-20`` and ``1,2,5-9``."""
 
 from lichen.research.experiments.experiment import Impossible
 
 RUNS_MAX = 100_000
-"""More runs than this are a slip of the keyboard: they would take days."""
+"""More runs would take days, and are probably a typing error."""
 
 
 def parse_seeds(text: str) -> list[int]:

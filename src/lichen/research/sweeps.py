@@ -1,8 +1,8 @@
-"""A sweep: one experiment over seeds and parameters, kept line by line, resumed where it stopped.
+"""Sweeps: an experiment over seeds and parameters, saved line by line and resumable.
 
-A folder holds ``results.jsonl``, a line for each finished run. A run that is there is not made
-again; a last line that was cut short by a power cut is dropped. When a sweep ends the lines are
-put in order, so that the same sweep leaves the same bytes, however it was interrupted.
+A folder holds ``results.jsonl``, with a line for each finished run. Finished runs are not repeated,
+and a last line truncated by a power cut is dropped. At the end the lines are sorted, so the same
+sweep leaves the same bytes however it was interrupted.
 """
 
 import itertools
@@ -29,7 +29,7 @@ RESULTS = "results.jsonl"
 
 
 class Task(msgspec.Struct, frozen=True):
-    """One run that is to be made."""
+    """One planned run."""
 
     experiment: str
     seed: int
@@ -37,12 +37,12 @@ class Task(msgspec.Struct, frozen=True):
 
     @property
     def key(self) -> str:
-        """Return the name of the run."""
+        """The key of the run."""
         return run_key(self.experiment, self.seed, self.values)
 
 
 class Failed(msgspec.Struct, frozen=True):
-    """A run that cannot be, and why."""
+    """A run with invalid parameters, and the reason."""
 
     task: Task
     reason: str
@@ -65,7 +65,7 @@ def plan(
 
 
 def perform_task(task: Task) -> Run | Failed:
-    """Make one run; what cannot be is a result too."""
+    """Perform one run. Invalid parameters give a ``Failed`` result."""
     try:
         return perform(EXPERIMENTS[task.experiment], task.seed, task.values)
     except Impossible as error:
@@ -93,13 +93,13 @@ class Results:
         return [self.runs[task.key] for task in tasks if task.key in self.runs]
 
     def add(self, run: Run) -> None:
-        """Keep a run: its line is on its way to the disk before anything else happens."""
+        """Add a run, and append its line to the file at once."""
         self.runs[run.key] = run
         with self._path.open("a", encoding="utf-8") as file:
             file.write(run.line() + "\n")
 
     def put_in_order(self) -> None:
-        """Write all lines anew, by experiment, parameters and seed."""
+        """Rewrite the file, sorted by experiment, parameters and seed."""
         ordered = sorted(
             self.runs.values(),
             key=lambda run: (run.experiment, sorted(run.parameters.items()), run.seed, run.version),
@@ -129,7 +129,7 @@ class Results:
 def sweep(
     tasks: Sequence[Task], results: Results, workers: int, scheduler: str | None = None
 ) -> Iterator[Run | Failed]:
-    """Make the runs that are missing and yield each as it is kept. Raises ClusterFault."""
+    """Perform the missing runs, and yield each once it is saved. Raises ``ClusterError``."""
     missing = results.missing(tasks)
     if not missing:
         return

@@ -110,7 +110,7 @@ class LabPeer:
         self.notices: list[effects.Notify] = []
         self.ends: dict[ConnectionId, End] = {}
         self.dials: dict[str, int] = {}
-        """The latest dial to each address, by number; what came of earlier ones is not told."""
+        """The number of the latest dial to each address. Earlier dials report nothing."""
         self.is_up = False
         self.run_count = 0
         self.wake_at = 0.0

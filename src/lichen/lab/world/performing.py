@@ -135,7 +135,7 @@ class Performer:
             self._world.tell(peer, peer.blobs.finish(effect, is_disk_full=is_disk_full))
 
     def _wake_at(self, peer: LabPeer, effect: effects.WakeAt) -> None:
-        """Arm the alarm; only an earlier one than all that are set costs a step of the world."""
+        """Set the wake-up time. Only one earlier than all scheduled ones costs a step."""
         at = effect.at + peer.clock_offset_s
         # A sum that was rounded down wakes the core too early, and it asks for that time again.
         while at - peer.clock_offset_s < effect.at:

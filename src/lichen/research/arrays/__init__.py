@@ -1,1 +1,1 @@
-"""Models as arrays: a million peers at once, one rule each, numpy and (if there) numba."""
+"""Array models for up to millions of peers, one rule per module, on numpy and optionally numba."""

@@ -1,10 +1,10 @@
-"""Foragers leave as fast as others come home with food: the rate rule of harvester ants.
+"""The rate rule of harvester ants: foragers leave as fast as others return with food.
 
 B. Prabhakar, K. Dektar, D. Gordon, PLoS Comput. Biol. 8:e1002670 (2012): in each slot
 alpha <- max(alpha - q D + c A - d, floor), D ~ Poisson(alpha), where A came home with food.
 
 With c = q and d = 0 a rate is a multiple of q until it first falls to the floor, and then the floor
-plus a multiple of q. So few rates are possible that their mean can be computed, not only drawn.
+plus a multiple of q. So few rates are possible that their mean can be computed exactly.
 """
 
 import numpy as np
@@ -13,7 +13,7 @@ from scipy import special
 from lichen.research.chance import Chance, Floats, Ints
 
 RATE_MAX = 3.0
-"""Six times the greatest mean that is asked for: what lies above adds nothing to six digits."""
+"""Six times the largest mean in use; higher rates do not affect the first six digits."""
 
 
 def rates(returns: Ints, gain: float, cost: float, floor: float, chance: Chance) -> Floats:
@@ -29,7 +29,7 @@ def rates(returns: Ints, gain: float, cost: float, floor: float, chance: Chance)
 
 
 def expected_rates(means: Floats, cost: float, floor: float) -> Floats:
-    """Return the mean of alpha in each slot, over all that chance can do, where gain = cost.
+    """Return the expected value of alpha in each slot, for gain = cost.
 
     ``means`` are the returns a slot; floor < cost.
     """
@@ -46,13 +46,13 @@ def expected_rates(means: Floats, cost: float, floor: float) -> Floats:
 
 
 def _moves(mean: float, values: Floats, levels: int) -> Floats:
-    """Return how likely each rate follows each, as rows: A - D steps up, or down to the floor."""
+    """Return the transition matrix of the rates: A - D steps up, or down to the floor."""
     most = levels - 1
     came = _poisson(mean, levels)
     found = np.zeros((2 * levels, 2 * levels))
     for row, value in enumerate(values):
         half, level = divmod(row, levels)
-        # Place p of the changes stands for p - most steps.
+        # Index p of ``changes`` means p - most steps.
         changes = np.convolve(_poisson(float(value), levels)[::-1], came)
         targets = level + np.arange(len(changes)) - most
         least = 0 if half else 1

@@ -1,11 +1,11 @@
-"""Leaders by beeps: a maximal independent set from one-bit signals, without names or numbers.
+"""Leader election by beeps: a maximal independent set from one-bit signals, without ids.
 
-Feedback: A. Scott, P. Jeavons, L. Xu, "Feedback from nature", PODC 2013. Every peer begins active,
-with p = 1/2. A round has two exchanges: (1) beep with probability p, and listen also while
-beeping; (2) who beeped and heard nothing joins and announces it; active neighbours that hear the
-announcement are covered and leave. Whoever is still active halves p after a beep, doubles it (up
-to 1/2) after silence. Sweep: the same with p from a fixed schedule for all, 1/2, 1/2 1/4,
-1/2 1/4 1/8 ... (Y. Afek and others, Science 331:183, 2011).
+Feedback: A. Scott, P. Jeavons, L. Xu, "Feedback from nature", PODC 2013. Every peer starts active,
+with p = 1/2. A round has two exchanges: (1) each peer beeps with probability p, and listens even
+while beeping; (2) a peer that beeped and heard nothing joins and announces it, and active
+neighbours that hear the announcement leave. Active peers halve p after hearing a beep and double
+it, up to 1/2, after silence. Sweep: the same with a fixed schedule of p for all, 1/2, 1/2 1/4, 1/2
+1/4 1/8 ... (Y. Afek and others, Science 331:183, 2011).
 """
 
 from enum import StrEnum
@@ -29,7 +29,7 @@ class Schedule(StrEnum):
 
 
 class Election(msgspec.Struct, frozen=True):
-    """Who leads, and what it cost."""
+    """The leaders and the cost of their election."""
 
     is_member: tuple[bool, ...]
     joined_at: tuple[int, ...]
@@ -54,7 +54,7 @@ def elect(
     loss: float = 0.0,
     announcements: int = 1,
 ) -> Election:
-    """Run until nobody is active. ``announcements`` is how often a new member says so."""
+    """Run until no peer is active. A new leader announces itself ``announcements`` times."""
     ears = _Ears(graph, loss, chance)
     is_active = np.ones(graph.peers, dtype=bool)
     joined_at = np.zeros(graph.peers, dtype=np.int64)
@@ -96,7 +96,7 @@ def uncovered(graph: Graph, is_member: Flags) -> int:
 def heal(
     graph: Graph, joined_at: Ints, chance: Chance, *, loss: float, epochs_max: int
 ) -> tuple[int, Flags]:
-    """Let members beep once an epoch, and the later of two step down; return epochs and members.
+    """Resolve conflicts between adjacent leaders; return the epochs needed and the leaders.
 
     Who joined in the same round is told apart by when in the epoch it beeps.
     """
@@ -113,7 +113,7 @@ def heal(
 
 
 class _Ears:
-    """Who hears at least one beep of a neighbour; each beep may be lost on each link."""
+    """Computes which peers hear a neighbour's beep. Each beep may be lost on each link."""
 
     __slots__ = ("_chance", "_graph", "_listeners", "_loss", "_matrix")
 

@@ -1,11 +1,11 @@
-"""Flows through one narrow link: the window of TCP, the raw rule of the ants, and a colony.
+"""Flows through a bottleneck, under TCP's window, the raw rule of ants, or a colony.
 
-The link is a fluid: in each step everybody sends, what the buffer cannot hold is dropped, the rest
-waits and is served as far as the capacity goes. Who sent learns of an arrival or a loss one round
-trip later. Windows grow by one a round trip (twofold until the first loss) and are halved at most
-once a round trip (V. Jacobson, SIGCOMM 1988). Ants leave at a rate alpha that follows what comes
-home (B. Prabhakar and others, 2012), by departures or, in a colony, by time:
-alpha <- max(alpha + q g A - q alpha dt, floor), and a colony has only so many ants to send.
+The link is a fluid model: in each step all flows send, the excess over the buffer is dropped, and
+the queue is served up to the capacity. A sender learns of an arrival or a loss one round trip
+later. Windows grow by one per round trip (doubling until the first loss) and are halved at most
+once per round trip (V. Jacobson, SIGCOMM 1988). Ants leave at a rate alpha that follows the returns
+(B. Prabhakar and others, 2012) and decays with departures or, in a colony, with time: alpha <-
+max(alpha + q g A - q alpha dt, floor). A colony also has a limited number of ants.
 """
 
 from enum import StrEnum
@@ -18,9 +18,9 @@ from lichen.research.chance import Chance, Floats
 STEP_S = 0.01
 ROUND_TRIP_S = 0.1
 LEAK = 10.0
-"""q of a colony, a second: one round trip."""
+"""A colony's q per second: one round trip."""
 FLOOR = 5.0
-"""Packets a second that are sent whatever comes home."""
+"""The minimum sending rate, in packets per second."""
 
 
 class Rule(StrEnum):
@@ -32,7 +32,7 @@ class Rule(StrEnum):
 
 
 class Control(msgspec.Struct, frozen=True):
-    """A rule and what it can be set to."""
+    """A rule with its parameters."""
 
     rule: Rule
     gain: float = 2.0
@@ -41,7 +41,7 @@ class Control(msgspec.Struct, frozen=True):
 
 
 class Carried(msgspec.Struct, frozen=True):
-    """What became of the packets, step by step."""
+    """The packets served, queued, sent and lost."""
 
     served: Floats
     """Packets of each flow: steps by flows."""
@@ -51,7 +51,7 @@ class Carried(msgspec.Struct, frozen=True):
 
 
 class _Flows:
-    """What each flow knows: its rate or window, and what it waits for."""
+    """The state of each flow: its rate or window, and its packets in flight."""
 
     __slots__ = ("alpha", "chance", "control", "cut_at", "flying", "has_lost", "left", "window")
 
@@ -65,7 +65,7 @@ class _Flows:
         self.cut_at = np.full(flows, -1.0)
 
     def send(self, now_s: float, came: Floats, lost: Floats) -> Floats:
-        """Take in what came home and what was lost, and return what is sent."""
+        """Handle acknowledgements and losses; return the packets to send."""
         self.flying -= came + lost
         if self.control.rule is Rule.WINDOW:
             grown = np.where(self.has_lost, came / self.window, came)

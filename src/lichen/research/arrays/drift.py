@@ -1,9 +1,9 @@
-"""Leaders by beeps where nobody's clock agrees with anybody else's.
+"""Leader election by beeps with unsynchronised clocks.
 
-The rule is that of ``arrays/beeps.py`` with feedback. A round is a slot of each peer's own clock,
-two round trips long: in its first half a peer that beeps has beeped at once, and listens; in the
-middle it decides. Clocks begin anywhere and go too fast or too slow. A beep that comes after the
-middle counts for the next slot, and an announcement covers whoever hears it, whenever it comes.
+The rule is that of ``arrays/beeps.py`` with feedback. A round is a slot of two round trips on each
+peer's own clock. A peer beeps at its start, listens for the first half and decides in the middle.
+Clocks have random offsets and rates. A beep that arrives after the middle counts for the next slot;
+an announcement takes effect whenever it arrives.
 """
 
 import heapq
@@ -18,18 +18,18 @@ from lichen.research.chance import Chance, Flags
 from lichen.research.graphs.graph import Graph
 
 LATENCY_MIN, LATENCY_MAX = 0.05, 0.25
-"""Of a slot, one way: a slot has room for two round trips, so none takes longer than a quarter."""
+"""One-way latency as a share of a slot: at most a quarter, since a slot holds two round trips."""
 SLOTS_MAX = 1000
 """Twenty times what any net of the tables needs."""
 _DRAWN_AT_ONCE = 4096
 
 
 class Drifted(msgspec.Struct, frozen=True):
-    """Who leads, and what it cost."""
+    """The leaders and the cost of their election."""
 
     is_member: Flags
     slots: int
-    """Of whoever needed the most, by its own clock."""
+    """The most slots that any peer needed, on its own clock."""
     beeps: int
 
 
@@ -52,7 +52,7 @@ def elect_adrift(
 
 
 class _Crowd:
-    """Everybody's state, and what happens next."""
+    """The state of all peers, and the event queue."""
 
     __slots__ = (
         "beeps",
@@ -95,7 +95,7 @@ class _Crowd:
         heapq.heappush(self.queue, (when, self.number, kind, peer))
 
     def tell(self, now: float, kind: _Kind, peer: int) -> None:
-        """Send to all neighbours; how long it takes is drawn for each peer, not for each signal."""
+        """Send to all neighbours. Latency is drawn per peer, not per signal."""
         for end in self.ends[peer]:
             self.at(now + (self.latencies[peer] + self.latencies[end]) / 2, kind, end)
 

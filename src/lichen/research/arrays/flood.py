@@ -1,17 +1,16 @@
-"""Flooding: whoever hears a message first sends it to every neighbour but the one it came from.
+"""Flooding: on first receipt, a peer sends a message to every neighbour but its sender.
 
-That is what peers with eager links do with a new message. Time is counted in hops. A link may lose
-what is sent over it, and peers may be gone; both are drawn before, link by link, so that numpy and
-numba give the same flood.
+This is how peers with eager links treat a new message. Time is counted in hops. Links may lose
+messages and peers may be down. Both are drawn in advance, so that numpy and numba give the same
+result.
 
-``settled`` is what the deployed exchange (EBT) comes to. Every peer asks one neighbour for a feed
-and takes from the others only notes of how far they are. A neighbour whose note comes before the
-source's message is asked instead, so that after a while the sources of a feed make the tree of
-shortest delays from its author. A message then goes once over each link of the tree; over every
-other link goes a note, unless the other side's own note has come first.
+``settled`` models the steady state of EBT. Every peer asks one neighbour for a feed and gets only
+notes from the others. A neighbour whose note beats the source's message becomes the source, so the
+sources converge to the shortest-delay tree from the author. A message then crosses each tree link
+once. Every other link carries a note, unless the other side's note came first.
 
-Words of the trade: redundancy RMR = sends / (reached - 1) - 1, and LDH = the hop of the last
-delivery (J. Leitão, J. Pereira, L. Rodrigues, SRDS 2007).
+The standard measures are the redundancy RMR = sends / (reached - 1) - 1 and the last delivery hop
+LDH (J. Leitão, J. Pereira, L. Rodrigues, SRDS 2007).
 """
 
 from typing import Any
@@ -27,11 +26,11 @@ from lichen.research.graphs.graph import Graph
 
 UNREACHED = -1
 _ALL: Flags = np.empty(0, dtype=bool)
-"""Stands for "every link carries": a million peers need no array to say so."""
+"""Means "no link loses anything", without an array for a million peers."""
 
 
 class Flood(msgspec.Struct, frozen=True):
-    """What one broadcast did."""
+    """The result of one broadcast."""
 
     reached_at: tuple[int, ...]
     """How many peers heard it first at hop 0, 1, 2 ..."""
@@ -40,17 +39,17 @@ class Flood(msgspec.Struct, frozen=True):
 
     @property
     def reached(self) -> int:
-        """Return how many peers have the message in the end, the author among them."""
+        """The number of peers that got the message, including the author."""
         return sum(self.reached_at)
 
     @property
     def hops_last(self) -> int:
-        """Return the hop of the last delivery."""
+        """The hop of the last delivery."""
         return len(self.reached_at) - 1
 
     @property
     def redundancy(self) -> float:
-        """Return how many copies too many each delivery cost."""
+        """The redundant copies per delivery."""
         return self.sends / max(self.reached - 1, 1) - 1
 
     def hops_at(self, share: float) -> int:
@@ -68,7 +67,7 @@ def flood(
     chance: Chance | None = None,
     engine: Engine | None = None,
 ) -> Flood:
-    """Broadcast one message. ``chance`` is needed where links lose messages."""
+    """Broadcast one message. ``rng`` is required if links lose messages."""
     is_open: Flags = _ALL if is_gone is None else np.asarray(~is_gone[graph.ends])
     is_heard = is_open
     if loss > 0:
@@ -89,7 +88,7 @@ def flood(
 
 
 def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
-    """Return the hop at which each peer hears, frontier by frontier."""
+    """Return the hop at which each peer is reached, frontier by frontier."""
     hops = np.full(len(starts) - 1, UNREACHED, dtype=np.int64)
     hops[source] = 0
     frontier = np.array([source])
@@ -121,7 +120,7 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
     while head < tail:
         hop += 1
         frontier_end = tail
-        # A wide frontier is taken in the order of its rows: memory likes that better than ours.
+        # A wide frontier is scanned in row order, which is faster in memory.
         is_wide = frontier_end - head > peers // 16
         for place in range(0 if is_wide else head, peers if is_wide else frontier_end):
             peer = place if is_wide else queue[place]
@@ -139,7 +138,7 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
 
 
 class Settled(msgspec.Struct, frozen=True):
-    """What one message of a settled feed does."""
+    """The result of one message of a feed in steady state."""
 
     hops: Ints
     """For each peer how many links the message crosses, -1 where it never comes."""
@@ -150,12 +149,12 @@ class Settled(msgspec.Struct, frozen=True):
 
     @property
     def reached(self) -> int:
-        """Return how many peers have the message in the end, the author among them."""
+        """The number of peers that got the message, including the author."""
         return int((self.hops >= 0).sum())
 
     @property
     def redundancy(self) -> float:
-        """Return how many copies too many each delivery cost."""
+        """The redundant copies per delivery."""
         return self.sends / max(self.reached - 1, 1) - 1
 
 
@@ -184,7 +183,7 @@ def _reverse(graph: Graph, delays_s: Floats) -> Floats:
 
 
 def _hops(at_s: Floats, before: Ints, author: int) -> Ints:
-    """Count the links to each peer: parents are told before their children."""
+    """Return each peer's depth in the tree."""
     hops = np.full(len(at_s), -1, dtype=np.int64)
     hops[author] = 0
     depth, frontier = 0, np.array([author])

@@ -47,7 +47,7 @@ def unequal_branches(ratio: float, runs: int, chance: Chance) -> Floats:
     marks = np.zeros((2, 2, runs))
     """At nest and food, on the short and the long branch."""
     arriving = np.zeros((2, 2, end_s + max(lengths) + 1, runs), dtype=np.int64)
-    """At each end, by branch, second by second."""
+    """Arrivals at each end, by branch and second."""
     watched = np.zeros((2, runs))
     for now in range(end_s):
         coming = chance.poisson(np.full(runs, 0.5 * STEP_S))

@@ -1,4 +1,4 @@
-"""Choosing a home as a swarm does: recruiting, forgetting, stop signals, a quorum at one site.
+"""Nest-site choice in a bee swarm: recruitment, abandonment, stop signals and a quorum.
 
 T. Seeley and others, Science 335:108 (2012); the deterministic form is
 

@@ -15,17 +15,17 @@ from lichen.research.chance import Chance, Floats, Ints
 
 
 class Control(msgspec.Struct, frozen=True):
-    """How a rate follows what packets tell."""
+    """The parameters of flow control."""
 
     step: float
     share: float
 
 
 class Reconciled(msgspec.Struct, frozen=True):
-    """What a run showed, second by second."""
+    """The result of a run."""
 
     staleness: Floats
-    """How many seconds the oldest update that anybody misses has been there."""
+    """For each second, the age of the oldest update that some participant lacks."""
     rates: Floats
     """Updates a second of each participant at the end."""
 
@@ -33,7 +33,7 @@ class Reconciled(msgspec.Struct, frozen=True):
 def reconcile(
     wanted: Floats, packet: int, seconds: int, control: Control | None, chance: Chance
 ) -> Reconciled:
-    """Let participants update and compare; ``wanted`` are the updates a second that each has."""
+    """Simulate updates and reconciliation. ``wanted`` is each participant's desired rate."""
     count = len(wanted)
     known = np.zeros((count, count), dtype=np.int64)
     made = np.zeros((seconds + 1, count), dtype=np.int64)
@@ -66,7 +66,7 @@ def fairness(rates: Floats) -> float:
 
 
 def _send(known: Ints, sender: int, receiver: int, packet: int) -> bool:
-    """Fill one packet, and say whether something was left over."""
+    """Fill one packet; return whether updates were left over."""
     missing = np.maximum(known[sender] - known[receiver], 0)
     order = np.argsort(-missing, kind="stable")
     before = np.cumsum(missing[order]) - missing[order]

@@ -1,8 +1,8 @@
 """Repair after a crash: a few live links each, and a longer list of addresses to fall back on.
 
-The rule is the core of HyParView (J. Leitão, J. Pereira, L. Rodrigues, DSN 2007): a peer that lost
-links asks peers of its passive view, one after the other. Who has room says yes; who is full says
-no, unless the asker has no link at all: then a random link makes room.
+This is the core of HyParView (J. Leitão, J. Pereira, L. Rodrigues, DSN 2007). A peer that lost
+links asks the peers of its passive view in turn. A peer with a free slot accepts. A full one
+refuses, unless the asker has no link at all; then it drops a random link.
 """
 
 import numpy as np
@@ -31,7 +31,7 @@ def reach_after_crash(
 
 
 def mend(graph: Graph, views: Ints, is_gone: Flags, active: int, chance: Chance) -> Graph:
-    """Return the graph after a few sweeps in which everybody looks for what is missing."""
+    """Return the graph after a few sweeps in which all peers replace their lost links."""
     rows = [
         graph.ends[graph.starts[peer] : graph.starts[peer + 1]].tolist()
         for peer in range(graph.peers)

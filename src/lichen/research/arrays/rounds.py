@@ -12,7 +12,7 @@ from lichen.research.chance import Chance
 
 
 class Way(StrEnum):
-    """Who tells whom at a contact."""
+    """The direction of an exchange."""
 
     PUSH = "push"
     PULL = "pull"

@@ -1,9 +1,9 @@
-"""Finding a way with local knowledge only: greedy routing on a torus with one long link a place.
+"""Greedy routing with local knowledge, on a torus with one long link per node.
 
-J. Kleinberg, Nature 406:845 (2000): each place of a square grid has four neighbours and one long
-link, to a place at distance d with probability proportional to d^-r. A message goes to whichever
-of the five is nearest to its target. The way never comes back to a place, so long links are drawn
-when they are looked at, and a grid of any size costs nothing.
+J. Kleinberg, Nature 406:845 (2000): each node of a square grid has four neighbours and one long
+link, to a node at distance d with probability proportional to d^-r. A message goes to whichever of
+the five is nearest to its target. A route never revisits a node, so long links are drawn on demand
+and the grid is never stored.
 """
 
 import numpy as np

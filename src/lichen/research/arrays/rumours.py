@@ -1,13 +1,13 @@
-"""Rumour mongering: a peer spreads what is hot until it finds that nobody needs it any more.
+"""Rumour mongering: a peer spreads a rumour until it seems to be known everywhere.
 
 A. Demers and others, "Epidemic algorithms for replicated database maintenance", PODC 1987. The
-paper leaves details open; these choices give its figures. A push was useful if its target did not
-know *when the cycle began*, so two pushers on one target are both useful; a useful push sets the
-counter back; after ``counter`` useless ones in a row a peer loses interest. In a pull everybody
-asks somebody in each cycle; the counter of an asked peer is set back if any of the cycle's askers
-needed the answer, else goes up by one.
+paper leaves details open; these choices reproduce its figures. A push is useful if its target did
+not know *when the cycle began*, so two pushes to one target are both useful. A useful push resets
+the counter, and after ``counter`` useless ones in a row a peer loses interest. With pull, every
+peer asks another in each cycle. The asked peer's counter is reset if any asker needed the answer,
+and incremented otherwise.
 
-Many runs are computed side by side, ``runs`` rows of ``peers``.
+Many runs are computed at once, as ``runs`` rows of ``peers``.
 """
 
 from collections.abc import Callable
@@ -33,7 +33,7 @@ class Rumour(msgspec.Struct, frozen=True):
 
 
 class _Crowd:
-    """Some runs side by side, one cell for each peer of each run."""
+    """A batch of runs, with one cell for each peer of each run."""
 
     __slots__ = ("active", "chance", "counter", "cycle", "heard_last", "knows", "peers", "sends")
 

@@ -1,4 +1,4 @@
-"""Does a mould find the shortest way? Many small mazes side by side, each against Dijkstra.
+"""Shortest paths by a slime mould, on a batch of small mazes, checked against Dijkstra.
 
 V. Bonifaci, K. Mehlhorn, G. Varma, SODA 2012: with f(Q) = Q the flow converges to the shortest
 path in every graph.
@@ -12,11 +12,11 @@ from scipy.sparse import csgraph
 from lichen.research.chance import Chance, Flags, Floats, Ints
 
 FLOOR = 1e-12
-"""A dead tube keeps so little, for pressures to be defined."""
+"""The minimum conductance, which keeps the pressures defined."""
 
 
 class Maze(msgspec.Struct, frozen=True):
-    """A graph with lengths; the way leads from node 0 to the last node."""
+    """A weighted graph. The path leads from node 0 to the last node."""
 
     first: Ints
     second: Ints

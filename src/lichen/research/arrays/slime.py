@@ -14,12 +14,12 @@ from scipy.spatial import Delaunay, distance
 from lichen.research.chance import Chance, Flags, Floats, Ints
 
 FLOOR = 1e-8
-"""A tube that is gone keeps so little that pressures stay defined everywhere."""
+"""The minimum conductance, which keeps the pressures defined."""
 KEPT = 0.02
-"""A tube of less is not seen in a picture."""
+"""Tubes below this conductance count as gone."""
 PICTURE_EVERY = 250
 PICTURES_AFTER = 0.6
-"""By this share of its steps a mould has found its form; what still changes is chance."""
+"""By this share of its steps a mould has converged; later changes are noise."""
 
 
 class Mould(msgspec.Struct, frozen=True):
@@ -30,7 +30,7 @@ class Mould(msgspec.Struct, frozen=True):
     distance: float
     fault_tolerance: float
     share_whole: float
-    """In how many of the pictures taken in the last part of its growth every city hung together."""
+    """The share of late snapshots in which all cities were connected."""
 
 
 class Mesh:
@@ -53,12 +53,12 @@ class Mesh:
 
 
 def strewn(points: int, chance: Chance) -> Floats:
-    """Return places anywhere in the unit square: with clumps and gaps, as chance has it."""
+    """Return uniformly random points in the unit square, with clumps and gaps."""
     return chance.fractions(points, 2)
 
 
 def one_in_each_cell(columns: int, rows: int, chance: Chance) -> Floats:
-    """Return a place by lot in each cell of a lattice: an even sheet of tubes."""
+    """Return one random point in each cell of a lattice, which gives an even mesh."""
     across, up = np.meshgrid(np.arange(columns), np.arange(rows))
     corners = np.stack([across.ravel(), up.ravel()], axis=1)
     return np.asarray((corners + chance.fractions(len(corners), 2)) / [columns, rows])
@@ -148,7 +148,7 @@ def _measure(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
 
 
 def _trim(mesh: Mesh, is_kept: Flags) -> Flags:
-    """Cut off dead ends without a city, and what hangs together with no city at all."""
+    """Remove dead ends and components without a city."""
     kept = is_kept.copy()
     is_city = np.zeros(mesh.points, dtype=bool)
     is_city[mesh.cities] = True

@@ -1,1 +1,1 @@
-"""Experiments that a person runs: what they are called, what can be set, what comes out."""
+"""The experiments of ``lichen lab``, with their parameters and results."""

@@ -1,12 +1,12 @@
-"""Coordinated against random: one message to everybody over links that lose and peers that crash.
+"""Coordinated against random broadcast, with lossy links and crashed peers.
 
 - an acknowledged tree: agreed on before; every parent sends to each child until it answers;
 - flooding: once over every link, no answers;
 - push-pull: in each round everybody asks one neighbour by lot "have you got it?" in one bit, and
   whoever has it gives it.
 
-The tree sends least and loses whole branches; the random ways pay in copies or in small questions
-and need nobody's plan.
+The tree sends least but loses whole branches. The random methods cost copies or small queries, but
+need no coordination.
 """
 
 from collections.abc import Callable
@@ -27,7 +27,7 @@ ROUNDS_MAX = 200
 
 
 class _Broadcast:
-    """One message under way: who is gone, who has it since which round, what it cost."""
+    """The state of one broadcast: crashed peers, arrival rounds and costs."""
 
     __slots__ = ("bits", "chance", "graph", "heard_at", "is_gone", "loss", "messages", "payloads")
 
@@ -52,7 +52,7 @@ class _Broadcast:
         return np.asarray(~is_lost & ~self.is_gone[listeners])
 
     def hear(self, peers: Ints, now: int) -> None:
-        """Let peers have the message, those that have it already since before."""
+        """Deliver the message to peers. Those that have it retain their earlier round."""
         new = peers[self.heard_at[peers] < 0]
         self.heard_at[new] = now
 

@@ -1,9 +1,9 @@
-"""Dense or sparse: the number of links that suits a world depends on what travels over them.
+"""Dense or sparse: the best number of links depends on how many messages are harmful.
 
-Random regular nets of 3 to 50 links, the same uplink for everybody. Good messages arrive sooner
-over more links, until the uplink is the bottleneck; bad ones infect everybody once
-catching x (links - 1) passes 1. The score adds both, in rounds; the best number of links must fall
-as contamination rises.
+The networks are random regular graphs of degree 3 to 50, with equal uplinks. Good messages arrive
+sooner over more links, until the uplink is the bottleneck. Bad ones infect everybody once catching
+x (links - 1) exceeds 1. The score adds both, in rounds; the best degree should fall as
+contamination rises.
 """
 
 from lichen.research.chance import Chance
@@ -23,7 +23,7 @@ SOURCES = 20
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Measure every number of links, and say which is best."""
+    """Measure every degree, and mark the best."""
     peers = int(values["peers"])
     rows: list[ResultRow] = []
     scores = []

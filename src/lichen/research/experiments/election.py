@@ -1,4 +1,4 @@
-"""Simple against complex: how neighbours agree on leaders, and what each way costs.
+"""Simple against complex leader election, and what each method costs.
 
 Four ways to the same end (no two leaders adjacent, everybody else beside one):
 
@@ -9,8 +9,8 @@ Four ways to the same end (no two leaders adjacent, everybody else beside one):
 - names: deterministic and coordinated. Everybody knows its neighbours' names and waits for all
   with a greater one; each decision is sent until it is acknowledged.
 
-Signals are counted once for each link that they go over. Peers that died without a word neither
-speak nor hear; a coordinated protocol waits for them.
+Signals are counted once per link. Silently failed peers neither send nor receive, and a coordinated
+protocol waits for them.
 """
 
 import msgspec
@@ -134,5 +134,5 @@ def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, chance: Ch
 
 
 def _ends(graph: Graph) -> tuple[Ints, Ints]:
-    """Return speaker and listener of every link, both ways."""
+    """Return sender and receiver of every link, in both directions."""
     return np.repeat(np.arange(graph.peers), graph.degrees), graph.ends

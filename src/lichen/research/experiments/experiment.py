@@ -1,7 +1,7 @@
-"""What an experiment is: a name, parameters with bounds, and a module that runs it.
+"""The definition of an experiment: a name, bounded parameters, and a module that runs it.
 
-Nothing here needs the libraries of the lab, so that a command can be explained without them. What
-cannot be is refused in words before anything runs.
+This module needs none of the lab's libraries, so that help works without them. Invalid parameters
+are refused before anything runs.
 """
 
 import hashlib
@@ -20,12 +20,12 @@ ResultRow = dict[str, Measured]
 """What one line of a result holds."""
 
 
-class Impossible(ValueError):  # noqa: N818 (it says what is the matter)
-    """Parameters that no run can have, in words."""
+class Impossible(ValueError):
+    """Parameters with which no run is possible."""
 
 
 class Parameter(msgspec.Struct, frozen=True):
-    """One thing that can be set; whole numbers stay whole."""
+    """A parameter of an experiment, with the type of its default."""
 
     name: str
     default: Value
@@ -36,11 +36,11 @@ class Parameter(msgspec.Struct, frozen=True):
 
     @property
     def flag(self) -> str:
-        """Return the option of the command line."""
+        """The command-line option."""
         return "--" + self.name.replace("_", "-")
 
     def parse(self, text: str) -> Value:
-        """Read a value as typed. Raises Impossible."""
+        """Parse a value. Raises ``ParameterError``."""
         if self.choices:
             if text not in self.choices:
                 known = ", ".join(self.choices)
@@ -66,7 +66,7 @@ class Experiment(msgspec.Struct, frozen=True):
 
     @property
     def size(self) -> Parameter:
-        """Return the parameter that says how big a run is: the first."""
+        """The parameter that sets the size of a run, which is the first."""
         return self.parameters[0]
 
     def values(self, given: Values) -> dict[str, Value]:
@@ -75,7 +75,7 @@ class Experiment(msgspec.Struct, frozen=True):
 
 
 class Run(msgspec.Struct, frozen=True):
-    """One run of an experiment: what was set, and what came out."""
+    """One run of an experiment, with its parameters and results."""
 
     experiment: str
     version: str
@@ -83,11 +83,11 @@ class Run(msgspec.Struct, frozen=True):
     parameters: dict[str, Value]
     results: list[ResultRow]
     hash: str
-    """Of all the rest; the same seed and parameters give the same hash on every machine."""
+    """A hash of the other fields, equal on every machine for the same seed and parameters."""
 
     @property
     def key(self) -> str:
-        """Return what tells this run from every other one before it is made."""
+        """The key that identifies this run by its inputs."""
         return run_key(self.experiment, self.seed, self.parameters)
 
     def line(self) -> str:
@@ -96,7 +96,7 @@ class Run(msgspec.Struct, frozen=True):
 
 
 def run_key(experiment: str, seed: int, parameters: Values) -> str:
-    """Return the name of a run: a finished one need not be made again."""
+    """Return the key of a run, by which finished runs are recognised."""
     named: JsonValue = dict(sorted(parameters.items()))
     return encode_compact([experiment, __version__, seed, named])
 

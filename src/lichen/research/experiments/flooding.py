@@ -1,4 +1,4 @@
-"""One broadcast, as arrays: who hears at which hop, what it costs. The large end of the lab."""
+"""One flood as an array model, for the largest networks: arrivals by hop, and the cost."""
 
 from collections.abc import Callable
 

@@ -1,9 +1,9 @@
 """Gossip among many peers of the deployed code: reach, delay, redundancy and cost.
 
 A ``World`` runs the core of every peer in virtual time, on links with real frame sizes. Some peers
-write, everybody carries their feeds. Delay is from the moment of writing until a message is in a
-peer's log; redundancy (RMR) is how many copies a peer got over links for each message that it kept,
-less one. Only honest peers are asked what they have; a peer that is away is asked when it is back.
+publish, and all replicate their feeds. Delay is the time from publishing until a message is in a
+peer's log. Redundancy (RMR) is the copies received per stored message, less one. Only honest peers
+are measured, and an offline peer once it is back.
 """
 
 from collections.abc import Callable, Sequence
@@ -35,17 +35,17 @@ LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
     "steady": lambda _seed: Steady(0.05),
 }
 CROOKS: Final = tuple(role for role in ROLES if role != "old")
-"""A peer without EBT is none: it says nothing wrong."""
+"""The roles of faulty peers. A peer without EBT is honest."""
 SETTLE_S: Final = 30.0
 """For links to come up before the first message, and for the last one to get around."""
 AWAY_S: Final = 60.0
-"""How long a peer that goes stays away, on average."""
+"""The mean time that a peer stays offline."""
 SHARES: Final = 20
 """Points of the curve of delays."""
 
 
 class Watch:
-    """Measures when messages come, and over how many links."""
+    """Measures the delay and the hops of messages."""
 
     def __init__(self, world: World, honest: set[int]) -> None:
         self._world = world
@@ -55,16 +55,16 @@ class Watch:
         self.delays_s: list[float] = []
         self.hops: list[int] = []
         self.held = 0
-        """Messages that came over links and were kept, by anybody."""
+        """Messages that any peer received and stored."""
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Note when a message was written."""
+        """Record when a message was published."""
         if not branch:
             self._written_at[peer.id, sequence] = self._world.now
             self._hops[peer.id, sequence] = {peer.number: 0}
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Note when messages are in a log."""
+        """Record when messages are stored."""
         if type(event) is not Ingested or event.connection is None:
             return
         end = peer.ends.get(event.connection)
@@ -86,11 +86,11 @@ class Watch:
                 self.hops.append(known[peer.number])
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at nothing: the world counts what is delivered."""
+        """Do nothing: the world counts deliveries."""
 
 
 class Gossip:
-    """One run: a world on a graph, and what is done to it."""
+    """One run: a world on a graph, with its faults."""
 
     def __init__(self, seed: int, values: Values, graph: Graph) -> None:
         self.values = values
@@ -111,7 +111,7 @@ class Gossip:
         addresses: list[list[Address]] = [[] for _ in ids]
         pairs = zip(self.graph.first.tolist(), self.graph.second.tolist(), strict=True)
         for first, second in pairs:
-            # Who comes later dials: the other one is there.
+            # The later peer dials, since the other is already running.
             addresses[second].append(Address(f"lab:p{first}", ids[first]))
         for number, own in enumerate(ids):
             follows = tuple(Contact(own, feed, 1, 1) for feed in ids[:feeds] if feed != own)
@@ -149,7 +149,7 @@ class Gossip:
         peer.publish()
         self.messages += 1
 
-    # What goes wrong
+    # Faults
 
     def _disturb(self, ends_at: float) -> None:
         churn, loss = float(self.values["churn"]), float(self.values["loss"])
@@ -181,7 +181,7 @@ class Gossip:
             self.world.break_link(self.chance.pick(list(peer.ends.values())), "connection-reset")
         self._later(60.0 / self.graph.links / loss, self._break, loss, ends_at)
 
-    # What came of it
+    # Results
 
     def _row(self, copies: int) -> ResultRow:
         world, watch = self.world, self.watch

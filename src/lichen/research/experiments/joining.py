@@ -1,9 +1,9 @@
-"""A newcomer on a thin line: when the nearest people can be read, while the rest still comes.
+"""A first sync over a slow link: how soon the followed feeds are readable.
 
-One peer carries many feeds, as a friend or a pub does; a newcomer that follows some of their
-authors connects over a line of some megabits, and gets everything. Both run the deployed code. What
-the newcomer follows is noted first and sent as whole feeds, so it should be there after its share
-of all bytes. ``least_s`` is what the line takes for the bytes of those feeds alone.
+One peer carries many feeds, like a friend or a pub. A newcomer that follows some of their authors
+connects over a link of a few megabits and fetches everything. Both run the deployed code. Followed
+feeds are noted first and sent whole, so they should arrive after their share of the bytes.
+``least_s`` is the time that the link needs for those bytes alone.
 """
 
 from collections.abc import Sequence
@@ -26,11 +26,11 @@ from lichen.research.experiments.experiment import Impossible, ResultRow, Values
 from lichen.wire.events import Command
 
 WAY_S: Final = 0.05
-"""From one end of the line to the other."""
+"""The one-way delay of the link."""
 STEP_S: Final = 1.0
 END_S: Final = 24 * 3600.0
 TEXT_CHARACTERS: Final = (40, 600)
-"""Posts of so many characters: messages of some 700 bytes, as the network has them."""
+"""The length of posts, which gives messages of about 700 bytes, as in the real network."""
 WRITTEN_MS: Final = 1_700_000_000_000.0
 
 
@@ -44,7 +44,7 @@ class Watch:
         self.whole_s: dict[FeedId, float] = {}
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Note which feeds are whole now."""
+        """Record the feeds that are complete."""
         if peer is not self._newcomer or type(event) is not Ingested:
             return
         for grown in event.progress:
@@ -52,10 +52,10 @@ class Watch:
                 self.whole_s[grown.feed] = self._world.now
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at nothing."""
+        """Do nothing."""
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Look at nothing."""
+        """Do nothing."""
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:

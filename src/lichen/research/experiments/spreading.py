@@ -1,4 +1,4 @@
-"""Measures that several experiments share: time to tell everybody, and how far harm gets."""
+"""Measures used by several experiments: delivery time, reach and infection."""
 
 import math
 
@@ -20,7 +20,7 @@ def delivery_rounds(
     loss: float,
     delays: Floats | None = None,
 ) -> Floats:
-    """Return the round in which everybody hears from each source, infinite for never.
+    """Return the round in which each peer is reached from each source; infinite for never.
 
     With an ``uplink`` a peer tells its neighbours a few at a time, in an order by lot, so the copy
     for the last of many comes late; without one all copies leave in one round. A copy that is lost
@@ -43,7 +43,7 @@ def delivery_rounds(
 
 
 def percentile(rounds: Floats, share: float) -> float | None:
-    """Return when a share of all peers has heard; None if so many never do."""
+    """Return when a share of all peers has been reached, or None if that never happens."""
     latest = float(np.sort(rounds.ravel())[math.ceil(share * rounds.size) - 1])
     return latest if math.isfinite(latest) else None
 

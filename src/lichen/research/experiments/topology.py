@@ -1,13 +1,13 @@
-"""Speed against robustness, net by net, from the clique to the small world.
+"""Speed against robustness for each topology, from the clique to the small world.
 
 S. Navlakha and Z. Bar-Joseph, "Distributed information processing in biological and computational
 systems", CACM 58(1):94, 2015: where little goes wrong, dense nets with hubs are fast; where noise
 and bad messages are expected, sparse nets without hubs are better.
 
-Peers sit on a plane. What a net costs can be counted in two ways: by its links, or, as in a body or
-a town, by their length. By length every net gets as much for each peer, and takes the most links of
-its kind that this pays for; a net whose sparsest form is too long is left out. A copy needs time
-for its way.
+Peers lie on a plane. A network's cost is either the number of its links or, as in a body or a town,
+their length. With cost by length, every topology has the same budget per peer and takes the densest
+form that it can afford; one whose sparsest form is too long is omitted. Copies take time in
+proportion to distance.
 
 Robustness is the mean of three shares: peers still reached after accidents, after an attack on the
 best connected, and peers that a bad message does not infect.
@@ -77,11 +77,11 @@ NETS: dict[str, Callable[[Plane, Values, Chance], Iterator[Graph]]] = {
     "scale-free": _scale_free,
     "small-world": _small_worlds,
 }
-"""Every kind of net, the one with the most links first."""
+"""For each topology, its forms from the densest to the sparsest."""
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Measure every net that can be paid for. Raises Impossible."""
+    """Measure every topology within the budget. Raises ``ParameterError``."""
     plane = Plane(int(values["peers"]))
     paid = float(values["length"]) if values["cost"] == "length" else np.inf
     rows: list[ResultRow] = []

@@ -1,1 +1,1 @@
-"""Who is linked with whom: graphs as arrays of edges, how they are made and what they measure."""
+"""Graphs as arrays of edges, with generators and measures."""

@@ -12,7 +12,7 @@ from lichen.research.experiments.experiment import Impossible
 
 
 class ImpossibleGraph(Impossible):
-    """Somebody asked for a graph that cannot be: more links than peers, a negative rate."""
+    """A graph was requested that cannot exist, such as one with a degree above its size."""
 
 
 class Graph:
@@ -34,26 +34,26 @@ class Graph:
 
     @property
     def links(self) -> int:
-        """Return how many links there are."""
+        """The number of links."""
         return len(self.first)
 
     @property
     def starts(self) -> Ints:
-        """Return where the row of each peer begins, and where the last one ends."""
+        """The start of each peer's row, and the end of the last."""
         self._make_rows()
         assert self._starts is not None
         return self._starts
 
     @property
     def ends(self) -> Ints:
-        """Return the neighbours, row after row."""
+        """The neighbours, row after row."""
         self._make_rows()
         assert self._ends is not None
         return self._ends
 
     @property
     def degrees(self) -> Ints:
-        """Return how many neighbours each peer has."""
+        """The number of neighbours of each peer."""
         return np.diff(self.starts)
 
     def matrix(self) -> sparse.csr_array:

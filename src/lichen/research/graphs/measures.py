@@ -1,4 +1,4 @@
-"""What a graph measures: distances, clustering, the largest part, hubs."""
+"""Graph measures: distances, clustering, the largest component and hubs."""
 
 import numpy as np
 from scipy.sparse import csgraph
@@ -51,7 +51,7 @@ def clustering(graph: Graph) -> float:
 
 
 def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
-    """Return how many peers the largest connected part has, some of them gone."""
+    """Return the size of the largest connected component, without the removed peers."""
     left = graph if is_gone is None else graph.without(is_gone)
     _, labels = csgraph.connected_components(left.matrix(), directed=False)
     if is_gone is not None:
@@ -60,14 +60,14 @@ def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
 
 
 def best_connected(graph: Graph, count: int, chance: Chance) -> Flags:
-    """Return the peers with the most links, as an attacker would choose them; ties by lot."""
+    """Select the peers with the most links, as an attacker would. Ties are broken at random."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
     is_chosen[np.argsort(-(graph.degrees + chance.fractions(graph.peers)))[:count]] = True
     return is_chosen
 
 
 def anybody(graph: Graph, count: int, chance: Chance) -> Flags:
-    """Return that many peers by lot, as accidents choose them."""
+    """Select ``count`` peers at random, as accidents do."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
     is_chosen[chance.order(graph.peers)[:count]] = True
     return is_chosen
@@ -83,7 +83,7 @@ def breakdown_share(graph: Graph) -> float:
 
 
 def part_by_law(shares: Floats, attacked: float) -> float:
-    """Return the share of an endless graph that hangs together after an attack on its hubs.
+    """Return the giant component's share of an infinite graph after an attack on its hubs.
 
     ``shares`` tells how many peers have 0, 1, 2 ... links, which else are drawn by lot.
     D. Callaway and others, PRL 85:5468 (2000): with F the generating function of the degrees of

@@ -1,11 +1,11 @@
-"""Graphs without chance: ring, star, clique, tree, grid."""
+"""Deterministic graphs: ring, star, clique, tree and grid."""
 
 import numpy as np
 
 from lichen.research.graphs.graph import Graph, ImpossibleGraph
 
 CLIQUE_PEERS_MAX = 10_000
-"""Fifty million links fill a gigabyte; a clique of more peers is nothing that anybody runs."""
+"""Fifty million links fill a gigabyte."""
 
 
 def ring(peers: int, degree: int = 2) -> Graph:
@@ -37,7 +37,7 @@ def clique(peers: int) -> Graph:
 
 
 def tree(peers: int, branches: int = 2) -> Graph:
-    """Return the fullest tree in which each peer has so many peers below it."""
+    """Return a complete tree with ``branches`` children per peer."""
     if branches < 1:
         raise ImpossibleGraph(f"a tree needs at least one branch at each peer, not {branches}")
     below = np.arange(1, peers)

@@ -1,8 +1,7 @@
-"""Peers on a plane: who is near whom, and how long a link is.
+"""Peers on a plane, with distances and link lengths.
 
-Peers sit on a square lattice without borders, one step apart; every peer sees the same around it.
-Peer ``i + 1`` lies beside peer ``i`` and peer ``i + columns`` above it, counted round and round, so
-that any number of peers fills the plane.
+Peers lie on a square lattice that wraps around, one step apart. Peer ``i + 1`` is next to peer
+``i`` and peer ``i + columns`` above it, modulo the number of peers, so any number fills the plane.
 """
 
 import math
@@ -15,7 +14,7 @@ from lichen.research.graphs.random import rewire
 
 
 class Plane:
-    """Where peers are, as the length of the way from peer ``i`` to peer ``i + n``."""
+    """The positions of peers, stored as the distance from peer ``i`` to peer ``i + n``."""
 
     __slots__ = ("_lengths", "peers")
 
@@ -33,7 +32,7 @@ class Plane:
         return np.asarray(self._lengths[(second - first) % self.peers])
 
     def length_each(self, graph: Graph) -> float:
-        """Return the length of all links for each peer."""
+        """Return the total length of the links, per peer."""
         return float(self.distance(graph.first, graph.second).sum()) / self.peers
 
     def near(self, degree: int) -> Graph:

@@ -1,4 +1,4 @@
-"""Graphs by chance: regular, small-world, scale-free, plain random, and links made by each peer.
+"""Random graphs: regular, small-world, scale-free, uniform, and with links chosen by each peer.
 
 Small world: D. Watts and S. Strogatz, Nature 393:440 (1998). Scale-free: A.-L. Barabási and
 R. Albert, Science 286:509 (1999). Long links by distance: J. Kleinberg, Nature 406:845 (2000).
@@ -11,14 +11,13 @@ from lichen.research.graphs.graph import Graph, ImpossibleGraph
 from lichen.research.graphs.orderly import ring
 
 _ROUNDS_AT_ONCE = 30
-"""In a sparse graph each round leaves a fraction of the repeats; what is left goes one by one."""
+"""Bulk rounds of redrawing repeated links; the remaining ones are fixed one by one."""
 MENDING_ROUNDS_MAX = 1_000
-"""Pairs that may not be are drawn again; each round leaves a fraction, so this is never reached
-by a graph that can be."""
+"""Rounds of redrawing invalid links. Each leaves a fraction, so a feasible graph needs fewer."""
 
 
 def random_regular(peers: int, degree: int, chance: Chance) -> Graph:
-    """Return a graph in which everybody has the same number of neighbours, drawn by lot."""
+    """Return a random graph in which all peers have the same degree."""
     if degree < 0 or degree >= peers or peers * degree % 2:
         raise ImpossibleGraph(
             f"{peers} peers cannot have {degree} links each: "
@@ -40,7 +39,7 @@ def random_regular(peers: int, degree: int, chance: Chance) -> Graph:
 
 
 def _swap_repeats(peers: int, first: Ints, second: Ints, chance: Chance) -> None:
-    """Mend what is left pair by pair: swap ends with another link, if that makes two new ones."""
+    """Fix the remaining repeats one by one, by swapping ends with another link."""
 
     def key(one: int, other: int) -> int:
         return min(one, other) * peers + max(one, other)
@@ -67,7 +66,7 @@ def _swap_repeats(peers: int, first: Ints, second: Ints, chance: Chance) -> None
 
 
 def _without_links_of(graph: Graph) -> Graph:
-    """Return the graph that has exactly the links that another has not."""
+    """Return the complement of a graph."""
     first, second = np.triu_indices(graph.peers, 1)
     keys = first * graph.peers + second
     is_link = ~np.isin(keys, graph.first * graph.peers + graph.second)
@@ -97,7 +96,7 @@ def rewire(nearest: Graph, rewired: float, chance: Chance) -> Graph:
 
 
 def scale_free(peers: int, links_each: int, chance: Chance) -> Graph:
-    """Return a graph grown peer by peer: links go to peers by the number of links they have."""
+    """Return a graph grown by preferential attachment."""
     if not 1 <= links_each < peers:
         raise ImpossibleGraph(f"a new peer can make 1 to {peers - 1} links, not {links_each}")
     drawn = iter(chance.fractions(4 * peers * links_each + 64).tolist())
@@ -122,7 +121,7 @@ def scale_free(peers: int, links_each: int, chance: Chance) -> Graph:
 
 
 def random_graph(peers: int, links: int, chance: Chance) -> Graph:
-    """Return a graph with so many links between pairs drawn by lot."""
+    """Return a graph with ``links`` links between random pairs."""
     most = peers * (peers - 1) // 2
     if not 0 <= links <= most:
         raise ImpossibleGraph(f"{peers} peers can have 0 to {most} links, not {links}")
@@ -146,7 +145,7 @@ def likely_links(peers: int, probability: float, chance: Chance) -> Graph:
 
 
 def links_made(peers: int, links_each: float, chance: Chance) -> Graph:
-    """Return a graph in which each peer makes so many links to others, on average, by lot."""
+    """Return a graph in which each peer links to ``links_each`` random others on average."""
     if not 0 <= links_each < peers:
         raise ImpossibleGraph(f"a peer can make 0 to {peers - 1} links, not {links_each}")
     makers = np.repeat(np.arange(peers), int(links_each))

@@ -1,1 +1,1 @@
-"""What a person looks at afterwards: one file with pictures and tables."""
+"""Reports of experiments: one HTML file with plots and tables."""

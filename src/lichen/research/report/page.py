@@ -1,4 +1,4 @@
-"""The report: one HTML file that needs nothing else, with pictures, figures, parameters."""
+"""The report: a self-contained HTML file with plots, figures and parameters."""
 
 from collections.abc import Sequence
 from html import escape
@@ -12,7 +12,7 @@ from lichen.research.sweeps import label, varying
 from lichen.words import Words
 
 PICTURES_MAX = 24
-"""A page with more pictures is not looked at; the results hold the rest."""
+"""Plots on the page. Nobody reads more, and the results file has the rest."""
 ROWS_MAX = 500
 """Rows of figures on the page, for the same reason."""
 
@@ -95,7 +95,7 @@ def _figures(runs: Sequence[Run], names: Sequence[str], words: Words) -> str:
 
 
 def figure(value: Measured, words: Words) -> str:
-    """Return a value as short as it can be read."""
+    """Format a value compactly."""
     if value is None:
         return words.gettext("never")
     if isinstance(value, bool):

@@ -1,6 +1,6 @@
-"""Pictures of results, as SVG text: the same results give the same bytes.
+"""Plots of results as SVG. The same results give the same bytes.
 
-Ids are salted with a fixed word, no date is written, and letters stay letters.
+Ids use a fixed salt, no date is written, and text is not converted to paths.
 """
 
 import io
@@ -36,7 +36,7 @@ Draw = Callable[[Sequence[Run], Figure, Words], None]
 
 
 def draw(runs: Sequence[Run], words: Words) -> str:
-    """Return the picture of runs of one experiment with the same parameters."""
+    """Plot the runs of one experiment that have the same parameters."""
     with mpl.rc_context(_STYLE):
         figure = Figure(figsize=(8.5, 3.8), layout="constrained")
         PICTURES[runs[0].experiment](runs, figure, words)

@@ -1,4 +1,4 @@
-"""What a picture says, in a few sentences made of its figures: nothing is known beforehand."""
+"""Summaries of plots, in a few sentences generated from their figures."""
 
 from collections.abc import Callable, Sequence
 
@@ -31,7 +31,7 @@ def means(runs: Sequence[Run], key: str, *columns: str) -> dict[str, list[float]
 
 
 def number(value: object) -> float:
-    """Return a figure as a number, what never came as not a number."""
+    """Return a figure as a float, or NaN if it is missing."""
     return float(value) if isinstance(value, int | float) else float("nan")
 
 
@@ -57,7 +57,7 @@ def _topology(runs: Sequence[Run], words: Words) -> str:
 
 
 def _best(runs: Sequence[Run], front: dict[str, list[float]], words: Words) -> str:
-    """Return the sentence about the nets that none beats in both."""
+    """Return the sentence about the Pareto-optimal networks."""
     _ = words.gettext
     values = runs[0].parameters
     known = {

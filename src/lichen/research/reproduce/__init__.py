@@ -1,1 +1,1 @@
-"""Published tables, computed again: paper, ours, tolerance, pass."""
+"""Reproductions of published tables, with tolerances."""

@@ -37,11 +37,11 @@ WHY = {
         "law of the rule the plateau is 0.1061, 6 % above c lambda / q (0.1022 with a floor of 0)."
     ),
 }
-"""The spread of one seed, and what is exact."""
+"""Explanations of the known misses."""
 
 
 def _measured(curve: Floats, slots: int) -> Iterator[tuple[int, float, float]]:
-    """Yield for each change its number, the slot that makes 90 % of it, and the plateau."""
+    """Yield the number, the 90 % response time and the plateau of each change."""
     level = 0.0
     for phase, target in enumerate(RETURNS):
         part = curve[phase * slots : (phase + 1) * slots]

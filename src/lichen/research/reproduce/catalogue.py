@@ -1,4 +1,4 @@
-"""Every table by name, without importing what computes them."""
+"""The names of all tables, without importing their modules."""
 
 import importlib
 

@@ -1,7 +1,7 @@
-"""Worlds beside arrays: the event-level lab and the array models on the same graphs.
+"""Cross-checks of the event-level lab against the array models, on the same graphs.
 
-Both spread the same messages over the same links with the same delays: ``world`` is the lab of
-cores, heaps and frames, ``arrays`` a formula over the graph. They share no code but the graph.
+Both spread the same messages over the same links with the same delays. ``world`` simulates cores
+and frames, and ``arrays`` evaluates a formula on the graph. They share no code except the graph.
 """
 
 from collections.abc import Callable, Mapping
@@ -41,7 +41,7 @@ Cost = dict[str, float]
 
 
 class _Measured:
-    """The delays of one graph, for a world that asks pair by pair."""
+    """A latency model with the fixed delays of one graph."""
 
     def __init__(self, graph: Graph, delays_s: Floats) -> None:
         speakers = np.repeat(np.arange(graph.peers), graph.degrees).tolist()
@@ -51,7 +51,7 @@ class _Measured:
         )
 
     def draw_s(self, chance: Stream, sender: int, receiver: int) -> float:
-        """Return the delay of a link, which is not drawn."""
+        """Return the fixed delay of a link."""
         return self._delays_s[sender, receiver]
 
 

@@ -1,4 +1,4 @@
-"""Reconciliation: what happens to gossip when more is new than packets can carry."""
+"""Reconciliation: gossip when updates exceed the capacity of packets."""
 
 import numpy as np
 

@@ -126,7 +126,7 @@ KLEINBERG = Table(
 BROKEN_PEERS = 10_000
 BROKEN_GRAPHS = 40
 LINKS_MAX = 60
-"""Of a random net of mean degree 4 no peer has as many."""
+"""A degree that no peer reaches in a random network of mean degree 4."""
 KINDS: dict[str, Callable[[Chance], Graph]] = {
     "scale-free, m = 2": lambda chance: scale_free(BROKEN_PEERS, 2, chance),
     "random, mean degree 4": lambda chance: random_graph(BROKEN_PEERS, 2 * BROKEN_PEERS, chance),
@@ -163,9 +163,12 @@ BROKEN_WHY = {
         "standard deviation), three times the gate: 0.287 is the value of one or few nets."
     ),
 }
-"""Ties by place in the ring instead of by lot leave 0.59 there, an attack that counts degrees
-again after each loss leaves 0.72, links of which both ends are drawn again leave 0.31 there but
-0.76 at f = 0.15: none is what was computed before."""
+"""Explanations of the known misses.
+
+For the small world, ties broken by ring position leave 0.59, recounting degrees after each removal
+leaves 0.72, and redrawing both ends of links leaves 0.31 but 0.76 at f = 0.15. None matches the
+earlier values.
+"""
 BY_LAW = "random, mean degree 4: attack, f = 0.3, by law"
 
 

@@ -1,4 +1,4 @@
-"""What a reproduced table is: where it comes from, its figures, and what must be met.
+"""The definition of a reproduced table: its source, figures and tolerances.
 
 A table is a frozen description and one function that computes its figures from a seed. Each figure
 carries a mark that says how well its published value is known:
@@ -7,7 +7,7 @@ carries a mark that says how well its published value is known:
     M   remembered only, not checked against the source: not to be quoted
     R   computed here by an independent program before, in the same setting
 
-A gate is stated before anything is computed. Figures without one are shown, not judged.
+Tolerances are fixed before anything is computed. Figures without one are only shown.
 """
 
 import math
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    """How a gate compares."""
+    """How a tolerance compares."""
 
     WITHIN = "within"
     WITHIN_SHARE = "within-share"
@@ -32,14 +32,14 @@ class Kind(StrEnum):
 
 
 class Gate(msgspec.Struct, frozen=True):
-    """What a computed figure must meet; ``width`` is a distance, a share or a bound."""
+    """The bounds of a computed figure. ``width`` is a distance, a share or a limit."""
 
     kind: Kind
     width: float
     low: float = 0.0
 
     def passes(self, reference: float, ours: float) -> bool:
-        """Return whether a figure meets the gate."""
+        """Return whether a figure is within the tolerance."""
         if not math.isfinite(ours):
             return False
         slack = 1e-9 * max(1.0, abs(reference))
@@ -54,7 +54,7 @@ class Gate(msgspec.Struct, frozen=True):
 
     @property
     def words(self) -> str:
-        """Return the gate as it is written beside a figure."""
+        """The tolerance as it is printed beside a figure."""
         return {
             Kind.WITHIN: f"± {self.width:g}",
             Kind.WITHIN_SHARE: f"± {100 * self.width:g} %",
@@ -65,27 +65,27 @@ class Gate(msgspec.Struct, frozen=True):
 
 
 def within(width: float) -> Gate:
-    """Return the gate of a distance from the reference."""
+    """Return an absolute tolerance."""
     return Gate(Kind.WITHIN, width)
 
 
 def within_share(share: float) -> Gate:
-    """Return the gate of a relative distance from the reference."""
+    """Return a relative tolerance."""
     return Gate(Kind.WITHIN_SHARE, share)
 
 
 def at_most(bound: float) -> Gate:
-    """Return the gate of an upper bound."""
+    """Return an upper bound."""
     return Gate(Kind.AT_MOST, bound)
 
 
 def at_least(bound: float) -> Gate:
-    """Return the gate of a lower bound."""
+    """Return a lower bound."""
     return Gate(Kind.AT_LEAST, bound)
 
 
 def between(low: float, high: float) -> Gate:
-    """Return the gate of a range, both ends included."""
+    """Return a range, both ends included."""
     return Gate(Kind.BETWEEN, high, low)
 
 
@@ -93,7 +93,7 @@ EXACT = within(0)
 
 
 class Figure(msgspec.Struct, frozen=True):
-    """One figure of a table, as known before. The gate is about ``published``, else ``before``."""
+    """A reference figure. ``gate`` is its tolerance around ``published``, or else ``before``."""
 
     label: str
     published: float | None = None
@@ -102,11 +102,11 @@ class Figure(msgspec.Struct, frozen=True):
     """What was computed before, by an independent program."""
     gate: Gate | None = None
     why: str = ""
-    """Why it is known to miss its gate: one sentence, shown where it does."""
+    """One sentence on why it is known to miss its tolerance, shown when it does."""
 
 
 class Row(msgspec.Struct, frozen=True):
-    """One figure beside what came out now."""
+    """A reference figure with the computed value."""
 
     table: str
     label: str
@@ -116,13 +116,13 @@ class Row(msgspec.Struct, frozen=True):
     ours: float
     tolerance: str
     passes: bool | None
-    """None where there is no gate."""
+    """None if there is no tolerance."""
     why: str = ""
     """Why it fails, if that is known."""
 
 
 class Effort(msgspec.Struct, frozen=True):
-    """From which seed, and how much: ``share`` of the repeats that a table states."""
+    """The seed, and the ``share`` of a table's stated repetitions to run."""
 
     seed: int
     share: float = 1.0
@@ -132,7 +132,7 @@ class Effort(msgspec.Struct, frozen=True):
         return max(least, round(stated * self.share))
 
     def chance(self, *names: str | int) -> "Chance":
-        """Return a stream of chance for one purpose."""
+        """Return the random stream for one purpose."""
         from lichen.research.chance import Chance  # noqa: PLC0415 (tables are listed without numpy)
 
         return Chance(self.seed, *names)
@@ -151,7 +151,7 @@ class Table(msgspec.Struct, frozen=True):
     note: str = ""
 
     def rows(self, effort: Effort) -> list[Row]:
-        """Compute every figure and judge those that have a gate."""
+        """Compute every figure, and judge those that have a tolerance."""
         ours = self.measure(effort)
         strangers = set(ours) - {figure.label for figure in self.figures}
         assert not strangers, f"figures that the table does not list: {sorted(strangers)}"

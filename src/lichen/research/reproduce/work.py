@@ -1,4 +1,4 @@
-"""Computing tables: one process for each, every table from the same seed."""
+"""Computes tables in parallel, one per process and all from the same seed."""
 
 from collections.abc import Iterator, Sequence
 
