@@ -1,4 +1,4 @@
-"""The local API beside ssb-server 16 with the same log: ``make bench-api``.
+"""Compare the local API with ssb-server 16 on the same log: ``make bench-api``.
 
 Both servers are called over TCP on loopback and take turns. A first round, in which Lichen builds
 its indexes, is reported apart. The exit code is 1 if a stream misses its target.

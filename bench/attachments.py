@@ -3,10 +3,10 @@
 python bench/attachments.py                  both, as tables
 python bench/attachments.py files --json     one of them, a line of JSON for each row
 
-``seen``: two peers that follow each other, each with its own Chromium. One publishes a photograph
-by the form, the other has home open, follows the link to what is new, and sees the picture; both
-times are of the browsers' clocks, which are the machine's. ``files``: a peer asks another for 25
-blobs of 4 MB; ssb-blobs does the same in the same run, and the pairs take turns.
+``seen``: two peers follow each other, each with its own Chromium. One publishes a photograph with
+the form. The other has the home page open, follows the link to the new post and sees the picture.
+Both times come from the browsers' clocks, which are the machine's. ``files``: a peer fetches 25
+blobs of 4 MB from another; ssb-blobs does the same in alternating runs.
 """
 
 import argparse
@@ -41,7 +41,7 @@ RUNS = 3
 FETCHED_S_MAX = 300
 LOOK_EVERY_S = 0.01
 PAIRS = ("legacy", "lichen")
-"""The first one is the rival: ssb-server with ssb-blobs."""
+"""The first is the baseline: ssb-server with ssb-blobs."""
 NOTE_SHOWN = """
 document.addEventListener("load", (event) => {
   const isPicture = event.target.matches?.(".voice img");
@@ -51,7 +51,7 @@ document.addEventListener("load", (event) => {
 
 
 def main() -> None:
-    """Run what was asked for."""
+    """Run the chosen benchmarks."""
     parser = argparse.ArgumentParser(description="Measure attachments.")
     parser.add_argument("names", nargs="*", metavar="NAME", help="seen, files")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
@@ -105,7 +105,7 @@ def measure_seen(folder: Path) -> list[figures.Row]:
 
 
 def _photograph(number: int) -> bytes:
-    """Return a photograph as telephones take them: 12 megapixels, no two alike."""
+    """Return a unique photograph of 12 megapixels, as phones take them."""
     noise = Image.effect_noise((PHOTO_PIXELS[0] // 8, PHOTO_PIXELS[1] // 8), 40 + number)
     out = BytesIO()
     noise.resize(PHOTO_PIXELS).convert("RGB").save(out, "JPEG", quality=90)
@@ -127,7 +127,7 @@ def _time_picture(writing: Page, reading: Page, photograph: bytes) -> float:
 
 
 def measure_files(folder: Path) -> list[figures.Row]:
-    """Return how fast each kind of peer gets files from its like, and the ratio to the rival."""
+    """Return how fast each kind of peer fetches from its own kind, and the ratio."""
     runs: dict[str, list[dict[str, float]]] = {kind: [] for kind in PAIRS}
     for turn in range(RUNS):
         for kind in PAIRS:
@@ -156,7 +156,7 @@ def _fetch(kind: str, here: Path, seed: int) -> dict[str, float]:
         blobs = [sender.add_blob(chance.randbytes(BLOB_BYTES)) for _ in range(BLOBS)]
         time.sleep(1)
         idle = [figures.memory_mib(peer.pid) for peer in (sender, receiver)]
-        # Wanted before they are connected: what was pushed would come by itself otherwise.
+        # Wanted before connecting, or pushed blobs would arrive unasked.
         for blob in blobs:
             receiver.want_blob(blob)
         with figures.Usage(sender.pid) as sending, figures.Usage(receiver.pid) as receiving:
@@ -177,7 +177,7 @@ def _fetch(kind: str, here: Path, seed: int) -> dict[str, float]:
 
 
 def _wait_for_all(receiver: Peer, blobs: list[str]) -> None:
-    """Wait until the last one is here; one question at a time keeps the peer little busy."""
+    """Wait until all have arrived. One query at a time keeps the load on the peer low."""
     for blob in blobs:
         wait_until(lambda blob=blob: receiver.has_blob(blob), FETCHED_S_MAX)  # type: ignore[misc]
 

@@ -1,4 +1,4 @@
-"""How fast messages are checked and kept: ``python bench/batches.py [--messages N] ...``.
+"""Measure how fast messages are validated and stored: ``python bench/batches.py``.
 
 Makes feeds of typical messages (about 700 bytes), then ingests them into a new data directory in
 batches of mixed authors, every signature verified or chain first. Prints one JSON object.
@@ -60,7 +60,7 @@ def read_messages(path: Path) -> list[RawMessage]:
 
 
 def measure_audit(store: Store) -> dict[str, float]:
-    """Wait for what was left to the audit; return how much that was and what it took."""
+    """Wait for the audit; return its size and duration."""
     left = store.log.unaudited_count()
     cpu, began = time.process_time(), time.perf_counter()
     store.wait_audited().result()
@@ -108,7 +108,7 @@ def main() -> None:
         waiting = []
         for batch in batches:
             if args.busy:
-                # What the network does meanwhile: take each message apart in this thread.
+                # Parse each message in this thread, as the network would meanwhile.
                 for raw in batch:
                     assert not isinstance(form.parse(raw.data), Rejected)
                     turns += sum(range(300))

@@ -161,7 +161,7 @@ def open_account(first: Person, *others: Person) -> Account:
 
 
 def pay(account: Account, payer: Person, payee: Person, deal: MsgId | None = None) -> None:
-    """The payer claims without looking at the limit; the payee confirms what is within it."""
+    """Pay without checking the limit. The payee confirms only what is within it."""
     key, readers = account
     claim = accounts.encode_entry(key, PRICE.unit, payer.id, payee.id, PRICE.value, deal=deal)
     entry = payee.receive(payer.say(claim, readers))
@@ -216,7 +216,7 @@ def purchase(seed: int, hops: int) -> list[Figure]:
 
 
 def overdraft(seed: int, *, is_common: bool) -> list[Figure]:
-    """A buyer pays three times at each of two sellers, who hear nothing of each other."""
+    """A buyer pays three times at each of two sellers, who do not replicate each other."""
     world, (buyer, *sellers) = gather(seed, 3, [(0, 1), (0, 2)])
     for one, other in permutations(sellers):
         one.peer.block(other.peer)
@@ -235,7 +235,7 @@ def overdraft(seed: int, *, is_common: bool) -> list[Figure]:
 
 
 def circle(seed: int, size: int) -> list[Figure]:
-    """A seller promises twice in a circle whose peers choose their own connections."""
+    """A seller promises twice in a community whose peers choose their own connections."""
     world, people = gather(seed, size, list(combinations(range(size), 2)))
     for peer in world.peers:
         offer_shuffled(peer, [each for each in world.peers if each is not peer])

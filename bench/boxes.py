@@ -1,13 +1,13 @@
-"""Measure what private messages of others cost: to store them, and to try whether they open.
+"""Measure the cost of other people's private messages: storing them and trying to open them.
 
 python bench/boxes.py [--boxes N]
 
-Nothing says for whom a box is, so a peer tries every one it hears of. The texts are random bytes:
-that is what a box looks like to everybody else. ``store``: a log that is all boxed beside one of
-posts as long, each brought in by a process of its own. ``try``: a running peer goes through all
-boxes once more, beside ssb-db2, and beside the function alone that ssb-db2 calls for each. Then
-come our functions alone. Envelopes are tried with the keys of 100 groups on the first slot and one
-key on 16 slots, as ssb-box2 does for a stranger's message.
+A box does not name its recipients, so a peer tries every one. The texts are random bytes, which is
+how a box looks to others. ``store`` compares importing a log of boxes with one of equally long
+posts, each in its own process. ``try`` has a running peer try all boxes again, compared with
+ssb-db2 and with the bare function that ssb-db2 calls. Our bare functions follow. Envelopes are
+tried with the keys of 100 groups on the first slot and one key on 16 slots, as ssb-box2 does for a
+stranger's message.
 """
 
 import argparse
@@ -199,7 +199,7 @@ def _theirs(name: str, file: Path) -> dict[str, float]:
 
 
 def _run_node(script: str, *asked: str | dict[str, str]) -> dict[str, float]:
-    """Run a script beside this file, and return what it tells."""
+    """Run a script of this folder, and return its figures."""
     words = [each if isinstance(each, str) else json.dumps(each) for each in asked]
     command = [str(install.NODE), str(Path(__file__).with_name(f"{script}.js")), *words]
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}

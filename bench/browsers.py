@@ -23,7 +23,7 @@ ROUNDS = 17
 WARM_UP = 2
 PAINTS = 7
 PAUSES_MS = (310, 520, 430, 610, 370)
-"""Between a page that is loaded and the press: the line of live updates is open by then."""
+"""From page load to the press, so that the stream of live updates is open."""
 SEEN_MS_MAX = 20_000
 OPEN_PAGES = 20
 CALM_S = 3.0
@@ -58,7 +58,7 @@ new PerformanceObserver((list) => {
 }).observe({ type: "largest-contentful-paint", buffered: true });
 """
 PAINT_CALM_MS = 300
-"""After the first paint of a loaded page, so long is waited for a larger one."""
+"""The wait for a larger paint after the first."""
 
 
 def measure_paint(village: Village, _folder: Path) -> list[Row]:
@@ -86,7 +86,7 @@ def _time_paint(page: Page, path: str) -> float:
 
 
 def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
-    """Return how long what one publishes takes to be seen by the other, who is ``reader``."""
+    """Return how long a post takes to become visible to ``reader``."""
     folder.mkdir(parents=True, exist_ok=True)
     writer = LichenPeer(folder / "writer", hops=0, serving=WITH_WEB).start()
     try:
@@ -113,7 +113,7 @@ def measure_seen(reader: LichenPeer, folder: Path) -> list[Row]:
 
 
 def _open_browser(playwright: Playwright, peer: LichenPeer, script: str) -> Page:
-    """Open a browser that is let in, with a script that runs in each of its pages."""
+    """Open a signed-in browser that runs a script in each of its pages."""
     program = shutil.which("chromium")
     if program is None:
         raise SystemExit("Two browsers are needed. Install Chromium: apt-get install chromium")

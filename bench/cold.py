@@ -1,8 +1,8 @@
-"""Starting a peer with a long log: until it answers a handshake; and what lies on disk.
+"""Measure the start of a peer with a long log until its first handshake, and its disk use.
 
-The log is one corpus written down again and again under other authors' names: at a start nobody
-checks signatures again, and a million real ones take half an hour to sign and check. The views are
-folded before, as they are after a first sync.
+The log repeats one corpus under different authors: a start verifies no signatures, and a million
+real ones take half an hour to sign and check. The views are folded beforehand, as after a first
+sync.
 """
 
 import random

@@ -22,7 +22,7 @@ AUTHORS = 100
 SEED = 2020
 TEXT = "Lorem ipsum dolor sit amet, consectetur adipiscing elit, sed do eiusmod tempor. "
 SHARES = ((0.43, "vote"), (0.68, "post"), (0.80, "private"), (0.89, "contact"), (1.0, "post"))
-"""What is written how often, added up: about as the npm package ssb-fixtures does it."""
+"""Cumulative shares of the message types, about as in the npm package ssb-fixtures."""
 
 
 def write_ascii(messages: int, folder: Path) -> Path:

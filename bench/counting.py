@@ -54,7 +54,7 @@ class Counter:
         return self.items
 
     def receive(self) -> None:
-        """Wait for bytes. Note the time to the first item, and the longest wait for any."""
+        """Wait for bytes. Record the time to the first item and the longest gap."""
         if not (data := self.socket.recv(RECEIVE_BYTES)):
             raise ConnectionError("the server closed the connection")
         # ssb-server uses Nagle's algorithm: a delayed acknowledgement would cost it 40 ms a call.
@@ -71,7 +71,7 @@ class Counter:
         self._send()
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the connection."""
         self.socket.close()
 
     def _send(self) -> None:

@@ -1,4 +1,4 @@
-"""What a benchmark says: rows of figures, as a table for people or as lines of JSON."""
+"""Benchmark results: rows of figures, printed as a table or as JSON lines."""
 
 import json
 import platform
@@ -16,7 +16,7 @@ SAMPLE_EVERY_S = 0.05
 
 
 class Row(msgspec.Struct, frozen=True):
-    """One measured thing: what was measured, on whom, and its figures with units in their names."""
+    """One result: benchmark, subject, and figures with units in their names."""
 
     bench: str
     subject: str
@@ -25,7 +25,7 @@ class Row(msgspec.Struct, frozen=True):
 
 
 class PeakMemory:
-    """The greatest memory that a process and those it has started occupy while a block runs."""
+    """The peak memory of a process and its children while a block runs."""
 
     def __init__(self, pid: int) -> None:
         self._pid = pid
@@ -52,7 +52,7 @@ class PeakMemory:
 
 
 class Usage:
-    """CPU time and greatest memory of a process while a block runs."""
+    """The CPU time and peak memory of a process while a block runs."""
 
     def __init__(self, pid: int) -> None:
         self._pid = pid
@@ -61,7 +61,7 @@ class Usage:
 
     @property
     def memory_mib(self) -> float:
-        """Return the greatest memory so far."""
+        """The peak memory so far."""
         return self._peak.mib
 
     def __enter__(self) -> Self:
@@ -76,7 +76,7 @@ class Usage:
 
 
 def memory_mib(pid: int) -> float:
-    """Return the memory that a process and those it has started occupy at this moment."""
+    """Return the current memory of a process and its children."""
     process = psutil.Process(pid)
     occupied = float(process.memory_info().rss)
     for child in _started_by(pid):
@@ -86,7 +86,7 @@ def memory_mib(pid: int) -> float:
 
 
 def cpu_s(pid: int) -> float:
-    """Return the CPU time that a process and those it has started have used so far."""
+    """Return the CPU time that a process and its children have used so far."""
     process = psutil.Process(pid)
     own = process.cpu_times()
     used = float(own.user + own.system + own.children_user + own.children_system)
@@ -98,7 +98,7 @@ def cpu_s(pid: int) -> float:
 
 
 def _started_by(pid: int) -> list[int]:
-    """Return the processes that one has started: asking psutil would look at the whole machine."""
+    """Return the children of a process. psutil would scan all processes for this."""
     found: list[int] = []
     for thread in Path(f"/proc/{pid}/task").glob("*/children"):
         with suppress(OSError):

@@ -1,11 +1,10 @@
-"""A first sync as a person lives it: how long until the home page can be read.
+"""Measure a first sync as the user sees it: the time until the home page is readable.
 
 python bench/firstpage.py                     100,000 messages, two processes on loopback
 
-The sender has a corpus. The receiver is new and follows its main author, as after an invitation,
-and dials. From there on its home page is opened again and again, until it shows a whole page of
-threads (``readable_s``), while messages pour in; then it is waited for the last message
-(``synced_s``) and for everything to be sorted in (``folded_s``).
+The sender has a corpus. The receiver is new, follows the main author as after an invite, and dials.
+Its home page is reloaded until it shows a full page of threads (``readable_s``). Then the benchmark
+waits for the last message (``synced_s``) and for all views to be folded (``folded_s``).
 """
 
 import argparse
@@ -41,7 +40,7 @@ _THREAD = b'<section class="thread">'
 
 
 def main() -> None:
-    """Measure, and print what was found."""
+    """Measure and print the results."""
     parser = argparse.ArgumentParser(description="Measure when a first sync can be read.")
     parser.add_argument("--messages", type=int, default=MESSAGES)
     parser.add_argument("--runs", type=int, default=RUNS)
@@ -112,7 +111,7 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
 def _wait_for_calm(receiver: LichenPeer, began: float) -> tuple[float, int]:
     """Wait until nothing more comes; return when the last came, and how many there are.
 
-    Feeds that somebody near blocks do not come, so their number is not known before.
+    Feeds that a nearby author blocks never arrive, so the total is not known in advance.
     """
     held, grown_at = receiver.held(), time.monotonic()
     while time.monotonic() - grown_at < CALM_S:

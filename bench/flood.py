@@ -1,7 +1,7 @@
 """Live updates under load: another peer publishes 200 replies a second, and a page counts them.
 
-A page is told counts, and one event may stand for several messages. So a reply is lost if no count
-ever includes it. Counts end at 99; the replies go to so many threads that each count stays exact.
+A page receives counts, and one event may cover several messages. So a reply is lost if no count
+ever includes it. Counts stop at 99; the replies go to enough threads for each count to stay exact.
 """
 
 import statistics
@@ -23,14 +23,14 @@ RATE = 200
 REPLIES = 1800
 THREADS = 20
 LATE_S_MAX = 10.0
-"""What is not told so long after the last reply is lost."""
+"""A reply that is not reported this long after the last one counts as lost."""
 
 Times = dict[str, list[float]]
 """By the watch of a thread, a time for each reply."""
 
 
 def measure(reader: LichenPeer, folder: Path) -> list[Row]:
-    """Return how many replies a page of ``reader`` was told of, and how late."""
+    """Return how many replies a page of ``reader`` was notified of, and how late."""
     folder.mkdir(parents=True, exist_ok=True)
     writer = LichenPeer(folder / "writer", hops=0).start()
     try:
@@ -80,8 +80,8 @@ def _publish(writer: LichenPeer, roots: dict[str, str]) -> Times:
 
 
 def _hear(lines: Iterable[bytes], told: Times) -> None:
-    """Note when each reply was first counted, until all are."""
-    with suppress(OSError, ValueError, HTTPException):  # the line was closed
+    """Record when each reply was first counted, until all are."""
+    with suppress(OSError, ValueError, HTTPException):  # the stream was closed
         for line in lines:
             event = orjson.loads(line[5:]) if line.startswith(b"data:") else {}
             if event.get("watch") in told and event["answer"]:

@@ -1,4 +1,4 @@
-"""How fast it could be at best: hash, signature and SQLite insert of each message, nothing else.
+"""The lower bound of ingest: only the hash, signature and SQLite insert of each message.
 
 python bench/floor.py FILE: microseconds of CPU for each message of a file of JSON lines, done by
 the very functions that Lichen uses, one after the other in one thread.

@@ -1,13 +1,13 @@
-"""Folding a whole log: time, CPU seconds, greatest memory and bytes of all views, beside ssb-db2.
+"""Measure folding a whole log against ssb-db2: time, CPU, peak memory and size of the views.
 
 python bench/folding.py                         100,000 messages of the generator, both programs
 python bench/folding.py --log DIR --lines FILE  a log that is there, and the file it came from
 python bench/folding.py --log DIR --tables      what each table and index of the views takes, alone
 
-Both programs begin with a log and no view or index of it, each time in a fresh process; both end
-when the same questions were answered once, for ssb-db2 makes many an index when it is first asked.
-They take turns. Full-text search is measured apart: Lichen with and without its view, ssb-db2 with
-and without the index of ssb-search2; a ratio is theirs by ours, so above 1 we are the better.
+Both programs start in a fresh process with a log and no views or indexes. Both end after answering
+the same queries once, because ssb-db2 builds many indexes on first use. Their runs alternate.
+Full-text search is measured separately: Lichen with and without its view, ssb-db2 with and without
+ssb-search2. A ratio is theirs divided by ours, so above 1 Lichen is better.
 """
 
 import argparse
@@ -36,12 +36,12 @@ from lichen.store.schema import delete_database
 MESSAGES = 100_000
 RUNS = 3
 WORDS = "dolor"
-"""What is searched for: one question of both programs, for the index alone is nothing."""
+"""The search term. Both programs answer one query, so that the index is really used."""
 KINDS = {"without search": False, "with search": True}
 
 
 def main() -> None:
-    """Measure what was asked for."""
+    """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure folding a whole log.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
     parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
@@ -137,7 +137,7 @@ def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dic
 
 
 def _subjects(log: Path) -> queries.Subjects:
-    """Fold a log once, to choose whom and what to ask about."""
+    """Fold a log once, to choose the subjects of the queries."""
     delete_database(log / "views.db")
     own = parse_secret_file((log / "secret").read_text()).id
     with queries.open_store(log) as store:

@@ -1,7 +1,7 @@
-"""Taking in a log from a file: whole processes, durable, beside ssb-db2 and a validator in Rust.
+"""Measure a durable import from a file against ssb-db2 and a Rust validator, as whole processes.
 
-The programs take turns, so that a busy moment of the machine does not fall on one of them alone.
-``validate`` only checks and keeps nothing. ``floor``: see floor.py.
+The runs alternate, so that load on the machine affects all programs alike. ``validate`` stores
+nothing. For ``floor`` see floor.py.
 """
 
 import json
@@ -80,9 +80,9 @@ def _run(how: str | Sequence[str], file: Path, home: Path, count: int) -> dict[s
 def run(
     command: Sequence[str], environment: dict[str, str]
 ) -> tuple[float, resource.struct_rusage, float, bytes]:
-    """Run a program to its end; return how long it took, what it used, MiB too, and what it said.
+    """Run a program; return its time, resource usage, peak MiB and output.
 
-    The system's own count of memory would be that of this process, where it occupies more.
+    Memory is sampled, because ``ru_maxrss`` would report this process's if that is larger.
     """
     with tempfile.TemporaryFile() as output:
         began = time.monotonic()
@@ -97,6 +97,6 @@ def run(
 
 
 def _size(home: Path) -> int:
-    """Return the bytes of the log: that of Lichen holds its indexes too."""
+    """Return the size of the log. Lichen's includes its indexes."""
     files = [home / "log.db", *home.glob("db2/log.bipf")]
     return sum(file.stat().st_size for file in files if file.exists())

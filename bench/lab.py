@@ -1,12 +1,12 @@
-"""Measure the lab: ``make bench-lab``, or some of it by name; rivals in the same run.
+"""Measure the lab against other simulators: ``make bench-lab``, or some benchmarks by name.
 
 python bench/lab.py                     everything, as tables
 python bench/lab.py broadcast rivals    some of it
 python bench/lab.py --json              a line of JSON for each row
 
-Rivals compute the same model on the same graph; results are compared before times are. The best of
-three is taken on both sides, since other programs share the machine. Mesa, NDlib and SimPy run in
-an environment of their own, build/rivals, that ``make bench-lab`` installs.
+The baselines compute the same model on the same graph, and results are compared before times. Both
+sides get the best of three, since other programs share the machine. Mesa, NDlib and SimPy run in a
+separate environment, build/rivals, which ``make bench-lab`` installs.
 """
 
 import argparse
@@ -42,9 +42,9 @@ from lichen.research.graphs.random import random_regular, small_world
 MILLION = 1_000_000
 RIVAL_PEERS = 100_000
 EVENTS_PEERS = 20_000
-"""For rivals that go from event to event: more would take minutes."""
+"""For event-driven baselines, with which more would take minutes."""
 WHOLE_PEERS = 1_000
-"""For peers with links and logs, on the model of those rivals: compare what a copy costs."""
+"""For whole peers with links and logs on the same model; compare the cost per copy."""
 WORLD_PEERS = (100, 1_000, 4_000)
 RIVALS = Path("build/rivals/bin/python")
 REPEATS = 3
@@ -53,7 +53,7 @@ Result = TypeVar("Result")
 
 
 def main() -> None:
-    """Run what was asked for."""
+    """Run the chosen benchmarks."""
     parser = argparse.ArgumentParser(description="Measure the lab beside other programs.")
     benches: dict[str, Callable[[], list[figures.Row]]] = {
         "broadcast": broadcast,
@@ -75,7 +75,7 @@ def main() -> None:
 
 
 def by_bench(rows: list[figures.Row]) -> list[list[figures.Row]]:
-    """Return rows that belong to one bench together, for a table each."""
+    """Group rows by benchmark, for one table each."""
     names = dict.fromkeys(row.bench for row in rows)
     return [[row for row in rows if row.bench == name] for name in names]
 
@@ -149,10 +149,10 @@ def cascade() -> list[figures.Row]:
 
 
 def arrivals() -> list[figures.Row]:
-    """Tell everybody over links that take their time, beside SimPy and Mesa.
+    """Broadcast over links with delays, against SimPy and Mesa.
 
-    Three ways of ours: as arrays; as bare events of a world, which is what the others do; and as
-    peers of a world with links, frames, logs and verdicts on every message, which they have not.
+    Ours runs in three ways: as arrays; as bare events of a world, like the others; and as whole
+    peers with links, frames, logs and validation, which the others lack.
     """
     graph = random_regular(EVENTS_PEERS, 8, Chance(1, "arrivals"))
     delays = 1 + Chance(1, "delays").fractions(len(graph.ends))
@@ -201,7 +201,7 @@ def arrivals() -> list[figures.Row]:
 def flood_as_events(
     starts: list[int], ends: list[int], delays: list[float], until: float
 ) -> list[float]:
-    """Flood with nothing but the heap of a world; return when each peer heard."""
+    """Flood with only the event queue of a world; return each peer's arrival time."""
     lab = World(1)
     heard: list[float | None] = [None] * (len(starts) - 1)
 
@@ -219,7 +219,7 @@ def flood_as_events(
 def flood_among_peers(graph: Graph) -> float:
     """Flood among cores that do nothing else, over links with frames; return how long it took.
 
-    Once the links are up, which is not part of the model.
+    The time to set up the links is excluded, as it is not part of the model.
     """
     lab = World(1, latency=Uniform(1.0, 2.0))
     lab.jitter = 0.0
@@ -242,7 +242,7 @@ def flood_among_peers(graph: Graph) -> float:
 
 
 def ask_rival(asked: dict[str, Any]) -> dict[str, Any]:
-    """Let the program in the rivals' environment compute a model."""
+    """Compute a model in the environment of the baselines."""
     if not RIVALS.exists():
         sys.exit(f"{RIVALS} is not there: make bench-lab installs the rivals.")
     script = Path(__file__).with_name("rivals.py")
@@ -254,7 +254,7 @@ def ask_rival(asked: dict[str, Any]) -> dict[str, Any]:
 
 
 def pair(name: str, seconds: float, told: dict[str, Any]) -> list[figures.Row]:
-    """Return the rows of one comparison with a program elsewhere."""
+    """Return the rows of one comparison with an external program."""
     faster = told["seconds"] / seconds
     return [
         figures.Row(name, "lichen", {"seconds": seconds, "times_faster": faster}),
@@ -263,7 +263,7 @@ def pair(name: str, seconds: float, told: dict[str, Any]) -> list[figures.Row]:
 
 
 def world() -> list[figures.Row]:
-    """Run the deployed cores in virtual time, as a person would; events for each CPU second."""
+    """Run the deployed cores from the command line; return the events per CPU second."""
     rows = []
     for peers in WORLD_PEERS:
         command = [sys.executable, "-m", "lichen", "lab", "run", "gossip", "--json", "--peers"]
@@ -289,7 +289,7 @@ def children_cpu_s() -> float:
 
 
 def tables() -> list[figures.Row]:
-    """Reproduce every published table, as a person would."""
+    """Reproduce every published table from the command line."""
     command = [sys.executable, "-m", "lichen", "lab", "reproduce", "--all", "--json"]
     seconds, done = timed(lambda: subprocess.run(command, capture_output=True, check=False))
     count = float(len(done.stdout.splitlines()))
@@ -300,7 +300,7 @@ def tables() -> list[figures.Row]:
 def beside(
     name: str, ours: Callable[[], object], theirs: Callable[[], object]
 ) -> list[figures.Row]:
-    """Return the rows of one comparison; both sides must say the same.
+    """Return the rows of one comparison. Both sides must give the same result.
 
     Ours is the first row, and has the ratio.
     """

@@ -1,9 +1,9 @@
 """Live latency: from the moment somebody publishes until the other peer has added the message.
 
-Two peers that follow each other and have nothing else to do; messages are published at uneven
-pauses, whether or not the last one has arrived. Both times are taken outside of the peers, by the
-program that asks the one to publish and hears from the other that its log has grown: through the
-local socket for Lichen, through pipes for the JavaScript peers. So the way there and back counts.
+Two otherwise idle peers follow each other. Messages are published at uneven intervals, whether or
+not the last one has arrived. Both times are taken by the benchmark, which asks one peer to publish
+and is notified when the other's log grows: through the local socket for Lichen, through pipes for
+the JavaScript peers. So both of those trips are included.
 """
 
 import queue

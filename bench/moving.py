@@ -1,4 +1,4 @@
-"""Importing the folder of a JavaScript peer, beside importing the same messages from JSON lines.
+"""Compare importing the folder of a JavaScript peer with importing the same JSON lines.
 
 Whole processes, which take turns. Alone: ``python bench/moving.py CORPUS``.
 """

@@ -1,4 +1,4 @@
-"""Run the gates of the network in virtual time: ``make bench-network``, or some of them by name.
+"""Run the network's acceptance tests in virtual time: ``make bench-network``, or some by name.
 
 python bench/network.py                                     all gates, seeds 1 to 3
 python bench/network.py carriers --seeds 7 --scale 0.4      one gate, one seed, a smaller world
@@ -28,7 +28,7 @@ SIZE_MIN = 20
 
 
 class Run(msgspec.Struct, frozen=True):
-    """One gate with one seed."""
+    """One test with one seed."""
 
     gate: str
     seed: int
@@ -39,7 +39,7 @@ class Run(msgspec.Struct, frozen=True):
 
 
 def run(name: str, seed: int, scale: float) -> Run:
-    """Measure one gate."""
+    """Run one test."""
     size, before = max(SIZE_MIN, round(GATES[name].size * scale)), time.process_time()
     with rare_collections():
         figures = GATES[name].measure(seed, size)
@@ -48,7 +48,7 @@ def run(name: str, seed: int, scale: float) -> Run:
 
 
 def print_gate(runs: Sequence[Run]) -> None:
-    """Print the figures of one gate over all seeds."""
+    """Print the figures of one test over all seeds."""
     cpu_s = sum(each.cpu_s for each in runs)
     print(f"\n{runs[0].gate} (size {runs[0].size:,}; {cpu_s:.0f} s of CPU)")
     for row in zip(*(each.figures for each in runs), strict=True):
@@ -81,7 +81,7 @@ def _write(value: float) -> str:
 
 
 def main() -> int:
-    """Run what was asked for; return the exit code."""
+    """Run the chosen tests; return the exit code."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )

@@ -1,12 +1,12 @@
-"""How fast the pages of a full peer are: time of the server over one keep-alive connection.
+"""Measure the server time of a full peer's pages, over one keep-alive connection.
 
-The viewer is the main author of a made-up network, so Activity is full, and follows at least a
-hundred people. Home and Activity are walked from the newest page on: each is seen for the first
-time, so that every post has to be rendered. Then the newest are walked again, as their posts are
-kept rendered. ``cpu_ms`` is what a page costs the process, whatever else the machine does.
+The viewer is the main author of a generated network, so Activity is full, and follows at least a
+hundred people. Home and Activity are paged through from the newest page, so every post has to be
+rendered. Then the newest pages are requested again, with their posts cached. ``cpu_ms`` is the CPU
+time per page, which does not depend on other load.
 
-The rival is ssb-viewer, the one web app for JavaScript peers that npm still installs and that makes
-its pages on the server. Its page for a person lists messages, not threads, and has no second page.
+The baseline is ssb-viewer, the only server-rendered web app for JavaScript peers that npm still
+installs. Its page for a person lists messages instead of threads, and has no second page.
 """
 
 import gzip
@@ -61,7 +61,7 @@ _THREAD = re.compile(rb'<footer class="thread-foot"><a href="(/thread/[^"#]+)')
 
 
 class Village(msgspec.Struct, frozen=True):
-    """A running peer that holds a made-up network's log, and whom it follows."""
+    """A running peer with a generated log, and the feeds that it follows."""
 
     peer: LichenPeer
     corpus: Path

@@ -1,4 +1,4 @@
-"""The program that is measured: Lichen as people install it, without what its engineers need.
+"""The measured program: Lichen as users install it, without development dependencies.
 
 ``make bench`` installs it beside the working tree, compiled; it changes only with the source.
 """
@@ -10,6 +10,6 @@ from lichen_peer import LichenPeer
 
 PYTHON = str(Path(__file__).resolve().parents[1] / "build" / "installed" / "bin" / "python")
 
-# What Python compiled is kept, as on everybody's machine, whatever is usual on this one.
+# Cache bytecode as on a user's machine, whatever this one is set to.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 LichenPeer.python = PYTHON

@@ -1,7 +1,7 @@
 """Publishing: in batches, and one message after another, each on the disk before it is answered.
 
-The disk's own flush, of one page in the same folder, is measured beside it. When ssb-db2 answers,
-a message is in memory; it says nothing of the disk.
+For comparison, the disk's own flush of one page is measured in the same folder. ssb-db2 answers
+once a message is in memory, without any guarantee about the disk.
 """
 
 import os

@@ -1,21 +1,20 @@
-"""Questions: warm, at two sizes of log, with ssb-db2 asked the same; then a start on the larger.
+"""Measure warm queries at two log sizes against ssb-db2, and a start on the larger log.
 
 python bench/queries.py                             100,000 messages, then 1,000,000
 python bench/queries.py --messages 20000 --large 0  smaller, and no second log
 python bench/queries.py --log DIR --lines FILE      a log that is there, and the file it came from
 
-Both logs are of the generator, with the same people: what one person has grows with the log.
-Questions for messages give the same messages on both sides, each read; ssb-db2 alone is asked. A
-page is asked of ssb-threads with ssb-friends and ssb-about-self, as Manyverse does it, and ours
-gives more: which threads are lifted by whom, what is unread and hidden, gaps and side threads, and
-of a profile names by others, whom one has in common, and look-alikes. "growth" is our median at the
-larger log by that at the smaller, "of theirs" ours at either by theirs at the smaller.
+Both logs are generated with the same people, so each person's feed grows with the log. Message
+queries return and parse the same messages on both sides, and use only ssb-db2. Page queries use
+ssb-threads with ssb-friends and ssb-about-self, as Manyverse does. Ours return more: who bumped a
+thread, what is unread and hidden, gaps and side threads, and for a profile the names given by
+others, mutual contacts and look-alikes. "growth" is our median at the larger log divided by that at
+the smaller; "of theirs" is ours at either size divided by theirs at the smaller.
 
-The one thing kept between two questions is whom the viewer follows and blocks, as long as no
-contact came in; "with the circle read anew" is without that. Theirs keep the bitmaps of each
-question. How long it takes to make views and indexes folding.py says. ssb-db2 is asked at the
-smaller log only, and ours at the larger held against that, too: with a million messages it runs out
-of 4 GB of memory before it answers, and with these plugins mostly of 10 GB.
+Between queries Lichen caches only whom the viewer follows and blocks, until a contact arrives; one
+row bypasses that cache. ssb-db2 caches the bitmaps of each query. folding.py measures building the
+views and indexes. ssb-db2 is queried only at the smaller log: with a million messages it exhausts 4
+GB of memory before it answers, and with these plugins usually 10 GB.
 """
 
 import argparse
@@ -70,7 +69,7 @@ REPLIES, LIKES = 5, 5
 
 
 class Subjects(msgspec.Struct, frozen=True):
-    """Whom and what is asked about."""
+    """The subjects of the queries."""
 
     own: FeedId
     author: FeedId
@@ -79,7 +78,7 @@ class Subjects(msgspec.Struct, frozen=True):
 
 
 def main() -> None:
-    """Measure what was asked for."""
+    """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure folding and questions.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="of the smaller log")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
@@ -126,7 +125,7 @@ def prepare(folder: Path, messages: int) -> tuple[Path, Path | None]:
 
 
 def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[list[figures.Row]]:
-    """Yield the rows of folding, of each question, and of starting on the last log."""
+    """Yield the rows of folding, of each query, and of starting on the last log."""
     folded: list[figures.Row] = []
     answers: list[tuple[int, dict[str, list[float]], dict[str, Any]]] = []
     for log, lines in logs:
@@ -163,7 +162,7 @@ def measure_lichen(log: Path) -> tuple[dict[str, list[float]], dict[str, float],
 
 
 def fold_and_ask(log: Path) -> None:
-    """Do what ``measure_lichen`` wants, and print it."""
+    """Fold and query for ``measure_lichen``, and print the results."""
     delete_database(log / "views.db")
     own = parse_secret_file((log / "secret").read_text()).id
     with open_store(log) as store:
@@ -180,7 +179,7 @@ def fold_and_ask(log: Path) -> None:
             ask()
         answers = {name: timed(ask) for name, ask in questions.items()}
         total = store.log.last_no
-    # Once it is closed all is in the files themselves.
+    # After closing, all data is in the main database files.
     folding["messages"] = total
     folding["view_bytes_per_message"] = (log / "views.db").stat().st_size / total
     folding["log_bytes_per_message"] = (log / "log.db").stat().st_size / total
@@ -208,7 +207,7 @@ class open_store:  # noqa: N801 (used as a function)
 
 
 def choose(store: Store, own: FeedId) -> Subjects:
-    """Choose whom and what to ask about: of one size in every log, as far as there is such."""
+    """Choose subjects of about the same size in every log."""
     others = [one for one in store.log.clock().items() if one[0] != own]
     author = max(others, key=lambda one: one[1])[0]
     cards = timeline.home_page(store, own, limit=50).cards
@@ -223,7 +222,7 @@ def choose(store: Store, own: FeedId) -> Subjects:
 
 
 def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object]]:
-    """Return what is asked, as pages and programs ask it."""
+    """Return the queries, as pages and programs make them."""
     views, own = store.views, about.own
     ten, fifty, thousand = Page(limit=10), Page(limit=50), Page(limit=1000)
     middle = store.log.last_no // 2
@@ -267,7 +266,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
 
 
 def reading(ask: Callable[[], Iterable[Stored]]) -> Callable[[], object]:
-    """Return what asks for messages and reads each."""
+    """Wrap a query so that it also parses each message."""
     return lambda: [read_entry(each) for each in ask()]
 
 

@@ -1,7 +1,7 @@
-"""Other programs on the models of bench/lab.py: read a graph and a model, tell time and result.
+"""The baselines of bench/lab.py: each reads a graph and a model, and reports time and result.
 
-Runs in an environment of its own (build/rivals, from rivals.lock), started by bench/lab.py: one
-JSON object on stdin, one on stdout. Each is written as the program's own documentation does it.
+bench/lab.py starts this in a separate environment (build/rivals, from rivals.lock), with one JSON
+object on stdin and one on stdout. Each model follows its library's own documentation.
 """
 
 import json
@@ -54,7 +54,7 @@ def cascade(asked: dict[str, Any]) -> tuple[float, float]:
 
 
 def arrivals(asked: dict[str, Any]) -> tuple[float, list[float]]:
-    """Tell everybody over links that take their time; when each one heard."""
+    """Broadcast over links with delays; return each peer's arrival time."""
     starts, ends, delays = asked["starts"], asked["ends"], asked["delays"]
 
     def once() -> dict[int, float]:

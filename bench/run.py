@@ -1,4 +1,4 @@
-"""Measure Lichen and its rivals in one run: ``make bench``, or some of it by name.
+"""Measure Lichen and its baselines in one run: ``make bench``, or some benchmarks by name.
 
 python bench/run.py                     everything, as tables
 python bench/run.py sync --json         one benchmark, a line of JSON for each row
@@ -28,7 +28,7 @@ MESSAGES = 100_000
 
 
 def main() -> None:
-    """Run what was asked for."""
+    """Run the chosen benchmarks."""
     parser = argparse.ArgumentParser(description="Measure Lichen beside the JavaScript peers.")
     parser.add_argument(
         "names",
@@ -67,7 +67,7 @@ def main() -> None:
 
 
 def _by_bench(rows: list[figures.Row]) -> Iterator[list[figures.Row]]:
-    """Yield the rows of each bench: a table is of one."""
+    """Group rows by benchmark, for one table each."""
     for bench in dict.fromkeys(row.bench for row in rows):
         yield [row for row in rows if row.bench == bench]
 

@@ -4,10 +4,10 @@ python bench/search.py                         100,000 messages beside ssb-searc
 python bench/search.py --log DIR --lines FILE  a log that is there, and the file it came from
 python bench/search.py --log DIR --large 0     one log, without the rival
 
-Every question is asked as a page does it, from what was typed to excerpts with marks, titles of
-threads and notes, the first 20 newest. "messages alone" ends with the messages read, which is what
-ssb-search2 gives: the same 20, without the order of phrases or a wider count. "growth" is our
-median at the larger log, for the same words, by that at the smaller.
+Each query runs as on a page, from the typed text to the 20 newest results with highlighted
+excerpts, thread titles and notes. "messages alone" stops once the messages are read, which is what
+ssb-search2 returns: the same 20, without phrase order or a wider count. "growth" is our median at
+the larger log divided by that at the smaller, for the same words.
 """
 
 import argparse
@@ -57,7 +57,7 @@ _Timed = tuple[list[float], float, int]
 
 
 def main() -> None:
-    """Measure what was asked for."""
+    """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure full-text search.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
@@ -83,7 +83,7 @@ def main() -> None:
 def measure(
     folder: Path, log: Path, lines: Path | None, large: Path | None, runs: int
 ) -> list[list[figures.Row]]:
-    """Return the rows of folding, and those of each question."""
+    """Return the rows of folding, and those of each query."""
     with closing(open_store(log)) as store:
         total = store.log.last_no
         folding = fold(store)
@@ -146,7 +146,7 @@ def open_store(log: Path) -> Store:
 
 
 def fold(store: Store) -> list[figures.Row]:
-    """Fold the search alone, in this process; tell what it cost and takes."""
+    """Fold only the search view, in this process; return its cost and size."""
     store.hold_folding()
     cpu, began = time.process_time(), time.perf_counter()
     store.wait_folded(SearchView.name).result()
@@ -168,7 +168,7 @@ def fold(store: Store) -> list[figures.Row]:
 
 
 def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
-    """Choose words by how frequent they are, of letters only: the rival parts words otherwise."""
+    """Choose words by frequency, of letters only, since ssb-search2 tokenises differently."""
     with apsw.Connection(str(store.directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY) as db:
         db.execute("CREATE VIRTUAL TABLE temp.frequency USING fts5vocab('main', 'search', 'row')")
         found = [
@@ -250,7 +250,7 @@ def row_of(
 
 
 def ask_rival(folder: Path, lines: Path, questions: dict[str, str], runs: int) -> dict[str, Any]:
-    """Ask ssb-search2 what it can be asked."""
+    """Run the queries that ssb-search2 supports."""
     install.install("modern")
     plain: dict[str, dict[str, str]] = {
         name: {"words": text.strip('"').removesuffix("*")}

@@ -1,4 +1,4 @@
-"""One secret handshake with a peer, as a stranger who dials, says nothing and leaves."""
+"""One secret handshake with a peer, as a stranger who dials and disconnects at once."""
 
 import os
 import socket
@@ -12,7 +12,7 @@ HANDSHAKE_S_MAX = 30
 
 
 def shake_hands(address: str) -> None:
-    """Dial, shake hands, hang up."""
+    """Dial, complete the handshake and disconnect."""
     parsed = next(part for part in parse_addresses(address) if isinstance(part, NetAddress))
     connection = Connection(
         identity=generate_identity(os.urandom(32)),

@@ -1,11 +1,11 @@
 """Initial sync: a peer that has nothing gets the log of another, two processes on loopback.
 
-The sender has a corpus of ASCII messages and follows all its authors; the receiver follows them and
-the sender, and dials. Measured until the receiver has every message, chain first; until every
-signature is checked (``audited``; what it folds meanwhile counts too); and until questions are
-answered at once (``ready``): Lichen has sorted in everything, and ssb-db2, which makes most of its
-indexes when it is first asked, has answered each question of questions.js. CPU seconds are those of
-both peers. The pairs take turns, so that a busy moment does not fall on one of them alone.
+The sender has a corpus of ASCII messages and follows all its authors. The receiver follows them and
+the sender, and dials. Three times are measured: until the receiver has every message, chain first;
+until every signature is verified (``audited``, including what it folds meanwhile); and until
+queries are answered at once (``ready``). For Lichen that means all views are folded; ssb-db2 builds
+most indexes on first use, so it must answer each query of questions.js. CPU seconds are those of
+both peers. The pairs alternate, so that load affects all alike.
 """
 
 import shutil
@@ -76,7 +76,7 @@ def _read_clock(file: Path) -> dict[str, int]:
 
 
 def _subjects(file: Path) -> dict[str, str]:
-    """Return whom and what to ask about; any will do, for indexes are made of all messages."""
+    """Return the subjects of the queries. Any will do, since indexes cover all messages."""
     with file.open("rb") as lines:
         first = orjson.loads(next(lines))
     author, key = first["value"]["author"], first["key"]
@@ -156,7 +156,7 @@ def _wait_audited(peer: Peer) -> None:
 
 
 def _wait_ready(peer: Peer, subjects: Mapping[str, str]) -> None:
-    """Wait until questions are answered at once. ``subjects``: whom and what they are about."""
+    """Wait until queries about ``subjects`` are answered at once."""
     if isinstance(peer, LichenPeer):
         peer.wait_until_ready(SYNC_S_MAX)
     elif isinstance(peer, JsPeer):
@@ -164,7 +164,7 @@ def _wait_ready(peer: Peer, subjects: Mapping[str, str]) -> None:
 
 
 def _wait_for(receiver: Peer, wanted: dict[str, int]) -> int:
-    """Return when the receiver had everything, without keeping it busy with questions."""
+    """Return when the receiver had everything, without loading it with queries."""
     if not isinstance(receiver, LichenPeer):
         return receiver.wait_for(wanted, SYNC_S_MAX)
     total = sum(wanted.values()) + len(wanted)
@@ -172,7 +172,7 @@ def _wait_for(receiver: Peer, wanted: dict[str, int]) -> int:
     while (held := receiver.held()) < total:
         if time.monotonic() > deadline:
             raise TimeoutError(f"{receiver.held()} of {total} messages after {SYNC_S_MAX} s")
-        # The JavaScript peers tell the moment by themselves.
+        # The JavaScript peers report the time themselves.
         time.sleep(LOOK_EVERY_S if held < total * NEARLY else LOOK_AT_THE_END_EVERY_S)
     ended = time.monotonic_ns()
     receiver.wait_for(wanted, 1)

@@ -1,4 +1,4 @@
-"""A browser's way to the web app, without a browser: one keep-alive connection, one session."""
+"""An HTTP client for the web app, with one keep-alive connection and one session."""
 
 import http.client
 import time
@@ -11,7 +11,7 @@ VISIT_S_MAX = 120
 
 
 class Visited(msgspec.Struct, frozen=True):
-    """What a page came to. ``ms``: from the request to the last byte of the answer."""
+    """A response. ``ms`` is the time from the request to its last byte."""
 
     body: bytes
     ms: float
@@ -21,7 +21,7 @@ class Visitor:
     """Asks for pages one after the other."""
 
     def __init__(self, url: str) -> None:
-        """``url``: a link that lets in, or the root of pages that need none."""
+        """``url`` is a sign-in link, or the root of pages that need none."""
         parts = urlsplit(url)
         assert parts.hostname is not None, "the link is whole"
         self._connection = http.client.HTTPConnection(parts.hostname, parts.port, VISIT_S_MAX)
@@ -36,7 +36,7 @@ class Visitor:
         self._connection.close()
 
     def get(self, path: str) -> Visited:
-        """Ask for a page that is there."""
+        """Request a page that must exist."""
         return self._time(path, None)
 
     def post(self, path: str, **fields: str) -> Visited:
@@ -52,7 +52,7 @@ class Visitor:
         return Visited(body, ms)
 
     def listen(self, path: str) -> http.client.HTTPResponse:
-        """Ask for an answer that has no end, and leave it open."""
+        """Request an endless response, and leave it open."""
         self._connection.request("GET", path, headers=self._headers)
         return self._connection.getresponse()
 

@@ -43,7 +43,7 @@ PARTS: dict[str, Callable[[pages.Village, Path], list[figures.Row]]] = {
 
 
 def main() -> None:
-    """Run what was asked for."""
+    """Run the chosen benchmarks."""
     known = [*PARTS, "start"]
     parser = argparse.ArgumentParser(description="Measure the web app.")
     parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(known))

@@ -1,4 +1,4 @@
-"""What a core was told, recorded in the same way in a process and in the lab.
+"""Records the events of a core, in the same way in a process and in the lab.
 
     python records.py FILE start --home ...
 

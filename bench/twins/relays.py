@@ -14,7 +14,7 @@ HOST = "127.0.0.1"
 SEGMENT_BYTES = 1460
 """As on Ethernet. The kernel sizes buffers by segments, and those of loopback have 64 kB."""
 WINDOW_BYTES = 16 * 1024
-"""The receive buffer of a relay; it stands for the queue of a router."""
+"""The receive buffer of a relay, which models the queue of a router."""
 READ_BYTES_MAX = 4096
 """Bytes that pass at once: 33 ms at 1 Mbit/s."""
 AHEAD_S = 0.02
@@ -37,7 +37,7 @@ class Uplink:
 
 
 class Relay:
-    """The way from one peer to the port of another. ``uplinks`` has the client's first."""
+    """The path from one peer to the port of another. ``uplinks`` has the client's first."""
 
     def __init__(
         self, target: int, uplinks: tuple[Uplink, Uplink], draw_delay_s: Callable[[], float]
@@ -60,7 +60,7 @@ class Relay:
             task.cancel()
 
     def mend(self) -> None:
-        """Take connections again."""
+        """Accept connections again."""
         self._is_cut = False
 
     async def aclose(self) -> None:
@@ -102,7 +102,7 @@ class Relay:
 
 
 async def _deliver(line: asyncio.Queue[tuple[float, bytes]], receiver: socket.socket) -> None:
-    """Hand on bytes in order, each at its time; no bytes are the end."""
+    """Deliver bytes in order, each at its time. Empty bytes end the stream."""
     with suppress(OSError):  # the receiver has gone
         while True:
             at, data = await line.get()

@@ -36,7 +36,7 @@ class Recorder:
             peer.world.after(0.0, peer.world.tell, peer, ReceiptRecalled(event.connection, 0))
 
     def delivered(self, end: End, command: Command) -> None:
-        """Record nothing: the core is told."""
+        """Do nothing: the core gets an event for it."""
 
     def published(self, peer: LabPeer, _sequence: int, _data: bytes, _branch: int) -> None:
         peer.world.after(0.0, peer.world.tell, peer, ReceiptsWanted())

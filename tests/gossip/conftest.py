@@ -1,4 +1,4 @@
-"""Fixtures of the gossip tests: a single core to be told things, and the vector files."""
+"""Fixtures of the gossip tests: a single core that is fed events, and the vector files."""
 
 import json
 import random
@@ -144,7 +144,7 @@ class Probe:
         return self.hear(connection, ItemsReceived(call, BodyType.JSON, list(items)))
 
     def show_life(self, connection: ConnectionId) -> list[Effect]:
-        """The peer answers the last whoami as most do, with a refusal."""
+        """Answer the last whoami with a refusal, as most peers do."""
         (asked,) = [
             each.command
             for each in self.of(effects.Send, self.everything)
@@ -158,7 +158,7 @@ class Probe:
         return self.hear(connection, CallEnded(call, error))
 
     def ingest(self, *, chain_first: bool = False) -> list[Effect]:
-        """Do what the last effects want ingested; return what follows from it."""
+        """Perform the last ingest effects; return the resulting effects."""
         found: list[Effect] = []
         for effect in [each for each in self.out if isinstance(each, effects.Ingest)]:
             verifies_all = effect.verifies_all or not chain_first
@@ -227,7 +227,7 @@ class Probe:
 
 
 class BlobProbe:
-    """A probe whose peers speak of blobs."""
+    """A probe whose peers exchange blobs."""
 
     def __init__(self, probe: Any) -> None:
         self.probe = probe
@@ -249,7 +249,7 @@ class BlobProbe:
         return found
 
     def told(self, found: list[Any] | None = None) -> list[tuple[int, dict[str, int]]]:
-        """Return (connection, what it was told) in order."""
+        """Return (connection, wants and haves sent to it) in order."""
         return [
             (each.connection, orjson.loads(item))
             for each in self.probe.of(effects.Send, found)
@@ -272,7 +272,7 @@ class BlobProbe:
         return found
 
     def disk(self, *, is_full: bool = False) -> list[Any]:
-        """Do what the last effects want written; return what follows from it."""
+        """Perform the last blob writes; return the resulting effects."""
         found: list[Any] = []
         blobs = self.probe.blobs
         for effect in list(self.probe.out):
@@ -289,7 +289,7 @@ class BlobProbe:
         return found
 
     def transfer(self, connection: int, call: int, data: bytes) -> list[Any]:
-        """The peer gives everything and ends."""
+        """Let the peer send the whole blob and end the call."""
         self.give(connection, call, data)
         self.disk()
         self.probe.end(ConnectionId(connection), call)
@@ -308,5 +308,5 @@ def make_blob_probe() -> type[BlobProbe]:
 
 @pytest.fixture
 def peer() -> BlobProbe:
-    """Return a peer that keeps blobs and replicates the feeds of five others."""
+    """Return a peer that stores blobs and replicates five other feeds."""
     return BlobProbe(Probe(follows=5, keeps_blobs=True))

@@ -1,4 +1,4 @@
-"""Messages that are kept before their signatures were checked: who hears of them, and when."""
+"""Messages stored before their audit: which peers learn of them, and when."""
 
 from typing import Any
 
@@ -13,7 +13,7 @@ EBT_ARGS = b'[{"version":3,"format":"classic"}]'
 
 
 def receive(probe: Any, connection: Any, number: int, first: int, last: int, **odd: Any) -> None:
-    """Take a run of messages that a peer sends; ``wrong`` of them was not signed like this."""
+    """Receive a run of messages, of which number ``wrong`` has an invalid signature."""
     wrong = odd.get("wrong")
     items = [probe.message(number, n, valid=n != wrong) for n in range(first, last + 1)]
     probe.give(connection, *items, call=odd.get("call", 1))
@@ -21,7 +21,7 @@ def receive(probe: Any, connection: Any, number: int, first: int, last: int, **o
 
 
 def audit(probe: Any, *, messages_max: int = 1000) -> list[Any]:
-    """Do a step of the audit; return what follows from it."""
+    """Perform one audit step; return the resulting effects."""
     found: list[Any] = []
     for news in probe.log.audit(messages_max):
         found += probe.tell(news)

@@ -1,4 +1,4 @@
-"""Floods and nonsense about blobs; and whatever peers do, the books agree."""
+"""Floods and malformed input about blobs, and the consistency of the blob state."""
 
 import hashlib
 from typing import Any

@@ -1,4 +1,4 @@
-"""Blobs that come: who is asked, and what a liar, a dawdler or a full disk leads to."""
+"""Blob downloads: who is asked, and what follows a lie, a stall or a full disk."""
 
 import hashlib
 from typing import Any

@@ -1,4 +1,4 @@
-"""Which blobs go when there are too many."""
+"""Blob eviction."""
 
 import random
 

@@ -1,4 +1,4 @@
-"""Blobs as they are served, and peers that know only the old calls."""
+"""Serving blobs, and peers that know only the legacy calls."""
 
 import hashlib
 from typing import Any
@@ -42,7 +42,7 @@ def get(peer: Any, connection: ConnectionId, call: int, *args: Any, name: str = 
 
 
 def offer(peer: Any) -> None:
-    """Have the blob here, for anybody."""
+    """Store the blob and offer it to anybody."""
     peer.probe.tell(events.BlobsOffered("test", (peer.probe.blobs.add(DATA),)))
 
 

@@ -1,4 +1,4 @@
-"""What strangers are not told: wanted and held blobs, and the members of private groups."""
+"""What is hidden from strangers: wanted and held blobs, and the members of private groups."""
 
 import hashlib
 from typing import Any
@@ -50,7 +50,7 @@ def answer(probe: Any, connection: int, *name: str, argument: Any = None) -> Any
 
 
 def learnt(peer: Any, number: int) -> set[str]:
-    """Connect a peer that tries every call, and return those that told it something."""
+    """Connect a peer that tries every call; return the calls that revealed something."""
     probe, member = peer.probe, peer.probe.ids[MEMBER]
     connection = peer.connect(number)
     told = {"wants": WANTED in peer.told()[0][1]}

@@ -1,4 +1,4 @@
-"""After sleep or in another network: who is still there, who is dialled, and who waits for whom."""
+"""Probes and redials after sleep or a change of network."""
 
 import random
 from typing import Any
@@ -62,7 +62,7 @@ def test_who_sends_or_takes_much_may_answer_later(make_probe: Any) -> None:
 
 @pytest.mark.parametrize("asks_for_life", [True, False])
 def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, asks_for_life: bool) -> None:
-    """Rounding must not have a core wake itself for ever at one moment."""
+    """Rounding must not make a core wake itself forever at one instant."""
     for step in range(200):
         probe = make_probe()
         probe.now += step / 7 + 0.001

@@ -1,4 +1,4 @@
-"""EBT between one core and peers that say what the test wants them to say."""
+"""EBT between one core and scripted peers."""
 
 from typing import Any
 

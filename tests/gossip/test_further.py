@@ -1,4 +1,4 @@
-"""Feeds and blobs that a holder keeps beyond the follow graph."""
+"""Extra feeds and blobs that a holder replicates beyond the follow graph."""
 
 from math import inf
 from typing import Any

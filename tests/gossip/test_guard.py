@@ -1,4 +1,4 @@
-"""The guard on publishing: two peers, all they claim, and quiet."""
+"""The publishing guard: it needs two peers, everything they claim, and a quiet period."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""createHistoryStream: what is served to whom, and the way round EBT."""
+"""createHistoryStream: what is served to whom, and the fallback from EBT."""
 
 import json
 from typing import Any

@@ -1,4 +1,4 @@
-"""What peers may do to us: lie, flood, say nothing, read nothing. With numbers."""
+"""Hostile peers that lie, flood, stay silent or do not read."""
 
 import json
 import tracemalloc
@@ -164,7 +164,7 @@ def test_long_messages_wait_in_fewer_numbers(make_probe: Any) -> None:
     connection = probe.connect_ebt(2, {1: 100_000})
     sequence = 0
     while not probe.of(effects.PauseReading):
-        # White space is what a hostile peer can have for nothing.
+        # White space costs a hostile peer nothing.
         run = (probe.message(1, sequence + n) + b" " * 20_000 for n in range(1, 51))
         probe.give(connection, *run)
         sequence += 50

@@ -1,4 +1,4 @@
-"""What a stranger is asked for its name, and how much of its answer is heard."""
+"""How a stranger's profile is requested, and the limits on its answer."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Dialling, one connection per peer, and the discipline of time."""
+"""Dialling, one connection per peer, and timers."""
 
 import random
 from typing import Any

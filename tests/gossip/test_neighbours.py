@@ -1,4 +1,4 @@
-"""Whom one core dials, keeps and gives up, among peers that answer as the test says."""
+"""Which scripted peers one core dials, retains and drops."""
 
 import random
 from collections import Counter
@@ -123,7 +123,7 @@ def _without_pings(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def among_strangers(*friends: int) -> Scene:
-    """Return a peer whose places are taken by strangers who carry everything."""
+    """Return a peer whose slots are taken by strangers who carry everything."""
     scene = Scene(dict.fromkeys(STRANGERS, (*FEEDS, *friends)), friends=friends)
     scene.offer(STRANGERS)
     scene.run(60)

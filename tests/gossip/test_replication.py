@@ -1,4 +1,4 @@
-"""The follow graph: order does not matter, and what is carried on equals what is computed anew."""
+"""The follow graph: order does not matter, and incremental updates equal a recomputation."""
 
 import random
 from typing import Any

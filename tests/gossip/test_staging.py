@@ -1,4 +1,4 @@
-"""Peers seen nearby: shown to people, dialled only if followed, and gone when unseen."""
+"""Nearby peers: listed for the user, dialled only if followed, and expired when unseen."""
 
 from typing import Any
 

@@ -54,7 +54,7 @@ def test_hops(load_cases: Cases, name: str) -> None:
 
 
 class RecordingWorld(World):
-    """Keeps what travels, per direction."""
+    """Records the traffic in each direction."""
 
     def __init__(self) -> None:
         super().__init__(seed=0, latency=Steady(0.01), feed_format=StandInFormat())

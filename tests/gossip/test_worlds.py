@@ -1,4 +1,4 @@
-"""Small worlds of known shape, with figures: each message once, stalls handed over, little said."""
+"""Small worlds of known shape: one copy per message, handover of stalls, and few notes."""
 
 import itertools
 from collections import Counter

@@ -1,4 +1,4 @@
-"""The corpus: the same for the same seed, valid, connected, and as awkward as it promises."""
+"""The corpus is reproducible, valid and connected, and has the stated share of edge cases."""
 
 import gzip
 import json
@@ -27,14 +27,14 @@ def read_lines(folder: Path) -> list[bytes]:
 
 
 def value_of(line: bytes) -> bytes:
-    """Cut the value out of a line as it stands."""
+    """Return the exact bytes of a line's value."""
     found = re.fullmatch(rb'\{"key":"%[^"]+","value":(.*),"timestamp":\d+\}', line, re.DOTALL)
     assert found is not None, line
     return found.group(1)
 
 
 def check(lines: list[bytes], hmac_key: bytes | None = None) -> list[Message | Rejected]:
-    """Believe a log as ingest does, each feed from its start."""
+    """Validate a log as ingest does, each feed from its start."""
     classic = ClassicFormat(hmac_key)
     states: dict[str, FeedState] = {}
     checked: list[Message | Rejected] = []

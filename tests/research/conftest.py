@@ -15,7 +15,7 @@ one_thread_each()
 
 
 class Ended(msgspec.Struct):
-    """How a command ended and what it said."""
+    """The exit code and output of a command."""
 
     code: int
     out: str

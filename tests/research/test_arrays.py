@@ -240,7 +240,7 @@ def test_a_note_is_spared_where_the_other_side_has_told_before() -> None:
     triangle = Graph(3, np.array([0, 1, 0]), np.array([1, 2, 2]))
     speakers = np.repeat(np.arange(3), triangle.degrees)
     is_slow = (speakers != 1) & (triangle.ends != 1)
-    # By way of 1 the message is in the log of 2 at 3.0; what 0 notes to it comes at 5.0, or 2.7.
+    # Via 1 the message is in the log of 2 at 3.0; the note from 0 arrives at 5.0, or 2.7.
     for slow_s, notes in ((5.0, 2), (2.7, 1)):
         told = settled(triangle, np.where(is_slow, slow_s, 1.0), 0, 0.5)
         assert (told.hops.tolist(), told.at_s.tolist()) == ([0, 1, 2], [0.0, 1.5, 3.0])

@@ -1,4 +1,4 @@
-"""Chance for arrays: streams of their own, fair draws, the same bytes everywhere."""
+"""Seeded random arrays: independent streams, fair draws, the same bytes everywhere."""
 
 import numpy as np
 import pytest

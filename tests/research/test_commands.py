@@ -1,4 +1,4 @@
-"""``lichen lab``: lists, runs, tables; what is wrong is said in a sentence."""
+"""``lichen lab``: lists, runs, tables and error messages."""
 
 import re
 import subprocess

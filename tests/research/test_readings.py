@@ -1,4 +1,4 @@
-"""Readings: two sentences that say what the figures say, whatever they are."""
+"""The summaries of plots follow from the figures."""
 
 import re
 

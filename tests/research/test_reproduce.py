@@ -1,4 +1,4 @@
-"""Reproduced tables: gates judge, descriptions are whole, scaled-down tables meet their gates."""
+"""Reproduced tables: tolerances work, descriptions are complete, scaled-down tables pass."""
 
 import importlib
 import math
@@ -158,7 +158,7 @@ def test_rounds_of_gossip_meet_their_gates_up_to_ten_thousand() -> None:
     assert len(small) == 9
     for row in small:
         assert row.before is not None
-        # A tenth of the runs: three times the standard error more than the gate.
+        # A tenth of the runs: three standard errors on top of the tolerance.
         assert row.ours == pytest.approx(row.before, abs=0.3 + 0.65), row.label
 
 
@@ -172,7 +172,7 @@ def test_the_same_seed_gives_the_same_rows_and_another_seed_others() -> None:
 
 
 def test_a_wrong_rule_misses_the_gate() -> None:
-    # Demers' table with a counter that is one too patient.
+    # Demers' table with a counter that is too high by one.
     def patient(peers: int, k: int, runs: int, chance: gossip.Chance) -> gossip.Rumour:
         return gossip.push_feedback(peers, k + 1, runs, chance)
 

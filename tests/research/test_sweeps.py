@@ -1,4 +1,4 @@
-"""Sweeps: planned, kept line by line, resumed, put in order; on all cores or on a real cluster."""
+"""Sweeps: planned, saved line by line, resumed and sorted, locally or on a real cluster."""
 
 import os
 import signal

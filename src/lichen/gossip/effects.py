@@ -107,8 +107,8 @@ class ResumeReading(msgspec.Struct, frozen=True):
 class Ingest(msgspec.Struct, frozen=True):
     """Validate and store messages, in order. The result is attributed to ``connection``.
 
-    ``verifies_all`` False: of a run of one author's messages the last one's signature will do for
-    now, and the others' are checked later. ``source`` is whom to blame if one of them is wrong.
+    With ``verifies_all`` False, only the last signature in each author's run is verified now, and
+    the others are audited later. ``source`` is blamed if one of them is invalid.
     """
 
     connection: ConnectionId
@@ -157,10 +157,9 @@ class Notify(msgspec.Struct, frozen=True):
     """Notify the user of something that happened.
 
     ``topic`` is ``connected``, ``disconnected``, ``dial-failed``, ``nearby``, ``nearby-gone``,
-    ``room`` (its state or its attendants changed), ``introduced`` (a stranger told its name),
-    ``guard-set``, ``guard-lifted``, ``taken-back`` (messages of a peer failed their audit) or
-    ``blob`` (one that a person wanted is here); ``detail`` the words, the reason, the address or
-    the id that belong to it.
+    ``room`` (its state or attendants changed), ``introduced`` (a stranger's profile arrived),
+    ``guard-set``, ``guard-lifted``, ``taken-back`` (a peer's messages failed their audit) or
+    ``blob`` (a wanted blob arrived). ``detail`` is the related text, reason, address or id.
     """
 
     topic: str

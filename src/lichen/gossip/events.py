@@ -127,7 +127,7 @@ class Progress(msgspec.Struct, frozen=True):
 class Ingested(msgspec.Struct, frozen=True):
     """A batch was validated, and the accepted messages are in the log.
 
-    ``connection`` None: own messages, or an import. ``count`` is the size of the batch as given.
+    ``connection`` is None for own messages and imports. ``count`` is the size of the whole batch.
     """
 
     connection: ConnectionId | None
@@ -149,7 +149,7 @@ class Audited(msgspec.Struct, frozen=True):
 class AuditFailed(msgspec.Struct, frozen=True):
     """A stored message had an invalid signature. The feed now ends before ``sequence``.
 
-    ``source``: the peer that had sent it; None if it came in another way.
+    ``source`` is the peer that sent it, or None if it did not come from a peer.
     """
 
     feed: FeedId

@@ -98,7 +98,7 @@ class Parts:
     def is_trusted(self, peer: FeedId) -> bool:
         """Return whether the signatures of a peer's messages may be verified later.
 
-        Strangers are not: what is found wrong later costs more than what is refused at once.
+        Not those of strangers: a failed audit costs more than an immediate rejection.
         """
         return self.replication.is_friend(peer) and peer not in self.distrusted
 

@@ -15,8 +15,8 @@ class Log(Protocol):
     def audited(self, feed: FeedId) -> int:
         """Return the last sequence up to which every signature is verified. Never blocks.
 
-        It never falls within a run, and is ``received`` but for a feed that still has messages
-        of which only the chain was checked.
+        It never decreases within a run. It equals ``received`` unless the feed has messages of
+        which only the hash chain was checked.
         """
         ...
 

@@ -20,8 +20,8 @@ def missing() -> list[str]:
 def one_thread_each() -> None:
     """Limit linear algebra to one thread per process. Call it before numpy is imported.
 
-    Our matrices are small: threads cost more than they bring, every core has a run of its own, and
-    sums come out the same whatever the number of cores.
+    The matrices are small, so threads cost more than they gain, and each core has its own run. Sums
+    also stay independent of the number of cores.
     """
     for name in _THREADS:
         os.environ.setdefault(name, "1")

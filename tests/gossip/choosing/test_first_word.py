@@ -1,4 +1,4 @@
-"""Who becomes a feed's source, its successor and its spare, seen in the notes of one core."""
+"""The choice of a feed's source, successor and spares, as seen in the notes of one core."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""A backlog over several slow links, and news in a mesh, in virtual time."""
+"""A backlog over several slow links, and new messages in a mesh, in virtual time."""
 
 from lichen.feed.content import Contact
 from lichen.lab.gates.spreading import Mesh, sync_newcomer

@@ -1,8 +1,8 @@
-"""``lichen`` as a process that counts what comes over its links, and writes it down at the end.
+"""``lichen`` as a process that counts the traffic of its links and saves the counts at exit.
 
     python counted_peer.py FILE start --home ...
 
-Only counting is added: a peer's sockets and what its core hears are looked at in passing.
+Only counting is added, on the peer's sockets and the events of its core.
 """
 
 import json
@@ -18,7 +18,7 @@ from lichen.wire.events import BodyType, ItemsReceived
 
 
 def count(counts: Counter[str]) -> None:
-    """Look at what is received from peers; programs of the same user are none."""
+    """Count what is received from peers, but not from local clients."""
     received, data_received = Shell.received, Link.data_received
 
     def receive(shell: Shell, link: Link, event: Any) -> None:

@@ -137,7 +137,7 @@ async def exchange(peers: list[Process]) -> None:
 async def until_all_hold(calls: list[Any], count: int) -> None:
     async with asyncio.timeout(WAIT_S_MAX):
         for call in calls:
-            # Nothing tells a program that a log has grown to a length.
+            # There is no notification that a log has reached a length.
             while (await call.call("status"))["messages"] < PEERS * count:  # noqa: ASYNC110
                 await asyncio.sleep(0.05)
 

@@ -21,7 +21,7 @@ PEERS = int(os.environ.get("LICHEN_WIRED_PEERS", "12"))
 
 
 def unsigned(value: object, world: World) -> object:
-    """Return a value as it is whoever has signed: messages by their stamp, without their ids."""
+    """Return a value without what depends on signatures: messages by stamp, without ids."""
     if isinstance(value, bytes):
         is_message = value.startswith((b'{"previous"', b'{"author"'))
         return world.feed_format.stamp(value) if is_message else value
@@ -33,7 +33,7 @@ def unsigned(value: object, world: World) -> object:
 
 
 class Trace:
-    """The hash of all that cores are told and answer, but for what a signature makes different."""
+    """A hash of all events and effects, except for what depends on signatures."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -48,10 +48,10 @@ class Trace:
             self._hash.update(repr(said).encode())
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at nothing: the world's own trace has it."""
+        """Do nothing: the world's own trace covers it."""
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Look at nothing: the core is told."""
+        """Do nothing: the core gets an event for it."""
 
     def digest(self) -> str:
         return self._hash.hexdigest()

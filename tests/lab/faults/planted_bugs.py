@@ -1,7 +1,7 @@
-"""Protocol bugs on purpose, to see whether the lab finds them. Each takes a ``MonkeyPatch``.
+"""Deliberate protocol bugs that the lab must find. Each takes a ``MonkeyPatch``.
 
-They are the mistakes that were made, or nearly made, in the peers that exist: a forgotten wake-up,
-a feed that is not handed over, a check that is skipped, a promise that is not written down.
+They are mistakes that existing peers made or nearly made: a forgotten wake-up, a feed that is not
+handed over, a skipped check, state that is not saved.
 """
 
 from collections.abc import Callable
@@ -81,7 +81,7 @@ def the_hash_of_a_blob_is_not_checked(patch: Patch) -> None:
 
 
 class _Rash:
-    """A log that takes all that it has for audited."""
+    """A log that reports all its messages as audited."""
 
     def __init__(self, log: Any) -> None:
         self.received = self.audited = log.received
@@ -300,7 +300,7 @@ def a_lost_source_stays_in_the_table(patch: Patch) -> None:
     patch.setattr(Sources, "release", release)
 
 
-# The way out
+# Sending
 
 
 def the_first_message_of_a_run_is_left_out(patch: Patch) -> None:

@@ -1,6 +1,6 @@
-"""Lives of small worlds, drawn from seeds: the real core under faults, every checker looking.
+"""Plans drawn from seeds: the real core under faults, with every checker active.
 
-``LICHEN_LAB_SEEDS`` says how many; ``make campaign-lab`` lives many more.
+``LICHEN_LAB_SEEDS`` sets their number; ``make campaign-lab`` runs many more.
 """
 
 import os

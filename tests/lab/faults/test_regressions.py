@@ -1,4 +1,4 @@
-"""What the lab has found once: each life failed before the core was mended, and must end well."""
+"""Regressions: each saved plan failed before a fix of the core, and must pass."""
 
 from pathlib import Path
 

@@ -1,7 +1,7 @@
-"""Does the lab bite? Bugs are planted, and lives are lived until one of them shows it.
+"""Mutation tests of the lab: each planted bug must make some plan fail.
 
-With every test run the bugs that are quick to find; in the campaign all of them, in up to
-``LICHEN_LAB_SEEDS`` lives each, of which at least 95 % must be found.
+Every test run covers the bugs that are quick to find. The campaign covers all, with up to
+``LICHEN_LAB_SEEDS`` plans each, and must find at least 95 %.
 """
 
 import itertools
@@ -35,7 +35,7 @@ RARE = {
     "the_hash_of_a_blob_is_not_checked",
     "what_was_sent_counts_as_received",
 }
-"""Bugs that take more lives than every test run has time for."""
+"""Bugs that need more plans than an ordinary test run has time for."""
 FOUND_SHARE = 0.95
 LIKELY_SEEDS = {
     "the_chain_is_not_checked": 5,
@@ -53,16 +53,16 @@ LIKELY_SEEDS = {
     "what_waits_for_its_audit_is_forgotten_with_the_run": 52,
     "what_was_sent_counts_as_received": 158,
 }
-"""Late lives that showed a bug are tried first. One that no longer shows it only costs time."""
+"""Late seeds that once found a bug, which are tried first. A stale one only costs time."""
 
 
 def lives_until_found(seeds: int) -> int | None:
-    """Return how many lives it takes to see that something is wrong."""
+    """Return how many plans it takes until one fails."""
     return next((seed + 1 for seed in range(seeds) if live(draw_plan(seed)).failure), None)
 
 
 def failing_plan(bug: str, seeds: int) -> Plan | None:
-    """Return the plan of a life in which something is wrong."""
+    """Return a plan that fails."""
     order = sorted(range(seeds), key=lambda seed: seed != LIKELY_SEEDS.get(bug))
     return next((plan for plan in map(draw_plan, order) if live(plan).failure), None)
 

@@ -1,4 +1,4 @@
-"""The gates notice a core that fails, and the rivals follow their rules."""
+"""The acceptance tests detect a failing core, and the baselines follow their rules."""
 
 import json
 import subprocess

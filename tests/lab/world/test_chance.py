@@ -1,4 +1,4 @@
-"""Chance is the same on every machine: fixed numbers, and curves with the right middle."""
+"""The seeded generator: fixed numbers, and distributions with the right means."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Sealed messages keep every rule of the classic format, and have the same size and story."""
+"""Sealed messages follow every rule of the classic format, and have the same size."""
 
 import pytest
 
@@ -46,7 +46,7 @@ def test_a_changed_letter_breaks_the_seal() -> None:
     assert isinstance(raw, RawMessage)
     chained = feed_format.chain(raw, None)
     assert isinstance(chained, ChainedMessage)
-    for _ in range(2):  # also when it is remembered
+    for _ in range(2):  # also when it is cached
         assert feed_format.verify(chained) == Rejected(Reason.SIGNATURE, raw.author, 1)
 
 

@@ -1,4 +1,4 @@
-"""Big pages: which memory may lie in them, and that looking for garbage goes on as before."""
+"""Huge pages: which memory is moved, and that garbage collection is restored afterwards."""
 
 import gc
 from pathlib import Path

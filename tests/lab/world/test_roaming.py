@@ -20,7 +20,7 @@ def friends(seed: int, count: int = 3) -> tuple[World, list[LabPeer]]:
 
 
 def leave_network(peer: LabPeer) -> None:
-    """Let every link of a peer die without a word, as TCP does when an address is gone."""
+    """Silently kill every link of a peer, as happens to TCP when an address is gone."""
     for end in peer.ends.values():
         end.pipe.is_stuck = end.other.pipe.is_stuck = True
 

@@ -71,9 +71,9 @@ class HistoryCalls(CallPart):
     def _leave_to_ebt(self, session: Session, request: HistoryRequest, now: float) -> bool:
         """Serve a feed by EBT only, if the peer would take it twice; return whether it would.
 
-        Once asked for a receipt, ssb-replicate (npm) asks back for every feed, beside EBT. It is
-        recognised by a call for a feed that it has noted. A feed that it declined and wants now is
-        noted only after the first message, so its call counts as that note.
+        Once asked for a receipt, ssb-replicate (npm) requests every feed in addition to EBT. It is
+        recognised by a call for a feed that it has noted. It notes a feed that it had declined only
+        after the first message, so its call counts as that note.
         """
         ebt = session.ebt
         if not session.is_asked_for_receipt or ebt is None or not ebt.has_heard:

@@ -60,7 +60,7 @@ class Guard:
     def _ask(self, now: float) -> None:
         """Collect the claims of connected peers, which will not repeat them.
 
-        EBT peers have told how much they hold; the others answer at the end of a new stream.
+        EBT peers have sent their notes; the others answer by ending a new stream.
         """
         parts = self._parts
         for session in parts.sessions.values():

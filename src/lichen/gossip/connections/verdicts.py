@@ -40,7 +40,7 @@ class Verdicts:
     def on_ingest_failed(self, event: IngestFailed, now: float) -> None:
         """Request the feeds again after a delay, as if their sources had stalled.
 
-        The streams of a peer without EBT have gone past what was lost, and would not come back.
+        History streams have moved past the lost messages, so they are restarted.
         """
         session = self._count_pending(event)
         retry_at = now + INGEST_RETRY_S

@@ -393,7 +393,7 @@ class BlobExchange:
     def stored(self, blob: BlobId, size: int) -> tuple[Download | None, bool]:
         """Record a stored blob, and notify the peers that want it.
 
-        Return a download of it that is still under way, and whether somebody here wanted it.
+        Return its running download, if any, and whether the want was our own.
         """
         self._own.pop(blob, None)
         for sought in self._sought.values():

@@ -103,12 +103,12 @@ class Ebt:
     def clock_of(self, session: EbtSession) -> dict[FeedId, int]:
         """Return the clock to save for a peer: its claims on the feeds that we exchange.
 
-        A feed that we declined is left out, so that it is noted anew if it is exchanged later. So
-        is one that we declined for a while: if the note that took this back was lost, the peer
-        remembers the refusal and says nothing of the feed, and both would be silent for ever.
+        A feed that we declined is omitted, so that it is noted again if it is exchanged later. So
+        is one that we declined temporarily: if our retraction was lost, the peer remembers the
+        refusal, and neither side would ever mention the feed again.
 
-        A peer that may be mute leaves out what it was told not to send. Such a feed is remembered
-        as behind, so that we do not leave it out as well.
+        A peer that may be mute omits the feeds that it was asked not to send. Such a feed is saved
+        as being behind, so that we do not omit it too.
         """
         clock = session.claims.copy()
         if not session.announces:
@@ -308,7 +308,7 @@ class Ebt:
     def _join(self, session: EbtSession, feed: FeedId) -> bool:
         """Note a feed to a peer; return whether the peer may be asked for it.
 
-        A peer that had said -1 is noted too: it may have heard -1 from us and never speak again.
+        A peer that sent -1 gets the note too: it may have had a -1 from us and never note it again.
         """
         noted = session.declined.pop(feed, None)
         if not session.has_spoken or not self._replication.is_shared(feed, session.peer):

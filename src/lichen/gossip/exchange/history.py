@@ -202,8 +202,8 @@ class HistoryServer:
 class HistoryCaller:
     """The createHistoryStream calls that we make to one peer without EBT.
 
-    Feeds are asked for live, nearest first, as far as the number of streams allows; an eighth of
-    the streams goes round among the feeds that are left over, without ``live``.
+    Feeds are requested live, nearest first, up to the limit of streams. An eighth of the streams
+    rotates among the remaining feeds, without ``live``.
     """
 
     __slots__ = ("_earliest", "_live_max", "_misses", "by_call", "by_feed", "queue", "refused")
@@ -256,7 +256,7 @@ class HistoryCaller:
     def hint(self, feed: FeedId) -> bool:
         """Make a waiting feed due, because the peer has asked for it and so replicates it.
 
-        Tell whether that changes anything.
+        Return whether that changed anything.
         """
         if self.queue.get(feed, 0.0) <= 0.0:
             return False

@@ -76,8 +76,8 @@ class FollowGraph:
     def relax(self, found: dict[FeedId, float], start: FeedId, hops_max: int) -> bool:
         """Propagate the distance of ``start`` to the feeds that it brings nearer, in ``found``.
 
-        Return False if a feed that was reachable no longer is: what had been reached through it
-        is then wrong in ``found``. It cannot happen when ``found`` held nothing but ``start``.
+        Return False if a reachable feed became unreachable, which leaves the feeds reached through
+        it wrong in ``found``. That cannot happen if ``found`` held only ``start``.
         """
         holds = True
         heap = [(_rank(found[start]), start)]
@@ -192,7 +192,7 @@ class Replication:
     def hide_members(self, peer: FeedId, *, hides: bool) -> Changes:
         """Withhold from a peer, or release, the feeds that would reveal members of groups.
 
-        It is in force at once, and has to be repeated after each ``update``.
+        This takes effect at once, and must be repeated after each ``update``.
         """
         before = self.blocked_by.pop(peer, {})
         after = self._blockers.get(peer, {}) | (self._hidden if hides else {})
@@ -216,8 +216,8 @@ class Replication:
     def _note_edge(self, target: FeedId, candidate: float, *, is_new: bool) -> None:
         """Update the hops for one edge, or mark them as stale.
 
-        A new one that brings a feed nearer can be carried on from there; one that is not nearer
-        than what is known changes nothing.
+        A new edge that brings a feed nearer is propagated from there. One that does not changes
+        nothing.
         """
         current = self.hops.get(target)
         if not is_new:

@@ -122,7 +122,7 @@ class Sources:
     def may_ask(self, session: EbtSession, feed: FeedId) -> bool:
         """Return whether a peer may be asked for a free feed: not if it is behind during an audit.
 
-        It would take the question for an offer of what is not audited yet.
+        It would take our note as an offer of unaudited messages.
         """
         if not self.is_free(feed):
             return False
@@ -132,7 +132,8 @@ class Sources:
     def offer(self, session: EbtSession, feed: FeedId, claim: int, now: float) -> bool:
         """Ask a peer that claims more than we have, unless the source is worth waiting for.
 
-        It is if the claim is news, and the source has brought news before. Tell whether we asked.
+        It is if the claim is a new message and the source has delivered new messages before. Return
+        whether the peer was asked.
         """
         slot = session.slots[feed]
         if feed in self.frozen or slot.is_asked or slot.is_refused:
@@ -250,8 +251,8 @@ class Sources:
     def check_stalls(self, now: float, busy: Container[ConnectionId]) -> None:
         """Check the feeds on which we are behind, and replace stalled sources.
 
-        ``busy`` are connections whose messages wait for our own store: those peers are not to
-        blame for the silence.
+        ``busy`` are connections whose messages await our store. Their silence is not held against
+        them.
         """
         if not any(connection in busy for connection in self._sessions):
             self.unstored.clear()

@@ -9,8 +9,8 @@ from lichen.feed.message import BlobId, FeedId
 class FeedsKept(msgspec.Struct, frozen=True):
     """A holder's extra feeds, with byte quotas per feed and in total. Replaces its last event.
 
-    ``stopped``: feeds of which no more is fetched, however near they are. ``is_private``: the
-    feeds are hidden from strangers, as members of groups are.
+    ``stopped`` feeds are not fetched any further, however near they are. With ``is_private`` the
+    feeds are hidden from strangers, like members of groups.
     """
 
     holder: str
@@ -23,7 +23,7 @@ class FeedsKept(msgspec.Struct, frozen=True):
 class BlobsSought(msgspec.Struct, frozen=True):
     """A holder's wanted blobs by feed, with quotas per feed and in total. Replaces its last event.
 
-    They take none of the places of what people want to see.
+    They do not count against the limit of the user's own wants.
     """
 
     holder: str

@@ -96,7 +96,7 @@ class Liveness:
     def look_at_guard(self, peer: LabPeer) -> None:
         """Check that a restored peer's guard was lifted; three friends are enough.
 
-        Crooks may hold it, by claiming what they do not send, but nothing else may.
+        Only faulty peers may hold it, by claiming messages that they do not send.
         """
         friends = [
             end

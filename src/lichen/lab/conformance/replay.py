@@ -117,7 +117,7 @@ def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
 def replay(recording: Recording) -> int:
     """Replay a recording in a fresh core; return the number of matching effects.
 
-    Raises Deviates at the first event that is answered differently.
+    Raises ``DeviationError`` at the first event with different effects.
     """
     replayer = _Replayer(recording)
     count = 0

@@ -193,7 +193,7 @@ def generate_corpus(
 ) -> CorpusSummary:
     """Write a corpus into a folder, creating it if needed; return the summary.
 
-    Raises FileExistsError rather than replace a secret file that is not this corpus' own.
+    Raises FileExistsError instead of replacing a secret file of another identity.
     """
     if messages < 1 or authors < 1:
         raise ValueError("a corpus has at least one message and one author")

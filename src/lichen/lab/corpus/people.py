@@ -30,8 +30,8 @@ class Author:
 class People:
     """The authors and their follow graph.
 
-    Everyone but the first joins through somebody who was there before, and both follow each other
-    for good, so the graph is connected. Whoever came early writes most.
+    Each author but the first joins through an earlier one, and the two follow each other
+    permanently, so the graph is connected. Early authors write most.
     """
 
     __slots__ = ("_dice", "_ties", "authors", "graph", "weights")

@@ -48,8 +48,8 @@ class Acts:
     def _may_write(self, peer: LabPeer) -> bool:
         """Return whether a store would let this peer write.
 
-        What no other peer holds is lost with a restore, and no guard can know of it: such a peer
-        writes no more, for it would write twice in one place.
+        A restore loses the messages that no other peer holds, which no guard can detect. Such a
+        peer stops writing, because it would fork its feed.
         """
         if peer.is_guarded or (peer.is_up and peer.node.is_guarded) or peer.disk.is_full:
             return False
@@ -139,7 +139,8 @@ class Acts:
     def detour(self, fault: Fault) -> None:
         """Let a peer get messages that its neighbour cannot store, and then lose them.
 
-        Then the neighbour has heard of more than is there, and is the only one to bring it back.
+        The neighbour then remembers a claim that is too high, and is the only peer that can bring
+        the messages back.
         """
         near, far = self._pair(fault)
         others = [end.other.owner for end in near.ends.values() if end.other.owner is not far]

@@ -146,7 +146,7 @@ class Forger:
 class Lowerer:
     """Replaces letters in relayed messages with others that give the same message id.
 
-    The last message of a run it leaves as it is: that one's signature is checked on receipt.
+    The last message of a run is left intact, because its signature is verified on receipt.
     """
 
     def __init__(self, chance: Chance) -> None:

@@ -39,8 +39,7 @@ def rare_collections() -> Iterator[None]:
 def no_collections() -> Iterator[None]:
     """Disable garbage collection while a world is set up, and freeze the objects created.
 
-    What is made in the block lasts as long as the world: it is looked at again after the end of
-    ``rare_collections``.
+    They live as long as the world, and are unfrozen when ``rare_collections`` ends.
     """
     was_on = gc.isenabled()
     gc.disable()

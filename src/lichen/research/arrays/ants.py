@@ -31,7 +31,7 @@ def rates(returns: Ints, gain: float, cost: float, floor: float, chance: Chance)
 def expected_rates(means: Floats, cost: float, floor: float) -> Floats:
     """Return the expected value of alpha in each slot, for gain = cost.
 
-    ``means`` are the returns a slot; floor < cost.
+    ``means`` are the returns per slot. Requires floor < cost.
     """
     steps = np.arange(round(RATE_MAX / cost) + 1)
     values = np.concatenate([cost * steps, floor + cost * steps])

@@ -98,7 +98,8 @@ def heal(
 ) -> tuple[int, Flags]:
     """Resolve conflicts between adjacent leaders; return the epochs needed and the leaders.
 
-    Who joined in the same round is told apart by when in the epoch it beeps.
+    Leaders beep once per epoch, and the later of two steps down. Ties are broken by the time of the
+    beep within the epoch.
     """
     is_member = joined_at > 0
     for epoch in range(epochs_max + 1):

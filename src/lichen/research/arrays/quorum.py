@@ -44,7 +44,7 @@ def first_quorums(
 ) -> tuple[Floats, Ints]:
     """Return when each quorum was first met, and at which site; runs by quorums.
 
-    A time is not a number, and a site -1, where a quorum was not met before the end.
+    The time is NaN and the site -1 where a quorum was not met before the end.
     """
     counts = np.zeros((runs, len(swarm.qualities)), dtype=np.int64)
     times = np.full((runs, len(quorums)), math.nan)

@@ -22,10 +22,9 @@ def delivery_rounds(
 ) -> Floats:
     """Return the round in which each peer is reached from each source; infinite for never.
 
-    With an ``uplink`` a peer tells its neighbours a few at a time, in an order by lot, so the copy
-    for the last of many comes late; without one all copies leave in one round. A copy that is lost
-    is not sent again: others may bring the message. ``delays`` are what each way over a link takes
-    beside its turn, row by row.
+    With an ``uplink``, a peer sends to a few neighbours per round in random order; without one, all
+    copies leave in one round. Lost copies are not resent. ``delays`` are added to the waiting time
+    of each directed link, row by row.
     """
     speakers = np.repeat(np.arange(graph.peers), graph.degrees)
     turns = np.ones(len(speakers))

@@ -85,9 +85,9 @@ def breakdown_share(graph: Graph) -> float:
 def part_by_law(shares: Floats, attacked: float) -> float:
     """Return the giant component's share of an infinite graph after an attack on its hubs.
 
-    ``shares`` tells how many peers have 0, 1, 2 ... links, which else are drawn by lot.
-    D. Callaway and others, PRL 85:5468 (2000): with F the generating function of the degrees of
-    those that stay, u = 1 - F1(1) + F1(u) and the part is F(1) - F(u), where F1 = F' / mean degree.
+    ``shares`` is the degree distribution of an otherwise random graph. D. Callaway and others, PRL
+    85:5468 (2000): with F the generating function of the remaining degrees, u = 1 - F1(1) + F1(u)
+    and the component is F(1) - F(u), where F1 = F' / mean degree.
     """
     degrees = np.arange(len(shares))
     above = np.cumsum(shares[::-1])[::-1] - shares

@@ -18,7 +18,7 @@ def reading(runs: Sequence[Run], words: Words) -> str:
 def means(runs: Sequence[Run], key: str, *columns: str) -> dict[str, list[float]]:
     """Return the means of columns over runs, for each value of the column ``key``.
 
-    A value that is not there (a round that never came) makes the mean not a number.
+    A missing value, such as a round that never came, makes the mean NaN.
     """
     rows: dict[str, list[ResultRow]] = {}
     for run in runs:

@@ -52,8 +52,8 @@ class MutePeers:
     def test(self, session: EbtSession) -> bool:
         """Note a lower sequence than the peer has; return whether silence would prove it mute.
 
-        Not of its own feed, which it would take for a receipt. Without a feed for the test, a peer
-        that has asked for its own feed is not go-ssb.
+        Its own feed is not used, since it would take that note as a receipt. If no feed is usable,
+        a peer that has asked for its own feed is known not to be go-ssb.
         """
         if not session.slots:
             return False  # both sides omitted all feeds, which go-ssb never does
