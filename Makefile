@@ -86,8 +86,8 @@ NEAREST += node/transports node/attachments node/test_qr.py
 # platformdirs, psutil, structlog
 NEAREST += $(patsubst %,node/test_%.py,calls home lan)
 # distributed, matplotlib, numba, numpy, scipy
-NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs readings) \
-	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_told
+NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs summaries) \
+	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_reported
 # The same calls of the libraries as in the other cases of these tests.
 REPEATED := web/test_languages.py::test_every_page_in_every_language web/test_safety.py::test_any_text_is_inert \
 	cli/test_tree.py::test_wrong_option_is_one_object_with_json
@@ -114,19 +114,19 @@ chromium: setup ## find Chromium, or install Debian's
 js: setup ## install the JavaScript peers that the tests talk to, into build/js
 	$(BIN)/python tests/js/install.py
 
-RIVALS := $(BUILD)/rivals
+BASELINES := $(BUILD)/baselines
 
 .PHONY: bench-lab
-bench-lab: setup $(RIVALS)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
+bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
 	$(BIN)/python bench/lab.py
 
 .PHONY: bench-network
-bench-network: setup ## the gates of the network beside their rivals, then real processes against the lab
+bench-network: setup ## the acceptance tests of the network and their baselines, then real processes against the lab
 	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates
 
-$(RIVALS)/ready: bench/rivals.lock
-	$(PYTHON) -m venv $(RIVALS)
-	$(RIVALS)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
+$(BASELINES)/ready: bench/baselines.lock
+	$(PYTHON) -m venv $(BASELINES)
+	$(BASELINES)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $<
 	touch $@
 
 INSTALLED := $(BUILD)/installed
@@ -139,7 +139,7 @@ $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -ty
 	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall $(BUILD)/lichen-*.whl
 	touch $@
 
-bench: setup js $(INSTALLED)/ready ## measure, rivals in the same run; prints every figure
+bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same run; prints every figure
 	$(BIN)/python bench/run.py
 	$(BIN)/python bench/boxes.py
 
@@ -189,7 +189,7 @@ campaign-canonical: setup js ## one million values and messages compared with V8
 	LICHEN_CANONICAL_COUNT=1000000 LICHEN_QUICK_COUNT=3000000 $(BIN)/pytest --timeout 0 tests/feed/test_quick.py tests/interop/test_canonical.py tests/interop/test_verdicts.py
 
 .PHONY: campaign-lab
-campaign-lab: setup ## thousands of lives under faults, and every planted bug until it is found
+campaign-lab: setup ## thousands of simulations with faults, and every planted bug until it is found
 	LICHEN_FULL_SIZE=1 LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
 	$(BIN)/pytest -m campaign tests/research
 
@@ -217,7 +217,7 @@ lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
-	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/rivals.in -o bench/rivals.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
 
 words: setup ## find new texts in the source and put them into the catalogues
 	$(BIN)/python tests/words/collect.py

@@ -27,7 +27,7 @@ import moving
 import orjson
 import publish
 from accounts import Account
-from counting import SILENCE_S_MAX, Counter
+from api_client import SILENCE_S_MAX, Counter
 from figures import PeakMemory, Row, cpu_s, machine, medians, memory_mib, percentile, print_table
 from peers import wait_until
 
@@ -86,12 +86,12 @@ def main() -> int:
 def _tables(parts: list[str], corpus: Path, folder: Path) -> Iterator[list[Row]]:
     if "streams" in parts:
         with ExitStack() as stack:
-            ours, rival = _start(stack, corpus, folder)
+            ours, baseline = _start(stack, corpus, folder)
             work = _workloads(corpus)
-            yield [_rates(ours, rival, label, calls) for label, calls in work.items()]
-            yield [_first_items(ours, rival, label, calls) for label, calls in work.items()]
-            yield [_stalled(server, is_judged=server is ours) for server in (ours, rival)]
-            yield [_crowd(server, is_judged=server is ours) for server in (ours, rival)]
+            yield [_rates(ours, baseline, label, calls) for label, calls in work.items()]
+            yield [_first_items(ours, baseline, label, calls) for label, calls in work.items()]
+            yield [_stalled(server, is_judged=server is ours) for server in (ours, baseline)]
+            yield [_crowd(server, is_judged=server is ours) for server in (ours, baseline)]
     if "publish" in parts:
         yield publish.measure(folder / "publish")
     if "import" in parts:
@@ -100,12 +100,12 @@ def _tables(parts: list[str], corpus: Path, folder: Path) -> Iterator[list[Row]]
 
 def _start(stack: ExitStack, corpus: Path, folder: Path) -> tuple[Server, Server]:
     """Start each server on a ``~/.ssb`` with the same log, and wait until it is idle."""
-    ours, rival = (
+    ours, baseline = (
         stack.enter_context(closing(Account(folder / name, encode_secret_file(IDENTITY))))
         for name in ("lichen", "rival")
     )
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
-    for account in (ours, rival):
+    for account in (ours, baseline):
         log = account.folder / "flume" / "log.offset"
         log.parent.mkdir()
         subprocess.run([install.NODE, moving.SCRIPT, corpus, log], env=environment, check=True)
@@ -115,7 +115,7 @@ def _start(stack: ExitStack, corpus: Path, folder: Path) -> tuple[Server, Server
             ours.start_lichen("--as-ssb-server", "--home", ours.folder).popen.pid,
             ours.port,
         ),
-        Server("ssb-server", rival.start_ssb_server().popen.pid, rival.port),
+        Server("ssb-server", baseline.start_ssb_server().popen.pid, baseline.port),
     )
     for server in servers:
         _wait_until_idle(server)
@@ -153,8 +153,8 @@ def _workloads(corpus: Path) -> dict[str, list[Options]]:
     }
 
 
-def _rates(ours: Server, rival: Server, label: str, calls: list[Options]) -> Row:
-    rounds = [[_read(each, label, calls) for each in (ours, rival)] for _ in range(RUNS + 1)]
+def _rates(ours: Server, baseline: Server, label: str, calls: list[Options]) -> Row:
+    rounds = [[_read(each, label, calls) for each in (ours, baseline)] for _ in range(RUNS + 1)]
     own, other = map(medians, zip(*rounds[1:], strict=True))
     assert own["items"] == other["items"] > 0, (label, own, other)
     figures = {
@@ -176,9 +176,9 @@ def _read(server: Server, label: str, calls: list[Options]) -> dict[str, float]:
     return {"items": items, "seconds": seconds, "cpu_s": cpu_s(server.pid) - used}
 
 
-def _first_items(ours: Server, rival: Server, label: str, calls: list[Options]) -> Row:
+def _first_items(ours: Server, baseline: Server, label: str, calls: list[Options]) -> Row:
     figures = {}
-    for prefix, server in (("", ours), ("rival_", rival)):
+    for prefix, server in (("", ours), ("rival_", baseline)):
         times = []
         with server.connect() as client:
             for options in islice(cycle(calls), FIRST_CALLS):

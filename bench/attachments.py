@@ -39,7 +39,7 @@ BLOBS = 25
 BLOB_BYTES = 4_000_000
 RUNS = 3
 FETCHED_S_MAX = 300
-LOOK_EVERY_S = 0.01
+POLL_S = 0.01
 PAIRS = ("legacy", "lichen")
 """The first is the baseline: ssb-server with ssb-blobs."""
 NOTE_SHOWN = """
@@ -63,14 +63,14 @@ def main() -> None:
     unknown = set(chosen.names) - set(benches)
     if unknown:
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
-    tell = figures.print_json if chosen.json else figures.print_table
+    show = figures.print_json if chosen.json else figures.print_table
     install.main()
-    tell([figures.machine()])
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
         for name in chosen.names or benches:
             here = Path(folder) / name
             here.mkdir()
-            tell(benches[name](here))
+            show(benches[name](here))
 
 
 def measure_seen(folder: Path) -> list[figures.Row]:
@@ -95,13 +95,13 @@ def measure_seen(folder: Path) -> list[figures.Row]:
         writer.kill()
         reader.kill()
     counted = measured[WARM_UP:]
-    told = {
+    result = {
         "rounds": len(counted),
         "median_ms": statistics.median(counted),
         "max_ms": max(counted),
     }
     bench = "picture published in one browser, seen in another"
-    return [figures.Row(bench, "lichen -> lichen", told, "target: median_ms <= 2000")]
+    return [figures.Row(bench, "lichen -> lichen", result, "target: median_ms <= 2000")]
 
 
 def _photograph(number: int) -> bytes:
@@ -121,7 +121,7 @@ def _time_picture(writing: Page, reading: Page, photograph: bytes) -> float:
     writing.wait_for_selector(".files-list img")
     writing.click('button[value="publish"]')
     reading.click(".fresh", timeout=SEEN_MS_MAX)
-    wait_until(lambda: reading.evaluate("window.shown ?? 0"), SEEN_MS_MAX / 1000, LOOK_EVERY_S)
+    wait_until(lambda: reading.evaluate("window.shown ?? 0"), SEEN_MS_MAX / 1000, POLL_S)
     shown, pressed = reading.evaluate("shown"), writing.evaluate("sessionStorage.pressed")
     return float(shown) - float(pressed)
 
@@ -133,27 +133,27 @@ def measure_files(folder: Path) -> list[figures.Row]:
         for kind in PAIRS:
             runs[kind].append(_fetch(kind, folder / f"{turn}-{kind}", turn))
     medians = {kind: figures.medians(measured) for kind, measured in runs.items()}
-    rival = medians[PAIRS[0]]
-    for told in medians.values():
-        told["ratio"] = told["mb_per_s"] / rival["mb_per_s"]
+    baseline = medians[PAIRS[0]]
+    for result in medians.values():
+        result["ratio"] = result["mb_per_s"] / baseline["mb_per_s"]
     bench = f"{BLOBS} blobs of {BLOB_BYTES / 1e6:g} MB over loopback"
     notes = {"lichen": "target: ratio >= 1.5, above_idle_mib <= 64"}
     return [
-        figures.Row(bench, f"{kind} -> {kind}", told, notes.get(kind, ""))
-        for kind, told in medians.items()
+        figures.Row(bench, f"{kind} -> {kind}", result, notes.get(kind, ""))
+        for kind, result in medians.items()
     ]
 
 
 def _fetch(kind: str, here: Path, seed: int) -> dict[str, float]:
     here.mkdir()
     sender, receiver = make_peer(kind, here / "sender"), make_peer(kind, here / "receiver")
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     try:
         sender.start()
         receiver.start()
         receiver.follow(sender.feed)
         sender.follow(receiver.feed)
-        blobs = [sender.add_blob(chance.randbytes(BLOB_BYTES)) for _ in range(BLOBS)]
+        blobs = [sender.add_blob(rng.randbytes(BLOB_BYTES)) for _ in range(BLOBS)]
         time.sleep(1)
         idle = [figures.memory_mib(peer.pid) for peer in (sender, receiver)]
         # Wanted before connecting, or pushed blobs would arrive unasked.

@@ -29,8 +29,7 @@ from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.private_box import box1, unbox1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed, parse_boxed
 from lichen.feed.message import ChainedMessage, MsgId
-from lichen.lab.gates.gate import Figure
-from lichen.lab.gates.stage import offer_shuffled, populate, time_until
+from lichen.lab.acceptance.harness import Figure, offer_shuffled, populate, time_until
 from lichen.lab.world.peers import START_MS, LabPeer
 from lichen.lab.world.world import World
 from lichen.store.views import FoldRow
@@ -47,12 +46,12 @@ class Person:
 
     def __init__(self, peer: LabPeer) -> None:
         self.peer, self.id = peer, peer.id
-        self._chance = random.Random(peer.number)
+        self._rng = random.Random(peer.number)
         self._opened: dict[bytes, FoldRow] = {}
 
-    def say(self, content: Any, readers: Sequence[Any] = ()) -> MsgId:
+    def publish(self, content: Any, readers: Sequence[Any] = ()) -> MsgId:
         if readers:
-            plain, draw = orjson.dumps({**content, "recps": readers}), self._chance.randbytes
+            plain, draw = orjson.dumps({**content, "recps": readers}), self._rng.randbytes
             box = box1(plain, readers, nonce=draw(24), one_time_secret=draw(32), body_key=draw(32))
             content = orjson.loads(encode_boxed(Boxed(BoxKind.BOX1, box)))
         self.peer.publish(content)
@@ -91,20 +90,20 @@ class Person:
         return settle(Step(key, "accept", accept.feed), terms, steps)
 
     def step(self, act: str, key: MsgId) -> MsgId:
-        return self.say(deals.encode_step(act, key), self.deal(self.receive(key)).terms.people)
+        return self.publish(deals.encode_step(act, key), self.deal(self.receive(key)).terms.people)
 
     def ask(self, offer: MsgId, seller: "Person", *witnesses: "Person") -> MsgId:
-        salt, named = self._chance.randbytes(16).hex(), tuple(each.id for each in witnesses)
+        salt, named = self._rng.randbytes(16).hex(), tuple(each.id for each in witnesses)
         terms = deals.Terms(
             offer, seller.id, self.id, BICYCLE.title, "give", salt, price=PRICE, witnesses=named
         )
         self.receive(offer)
-        return self.say(deals.encode_accept(terms), terms.people)
+        return self.publish(deals.encode_accept(terms), terms.people)
 
     def agree(self, key: MsgId) -> MsgId:
         self.step("agree", key)
         deal = self.deal(key)
-        return self.say(offers.encode_promise(deal.terms.offer, deal.promise))
+        return self.publish(offers.encode_promise(deal.terms.offer, deal.promise))
 
     def marks(self) -> tuple[str, ...]:
         return tuple(row.content["promise"] for row in self.read(offers.PROMISED))
@@ -153,10 +152,10 @@ def link(world: World, *row: Person) -> None:
 
 def open_account(first: Person, *others: Person) -> Account:
     readers = [each.id for each in (first, *others)]
-    key = first.say(accounts.encode_account(PRICE.unit, LIMIT), readers)
+    key = first.publish(accounts.encode_account(PRICE.unit, LIMIT), readers)
     for each in others:
         joining = accounts.encode_limit(each.receive(key), PRICE.unit, LIMIT)
-        first.receive(each.say(joining, readers))
+        first.receive(each.publish(joining, readers))
     return key, readers
 
 
@@ -164,9 +163,9 @@ def pay(account: Account, payer: Person, payee: Person, deal: MsgId | None = Non
     """Pay without checking the limit. The payee confirms only what is within it."""
     key, readers = account
     claim = accounts.encode_entry(key, PRICE.unit, payer.id, payee.id, PRICE.value, deal=deal)
-    entry = payee.receive(payer.say(claim, readers))
+    entry = payee.receive(payer.publish(claim, readers))
     fits = is_within_limit(payee.balance_of(payer), ZERO, PRICE.value, LIMIT)
-    payee.say(accounts.encode_answer(key, PRICE.unit, entry, fits), readers)
+    payee.publish(accounts.encode_answer(key, PRICE.unit, entry, fits), readers)
 
 
 def signed_kb(world: World) -> float:
@@ -181,7 +180,7 @@ def purchase(seed: int, hops: int) -> list[Figure]:
     account = open_account(seller, buyer)
     world.run(world.now + 5)
     before_kb, sent_before = signed_kb(world), world.byte_count
-    deal = buyer.ask(seller.say(offers.encode_offer(BICYCLE, EXPIRES_MS)), seller, *witnesses)
+    deal = buyer.ask(seller.publish(offers.encode_offer(BICYCLE, EXPIRES_MS)), seller, *witnesses)
     asked_at = world.now
     seller.agree(deal)
     buyer.wait(lambda: buyer.deal(deal).state == "agreed")
@@ -241,7 +240,7 @@ def circle(seed: int, size: int) -> list[Figure]:
         offer_shuffled(peer, [each for each in world.peers if each is not peer])
     world.run(30)
     seller, *buyers = people[:3]
-    offer = seller.say(offers.encode_offer(BICYCLE, EXPIRES_MS))
+    offer = seller.publish(offers.encode_offer(BICYCLE, EXPIRES_MS))
     asked = {buyer: buyer.ask(offer, seller) for buyer in buyers}
     for deal in asked.values():
         seller.agree(deal)
@@ -255,7 +254,7 @@ def distance(seed: int, hops: int) -> list[Figure]:
     friends = [*pairwise(range(hops + 2)), (0, hops + 1)]
     world, (seller, *row) = gather(seed, hops + 2, friends)
     link(world, seller, *row, seller)
-    offer = seller.say(offers.encode_offer(BICYCLE, EXPIRES_MS))
+    offer = seller.publish(offers.encode_offer(BICYCLE, EXPIRES_MS))
     first, second = row[0].ask(offer, seller), row[-1].ask(offer, seller)
     row[0].receive(seller.agree(first))
     world.cut(seller.peer, row[0].peer)

@@ -95,10 +95,10 @@ def _measure_peer(folder: Path, count: int) -> None:
     stored = _compare(f"store {count:,} messages", count, ways)
     ratio = stored[0].figures["seconds"] / stored[1].figures["seconds"]
     print_table([*stored, Row(stored[0].bench, "boxed to plain", {"ratio": ratio})])
-    _run_node("trying", {"path": str(folder / "db2"), "lines": str(folder / "all boxed")})
+    _run_node("unbox", {"path": str(folder / "db2"), "lines": str(folder / "all boxed")})
     ways = {
         "lichen": partial(_try_all, folder / "all boxed.home", count),
-        "ssb-db2": partial(_run_node, "trying", {"path": str(folder / "db2")}),
+        "ssb-db2": partial(_run_node, "unbox", {"path": str(folder / "db2")}),
         "ssb-box alone": partial(_theirs, "ssb-box", file),
     }
     tried = _compare(f"try {count:,} boxes of others", count, ways)

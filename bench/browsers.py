@@ -14,7 +14,7 @@ from urllib.parse import urlencode, urlsplit
 
 from figures import Row, cpu_s, memory_mib, percentile
 from lichen_peer import LichenPeer
-from pages import WITH_WEB, Village
+from pages import WITH_WEB, Fixture
 from peers import wait_until
 from playwright.sync_api import Page, Playwright, sync_playwright
 from visitor import Visitor
@@ -26,7 +26,7 @@ PAUSES_MS = (310, 520, 430, 610, 370)
 """From page load to the press, so that the stream of live updates is open."""
 SEEN_MS_MAX = 20_000
 OPEN_PAGES = 20
-CALM_S = 3.0
+SETTLE_S = 3.0
 IDLE_S = 10.0
 HOME_WATCHES = ("web.state", "social.fresh?after=0", "social.near", "web.sync")
 FLAGS = (
@@ -57,20 +57,20 @@ new PerformanceObserver((list) => {
   window.painted = list.getEntries().at(-1).startTime;
 }).observe({ type: "largest-contentful-paint", buffered: true });
 """
-PAINT_CALM_MS = 300
+PAINT_SETTLE_MS = 300
 """The wait for a larger paint after the first."""
 
 
-def measure_paint(village: Village, _folder: Path) -> list[Row]:
+def measure_paint(fixture: Fixture, _folder: Path) -> list[Row]:
     """Return the time from the start of a navigation to its largest contentful paint."""
     plans = {
         "home": ["/"] * PAINTS,
         "activity": ["/activity"] * PAINTS,
-        "profiles": village.profiles()[:PAINTS],
+        "profiles": fixture.profiles()[:PAINTS],
     }
     rows = []
     with sync_playwright() as playwright:
-        page = _open_browser(playwright, village.peer, NOTE_PAINT)
+        page = _open_browser(playwright, fixture.peer, NOTE_PAINT)
         for name, paths in plans.items():
             times = [_time_paint(page, path) for path in paths]
             figures = {"median_ms": statistics.median(times), "max_ms": max(times)}
@@ -81,7 +81,7 @@ def measure_paint(village: Village, _folder: Path) -> list[Row]:
 def _time_paint(page: Page, path: str) -> float:
     page.goto(_origin(page) + path)
     wait_until(lambda: page.evaluate("window.painted"))
-    page.wait_for_timeout(PAINT_CALM_MS)
+    page.wait_for_timeout(PAINT_SETTLE_MS)
     return float(page.evaluate("window.painted"))
 
 
@@ -154,7 +154,7 @@ def measure_open_pages(peer: LichenPeer) -> list[Row]:
 
 
 def _idle(peer: LichenPeer, subject: str, note: str = "") -> Row:
-    time.sleep(CALM_S)
+    time.sleep(SETTLE_S)
     before = cpu_s(peer.pid)
     time.sleep(IDLE_S)
     figures = {

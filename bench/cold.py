@@ -14,8 +14,8 @@ from pathlib import Path
 import corpora
 import orjson
 from figures import Row, memory_mib
+from handshake import shake_hands
 from lichen_peer import LichenPeer
-from shaking import shake_hands
 
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, Message
@@ -26,7 +26,7 @@ from lichen.store.schema import open_for_writing
 CORPUS_MESSAGES = 20_000
 BATCH_MESSAGES = 5_000
 STARTS = 5
-LOOK_EVERY_S = 2.0
+POLL_S = 2.0
 
 
 def measure(folder: Path, messages: int) -> list[Row]:
@@ -39,7 +39,7 @@ def measure(folder: Path, messages: int) -> list[Row]:
     _fill(home / "log.db", corpus, messages)
     peer.start()
     while not _is_folded(peer):
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
     peer.stop()
     times, memory = [], 0.0
     for _ in range(STARTS):

@@ -30,8 +30,8 @@ MESSAGES = 100_000
 AUTHORS = 50
 SEED = 2020
 RUNS = 3
-LOOK_EVERY_S = 0.25
-CALM_S = 5.0
+POLL_S = 0.25
+SETTLE_S = 5.0
 HOPS = 8  # everybody of the corpus is that near
 THREADS = 12
 SYNC_S_MAX = 600
@@ -46,10 +46,10 @@ def main() -> None:
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
-        tell(measure(Path(folder), chosen.messages, chosen.runs))
+        show(measure(Path(folder), chosen.messages, chosen.runs))
 
 
 def measure(folder: Path, messages: int, runs: int = RUNS) -> list[figures.Row]:
@@ -90,7 +90,7 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
                     break
                 if time.monotonic() - began > SYNC_S_MAX:
                     raise TimeoutError(f"{shown} threads are shown after {SYNC_S_MAX} s")
-                time.sleep(LOOK_EVERY_S)
+                time.sleep(POLL_S)
             readable_s, held = time.monotonic() - began, receiver.held()
             synced_s, received = _wait_for_calm(receiver, began)
             wait_until(lambda: receiver.call("lichen.folding") is None, SYNC_S_MAX)
@@ -114,8 +114,8 @@ def _wait_for_calm(receiver: LichenPeer, began: float) -> tuple[float, int]:
     Feeds that a nearby author blocks never arrive, so the total is not known in advance.
     """
     held, grown_at = receiver.held(), time.monotonic()
-    while time.monotonic() - grown_at < CALM_S:
-        time.sleep(LOOK_EVERY_S)
+    while time.monotonic() - grown_at < SETTLE_S:
+        time.sleep(POLL_S)
         if (now := receiver.held()) != held:
             held, grown_at = now, time.monotonic()
     return grown_at - began, held

@@ -42,17 +42,19 @@ def measure(reader: LichenPeer, folder: Path) -> list[Row]:
             "social.replies?" + urlencode({"thread": key, "after": reader.held()}): key
             for key, _text in writer.messages(writer.feed)
         }
-        told: Times = {watch: [] for watch in roots}
+        counted: Times = {watch: [] for watch in roots}
         with Visitor(reader.open_web()) as visitor:
             asked = urlencode([("watch", name) for name in (*HOME_WATCHES, *roots)])
             line = visitor.listen(f"/live?{asked}")
-            hearing = threading.Thread(target=_hear, args=(line, told), daemon=True)
-            hearing.start()
+            counter = threading.Thread(target=_read_counts, args=(line, counted), daemon=True)
+            counter.start()
             began = time.monotonic()
             sent = _publish(writer, roots)
             rate = REPLIES / (time.monotonic() - began)
-            hearing.join(LATE_S_MAX)
-            pairs = (pair for each in roots for pair in zip(sent[each], told[each], strict=False))
+            counter.join(LATE_S_MAX)
+            pairs = (
+                pair for each in roots for pair in zip(sent[each], counted[each], strict=False)
+            )
             delays = [(end - start) * 1000 for start, end in pairs]
     finally:
         writer.kill()
@@ -79,13 +81,13 @@ def _publish(writer: LichenPeer, roots: dict[str, str]) -> Times:
     return sent
 
 
-def _hear(lines: Iterable[bytes], told: Times) -> None:
+def _read_counts(lines: Iterable[bytes], counted: Times) -> None:
     """Record when each reply was first counted, until all are."""
     with suppress(OSError, ValueError, HTTPException):  # the stream was closed
         for line in lines:
             event = orjson.loads(line[5:]) if line.startswith(b"data:") else {}
-            if event.get("watch") in told and event["answer"]:
-                times, count = told[event["watch"]], int(event["answer"]["text"].split()[0])
+            if event.get("watch") in counted and event["answer"]:
+                times, count = counted[event["watch"]], int(event["answer"]["text"].split()[0])
                 times += [time.monotonic()] * (count - len(times))
-                if sum(map(len, told.values())) >= REPLIES:
+                if sum(map(len, counted.values())) >= REPLIES:
                     return

@@ -8,7 +8,7 @@
 //                                  what that took, and the bytes of the indexes
 
 const fs = require("fs")
-const asking = require("./asking")
+const asking = require("./db2")
 const { ask, questions } = require("./questions")
 
 const asked = JSON.parse(process.argv[2])

@@ -44,23 +44,25 @@ def main() -> None:
     """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure folding a whole log.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
-    parser.add_argument("--lines", type=Path, help="the same messages as JSON lines, for the rival")
+    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument(
+        "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
+    )
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--tables", action="store_true", help="bytes of each table and index")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
         log, lines = chosen.log, chosen.lines
         if log is None:
             log, lines = queries.prepare(folder / "small", chosen.messages)
         for rows in tables(folder, log, None if chosen.tables else lines, chosen.runs):
-            tell(rows)
+            show(rows)
         if chosen.tables:
-            tell(table_rows(log))
+            show(table_rows(log))
 
 
 def measure(folder: Path, messages: int) -> Iterator[list[figures.Row]]:
@@ -72,26 +74,26 @@ def measure(folder: Path, messages: int) -> Iterator[list[figures.Row]]:
 def tables(folder: Path, log: Path, lines: Path | None, runs: int) -> Iterator[list[figures.Row]]:
     """Yield the medians of Lichen and, if there are lines, of ssb-db2, and the ratios."""
     subjects = _subjects(log)
-    rival = folder / "rival"
+    baseline = folder / "rival"
     if lines is not None:
-        queries.run_rival("folding.js", {"path": str(rival), "lines": str(lines)})
+        queries.run_baseline("folding.js", {"path": str(baseline), "lines": str(lines)})
     total = 0
     for kind, has_search in KINDS.items():
         mine: list[dict[str, float]] = []
         theirs: list[dict[str, float]] = []
         for _ in range(runs):
-            told = _fold_apart(log, subjects, has_search=has_search)
-            total = int(told.pop("messages"))
-            mine.append(told)
+            result = _fold_apart(log, subjects, has_search=has_search)
+            total = int(result.pop("messages"))
+            mine.append(result)
             if lines is not None:
-                theirs.append(_fold_rival(rival, subjects, total, has_search=has_search))
+                theirs.append(_fold_baseline(baseline, subjects, total, has_search=has_search))
         bench = f"all views of {total:,} messages from the log, {kind}"
         found = figures.medians(mine)
         rows = [figures.Row(bench, "lichen", found)]
         if theirs:
-            of_rival = figures.medians(theirs)
-            rows.append(figures.Row(bench, "ssb-db2", of_rival))
-            ratios = {name: of_rival[name] / found[name] for name in of_rival}
+            of_baseline = figures.medians(theirs)
+            rows.append(figures.Row(bench, "ssb-db2", of_baseline))
+            ratios = {name: of_baseline[name] / found[name] for name in of_baseline}
             rows.append(figures.Row(bench, "ratio", ratios))
         yield rows
 
@@ -109,8 +111,8 @@ def table_rows(log: Path) -> list[figures.Row]:
     rows = []
     for name, *numbers in found:
         cells, taken, unused = (float(str(number)) for number in numbers)
-        told = {"bytes": taken / total, "unused": unused / total, "rows": cells}
-        rows.append(figures.Row(bench, str(name), told))
+        result = {"bytes": taken / total, "unused": unused / total, "rows": cells}
+        rows.append(figures.Row(bench, str(name), result))
     whole = {"bytes": sum(row.figures["bytes"] for row in rows)}
     return [figures.Row(bench, "all", whole), *rows]
 
@@ -127,13 +129,13 @@ def fold_once(log: Path, subjects: queries.Subjects, *, has_search: bool) -> dic
             question()
         if has_search:
             ask(store, subjects.own, WORDS, time.time())
-        told = {
+        result = {
             "seconds": time.perf_counter() - began,
             "cpu_s": time.process_time() - cpu,
             "memory_mib": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024,
             "messages": store.log.last_no,
         }
-    return told | {"bytes_per_message": (log / "views.db").stat().st_size / told["messages"]}
+    return result | {"bytes_per_message": (log / "views.db").stat().st_size / result["messages"]}
 
 
 def _subjects(log: Path) -> queries.Subjects:
@@ -151,17 +153,17 @@ def _fold_apart(log: Path, subjects: queries.Subjects, *, has_search: bool) -> d
     about = json.dumps(msgspec.to_builtins(subjects))
     command = [sys.executable, str(Path(__file__)), "--fold", str(log), about, str(has_search)]
     done = subprocess.run(command, check=True, stdout=subprocess.PIPE)
-    told: dict[str, float] = json.loads(done.stdout)
-    return told
+    result: dict[str, float] = json.loads(done.stdout)
+    return result
 
 
-def _fold_rival(
+def _fold_baseline(
     path: Path, subjects: queries.Subjects, total: int, *, has_search: bool
 ) -> dict[str, float]:
     asked = {"path": str(path), "questions": msgspec.to_builtins(subjects)}
-    told = queries.run_rival("folding.js", asked | ({"words": WORDS} if has_search else {}))
-    assert told.pop("found") > 0, "the rival answered nothing"
-    return told | {"bytes_per_message": told.pop("bytes") / total}
+    result = queries.run_baseline("folding.js", asked | ({"words": WORDS} if has_search else {}))
+    assert result.pop("found") > 0, "the baseline answered nothing"
+    return result | {"bytes_per_message": result.pop("bytes") / total}
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ PROGRAMS = (
     ("ssb-db2 addOOOBatch", "addOOOBatch"),
     ("ssb-validate2-rsjs", "validate"),
 )
-RIVALS = ("ssb-db2 addBatch", "ssb-db2 addOOOBatch")
+BASELINES = ("ssb-db2 addBatch", "ssb-db2 addOOOBatch")
 
 
 def measure(folder: Path, messages: int, runs: int = RUNS) -> Iterator[list[Row]]:
@@ -49,8 +49,8 @@ def measure(folder: Path, messages: int, runs: int = RUNS) -> Iterator[list[Row]
 
 def _rows(bench: str, measured: dict[str, list[dict[str, float]]]) -> Iterator[Row]:
     figures = {program: medians(runs) for program, runs in measured.items()}
-    best = max(figures[rival]["messages_per_s"] for rival in RIVALS)
-    least = min(figures[rival]["cpu_s"] for rival in RIVALS)
+    best = max(figures[baseline]["messages_per_s"] for baseline in BASELINES)
+    least = min(figures[baseline]["cpu_s"] for baseline in BASELINES)
     for program, found in figures.items():
         ratios = {"ratio": found["messages_per_s"] / best, "cpu_ratio": least / found["cpu_s"]}
         yield Row(bench, program, found | ratios)

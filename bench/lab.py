@@ -6,7 +6,7 @@ python bench/lab.py --json              a line of JSON for each row
 
 The baselines compute the same model on the same graph, and results are compared before times. Both
 sides get the best of three, since other programs share the machine. Mesa, NDlib and SimPy run in a
-separate environment, build/rivals, which ``make bench-lab`` installs.
+separate environment, build/baselines, which ``make bench-lab`` installs.
 """
 
 import argparse
@@ -25,28 +25,28 @@ import networkx as nx
 import numpy as np
 
 from lichen.gossip.events import Address
-from lichen.lab.world.eager import EagerCore
-from lichen.lab.world.garbage import rare_collections
-from lichen.lab.world.network import Uniform
+from lichen.lab.baselines.broadcast import EagerCore
+from lichen.lab.world.latency import Uniform
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood
 from lichen.research.arrays.rounds import Way, rounds_to_all
-from lichen.research.chance import Chance, Floats
-from lichen.research.compiled import Engine, best_engine
-from lichen.research.experiments.spreading import delivery_rounds
+from lichen.research.experiments.measures import delivery_rounds
+from lichen.research.extras import Engine, best_engine
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody, largest_part, mean_distance
+from lichen.research.graphs.measures import largest_component, mean_distance, random_peers
 from lichen.research.graphs.random import random_regular, small_world
+from lichen.research.rng import ArrayRng, Floats
 
 MILLION = 1_000_000
-RIVAL_PEERS = 100_000
+BASELINE_PEERS = 100_000
 EVENTS_PEERS = 20_000
 """For event-driven baselines, with which more would take minutes."""
 WHOLE_PEERS = 1_000
 """For whole peers with links and logs on the same model; compare the cost per copy."""
 WORLD_PEERS = (100, 1_000, 4_000)
-RIVALS = Path("build/rivals/bin/python")
+BASELINES = Path("build/baselines/bin/python")
 REPEATS = 3
 
 Result = TypeVar("Result")
@@ -67,11 +67,11 @@ def main() -> None:
     unknown = set(chosen.names) - set(benches)
     if unknown:
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     for name in chosen.names or benches:
         for table in by_bench(benches[name]()):
-            tell(table)
+            show(table)
 
 
 def by_bench(rows: list[figures.Row]) -> list[list[figures.Row]]:
@@ -82,18 +82,18 @@ def by_bench(rows: list[figures.Row]) -> list[list[figures.Row]]:
 
 def broadcast() -> list[figures.Row]:
     """Flood one message to a million peers."""
-    graph = random_regular(MILLION, 8, Chance(1, "bench"))
-    small = random_regular(100, 4, Chance(1, "bench"))
+    graph = random_regular(MILLION, 8, ArrayRng(1, "bench"))
+    small = random_regular(100, 4, ArrayRng(1, "bench"))
     rows = []
     for engine in Engine:
         if engine is Engine.NUMBA and best_engine() is not Engine.NUMBA:
             continue
         compile_s, _told = timed(partial(flood, small, 0, engine=engine))
-        seconds, told = best(partial(flood, graph, 0, engine=engine))
-        assert told.reached == MILLION
+        seconds, result = best(partial(flood, graph, 0, engine=engine))
+        assert result.reached == MILLION
         measured = {
             "seconds": seconds,
-            "deliveries_per_s": told.sends / seconds,
+            "deliveries_per_s": result.sends / seconds,
             "first_call_s": compile_s,
         }
         rows.append(figures.Row(f"one broadcast to {MILLION:,} peers, 8 links", engine, measured))
@@ -102,30 +102,30 @@ def broadcast() -> list[figures.Row]:
 
 def rivals() -> list[figures.Row]:
     """Compute equal models with networkx and with the lab."""
-    graph = random_regular(RIVAL_PEERS, 8, Chance(1, "rivals"))
+    graph = random_regular(BASELINE_PEERS, 8, ArrayRng(1, "rivals"))
     other = networkx_of(graph)
-    world = small_world(1000, 10, 0.1, Chance(1, "rivals"))
+    world = small_world(1000, 10, 0.1, ArrayRng(1, "rivals"))
     other_world = networkx_of(world)
-    is_gone = anybody(graph, RIVAL_PEERS // 2, Chance(1, "gone"))
+    is_gone = random_peers(graph, BASELINE_PEERS // 2, ArrayRng(1, "gone"))
     return [
-        *beside(
-            f"flood to {RIVAL_PEERS:,} peers: peers at each hop",
+        *compare(
+            f"flood to {BASELINE_PEERS:,} peers: peers at each hop",
             lambda: list(flood(graph, 0).reached_at),
             lambda: levels(other),
         ),
-        *beside(
-            f"largest part of {RIVAL_PEERS:,} peers, half of them gone",
-            lambda: largest_part(graph, is_gone),
+        *compare(
+            f"largest part of {BASELINE_PEERS:,} peers, half of them gone",
+            lambda: largest_component(graph, is_gone),
             lambda: survivors(other, is_gone.tolist()),
         ),
-        *beside(
+        *compare(
             "mean distance of a small world of 1,000",
             lambda: round(mean_distance(world), 9),
             lambda: round(nx.average_shortest_path_length(other_world), 9),
         ),
-        *beside(
+        *compare(
             "push-pull among 10,000, in plain Python",
-            lambda: 5 < rounds_to_all(Way.BOTH, 10_000, Chance(1, "rounds")) < 20,
+            lambda: 5 < rounds_to_all(Way.BOTH, 10_000, ArrayRng(1, "rounds")) < 20,
             lambda: 5 < plain_push_pull(10_000) < 20,
         ),
         *cascade(),
@@ -135,17 +135,17 @@ def rivals() -> list[figures.Row]:
 
 def cascade() -> list[figures.Row]:
     """Spread something that each link passes on with probability 0.3, beside NDlib."""
-    graph = random_regular(EVENTS_PEERS, 8, Chance(1, "cascade"))
+    graph = random_regular(EVENTS_PEERS, 8, ArrayRng(1, "cascade"))
     asked = {"first": graph.first.tolist(), "second": graph.second.tolist(), "probability": 0.3}
-    told = ask_rival({"model": "cascade", "runs": REPEATS, **asked})
+    result = ask_baseline({"model": "cascade", "runs": REPEATS, **asked})
 
     def ours() -> int:
-        return flood(graph, 0, loss=0.7, chance=Chance(1, "caught")).reached
+        return flood(graph, 0, loss=0.7, rng=ArrayRng(1, "caught")).reached
 
     ours()
     seconds, reached = best(ours)
-    assert abs(reached - told["result"]) < 0.03 * told["result"], (reached, told["result"])
-    return pair(f"cascade among {EVENTS_PEERS:,} peers, p = 0.3", seconds, told)
+    assert abs(reached - result["result"]) < 0.03 * result["result"], (reached, result["result"])
+    return pair(f"cascade among {EVENTS_PEERS:,} peers, p = 0.3", seconds, result)
 
 
 def arrivals() -> list[figures.Row]:
@@ -154,31 +154,31 @@ def arrivals() -> list[figures.Row]:
     Ours runs in three ways: as arrays; as bare events of a world, like the others; and as whole
     peers with links, frames, logs and validation, which the others lack.
     """
-    graph = random_regular(EVENTS_PEERS, 8, Chance(1, "arrivals"))
-    delays = 1 + Chance(1, "delays").fractions(len(graph.ends))
+    graph = random_regular(EVENTS_PEERS, 8, ArrayRng(1, "arrivals"))
+    delays = 1 + ArrayRng(1, "delays").fractions(len(graph.ends))
     links = {
         "starts": graph.starts.tolist(),
         "ends": graph.ends.tolist(),
         "delays": delays.tolist(),
         "until": 1000.0,
     }
-    told = [ask_rival({"model": model, **links}) for model in ("arrivals", "agents")]
+    result = [ask_baseline({"model": model, **links}) for model in ("arrivals", "agents")]
     sources = np.zeros(1, dtype=np.int64)
 
     def as_arrays() -> Floats:
-        chance = Chance(1, "arrivals")
-        return delivery_rounds(graph, sources, chance, uplink=None, loss=0, delays=delays - 1)
+        rng = ArrayRng(1, "arrivals")
+        return delivery_rounds(graph, sources, rng, uplink=None, loss=0, delays=delays - 1)
 
     array_s, heard = best(as_arrays)
     event_s, heard_as_events = best(lambda: flood_as_events(**links))
-    for rival in told:
-        assert np.allclose(heard[0], rival["result"])
+    for baseline in result:
+        assert np.allclose(heard[0], baseline["result"])
     assert np.allclose(heard[0], heard_as_events)
     # Everybody passes a copy on to all neighbours, Mesa's and SimPy's peers back to its giver too.
     copies = len(graph.ends)
     ours = {"lichen, arrays": array_s, "lichen, events of a world": event_s}
-    theirs = {each["rival"]: each["seconds"] for each in told}
-    few = random_regular(WHOLE_PEERS, 8, Chance(1, "arrivals"))
+    theirs = {each["rival"]: each["seconds"] for each in result}
+    few = random_regular(WHOLE_PEERS, 8, ArrayRng(1, "arrivals"))
     few_s = flood_among_peers(few)
     measured = {
         **{way: (seconds, copies / seconds) for way, seconds in (ours | theirs).items()},
@@ -191,7 +191,7 @@ def arrivals() -> list[figures.Row]:
             {
                 "seconds": seconds,
                 "copies_per_s": rate,
-                **{f"times_{rival}": rate * s / copies for rival, s in theirs.items()},
+                **{f"times_{baseline}": rate * s / copies for baseline, s in theirs.items()},
             },
         )
         for subject, (seconds, rate) in measured.items()
@@ -241,24 +241,24 @@ def flood_among_peers(graph: Graph) -> float:
     return seconds
 
 
-def ask_rival(asked: dict[str, Any]) -> dict[str, Any]:
+def ask_baseline(asked: dict[str, Any]) -> dict[str, Any]:
     """Compute a model in the environment of the baselines."""
-    if not RIVALS.exists():
-        sys.exit(f"{RIVALS} is not there: make bench-lab installs the rivals.")
-    script = Path(__file__).with_name("rivals.py")
+    if not BASELINES.exists():
+        sys.exit(f"{BASELINES} is not there: make bench-lab installs the baselines.")
+    script = Path(__file__).with_name("baselines.py")
     done = subprocess.run(
-        [RIVALS, script], input=json.dumps(asked), capture_output=True, check=True, text=True
+        [BASELINES, script], input=json.dumps(asked), capture_output=True, check=True, text=True
     )
     answer: dict[str, Any] = json.loads(done.stdout)
     return answer
 
 
-def pair(name: str, seconds: float, told: dict[str, Any]) -> list[figures.Row]:
+def pair(name: str, seconds: float, result: dict[str, Any]) -> list[figures.Row]:
     """Return the rows of one comparison with an external program."""
-    faster = told["seconds"] / seconds
+    faster = result["seconds"] / seconds
     return [
         figures.Row(name, "lichen", {"seconds": seconds, "times_faster": faster}),
-        figures.Row(name, told["rival"], {"seconds": told["seconds"]}),
+        figures.Row(name, result["rival"], {"seconds": result["seconds"]}),
     ]
 
 
@@ -271,11 +271,11 @@ def world() -> list[figures.Row]:
         seconds, done = timed(
             partial(subprocess.run, [*command, str(peers)], capture_output=True, check=True)
         )
-        (told,) = json.loads(done.stdout)["results"]
+        (result,) = json.loads(done.stdout)["results"]
         measured = {
             "seconds": seconds,
-            "events": float(told["events"]),
-            "events_per_cpu_s": told["events"] / (children_cpu_s() - before),
+            "events": float(result["events"]),
+            "events_per_cpu_s": result["events"] / (children_cpu_s() - before),
             "peak_memory_mib": resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024,
         }
         rows.append(figures.Row("lichen lab run gossip", f"{peers:,} peers", measured))
@@ -297,7 +297,7 @@ def tables() -> list[figures.Row]:
     return [figures.Row("lichen lab reproduce --all", "lichen", measured)]
 
 
-def beside(
+def compare(
     name: str, ours: Callable[[], object], theirs: Callable[[], object]
 ) -> list[figures.Row]:
     """Return the rows of one comparison. Both sides must give the same result.
@@ -308,10 +308,10 @@ def beside(
     our_s, our_result = best(ours)
     their_s, their_result = best(theirs)
     assert our_result == their_result, name
-    rival = "plain Python" if "plain Python" in name else f"networkx {nx.__version__}"
+    baseline = "plain Python" if "plain Python" in name else f"networkx {nx.__version__}"
     return [
         figures.Row(name, "lichen", {"seconds": our_s, "times_faster": their_s / our_s}),
-        figures.Row(name, rival, {"seconds": their_s}),
+        figures.Row(name, baseline, {"seconds": their_s}),
     ]
 
 
@@ -340,7 +340,7 @@ def survivors(graph: nx.Graph, is_gone: list[bool]) -> int:
 
 def plain_push_pull(peers: int) -> int:
     """Return the rounds of push-pull, written the way agents usually are."""
-    draw = iter(Chance(2, "plain").below(peers - 1, 60 * peers).tolist())
+    draw = iter(ArrayRng(2, "plain").below(peers - 1, 60 * peers).tolist())
     knows = [False] * peers
     knows[0] = True
     rounds = 0

@@ -44,8 +44,8 @@ def entry(account: MsgId, people: list[FeedId], number: int) -> content.Content:
     """Return an entry; the two pay in turns."""
     payer, payee = people[number % 2], people[1 - number % 2]
     hours = Decimal(1 + number // 2 % 32) / 4
-    said = content.encode_entry(account, "h", payer, payee, hours, note=f"Work {number}")
-    return {**said, "recps": [*people]}
+    payload = content.encode_entry(account, "h", payer, payee, hours, note=f"Work {number}")
+    return {**payload, "recps": [*people]}
 
 
 def confirmation(account: MsgId, people: list[FeedId], key: MsgId) -> content.Content:
@@ -61,13 +61,15 @@ def fold_alone(file: Path, events: int) -> Row:
     rows = []
     for place, key in enumerate(keys):
         number, side = divmod(place, 2)
-        said = (
+        payload = (
             confirmation(account, people, keys[place - 1])
             if side
             else entry(account, people, number)
         )
         at_ms = BEGAN_MS + number * APART_MS
-        rows.append(FoldRow(place, key, people[side], number, at_ms, 0, said, str(said["type"])))
+        rows.append(
+            FoldRow(place, key, people[side], number, at_ms, 0, payload, str(payload["type"]))
+        )
     with closing(apsw.Connection(str(file))) as db:
         db.pragma("journal_mode", "wal")
         db.pragma("synchronous", "normal")
@@ -90,9 +92,9 @@ def fill(peer: LichenPeer, file: Path, events: int) -> tuple[MsgId, list[MsgId]]
     neighbour = SignedFeed(generate_identity(bytes(32)))
     people = [FeedId(peer.feed), neighbour.id]
 
-    def write(said: content.Content) -> MsgId:
+    def write(payload: content.Content) -> MsgId:
         keys = {"one_time_secret": os.urandom(32), "body_key": os.urandom(32)}
-        box = box1(json.dumps(said).encode(), people, nonce=os.urandom(24), **keys)
+        box = box1(json.dumps(payload).encode(), people, nonce=os.urandom(24), **keys)
         text = json.loads(encode_boxed(Boxed(BoxKind.BOX1, box)))
         return neighbour.add(text, BEGAN_MS + len(neighbour.messages) * APART_MS).key
 
@@ -160,15 +162,15 @@ def main() -> None:
     print_table([machine()])
     with tempfile.TemporaryDirectory() as name, ExitStack() as stack:
         folder = Path(name)
-        giver, taker, keeper = peers = [
+        giver, taker, holder = peers = [
             LichenPeer(folder / each, serving=SERVING) for each in "abc"
         ]
         for peer in peers:
             stack.callback(peer.start().kill)
         print_table([offers(giver, taker)])
-        account, entries = fill(keeper, folder / "entries.jsonl", events)
-        print_table([fold_alone(folder / "alone.db", events), fold_in_peer(keeper, events)])
-        print_table([statement(keeper, account, entries)])
+        account, entries = fill(holder, folder / "entries.jsonl", events)
+        print_table([fold_alone(folder / "alone.db", events), fold_in_peer(holder, events)])
+        print_table([statement(holder, account, entries)])
 
 
 if __name__ == "__main__":

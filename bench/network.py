@@ -1,7 +1,7 @@
 """Run the network's acceptance tests in virtual time: ``make bench-network``, or some by name.
 
-python bench/network.py                                     all gates, seeds 1 to 3
-python bench/network.py carriers --seeds 7 --scale 0.4      one gate, one seed, a smaller world
+python bench/network.py                                     all tests, seeds 1 to 3
+python bench/network.py carriers --seeds 7 --scale 0.4      one test, one seed, a smaller world
 
 A row shows the mean over the seeds and their range. It passes if every seed is within its bound.
 The exit code is 1 if a row does not pass. docs/gates.md describes the scenarios.
@@ -18,11 +18,11 @@ from concurrent.futures import ProcessPoolExecutor
 
 import msgspec
 
-from lichen.lab.gates import community, laptop, spreading
-from lichen.lab.gates.gate import Figure
-from lichen.lab.world.garbage import rare_collections
+from lichen.lab.acceptance import community, dissemination, laptop
+from lichen.lab.acceptance.harness import Figure
+from lichen.lab.world.tuning import rare_collections
 
-GATES = {gate.name: gate for gate in (*spreading.GATES, *community.GATES, *laptop.GATES)}
+TESTS = {gate.name: gate for gate in (*dissemination.TESTS, *community.TESTS, *laptop.TESTS)}
 SIZE_MIN = 20
 """A smaller scenario has too few peers for its roles."""
 
@@ -40,14 +40,14 @@ class Run(msgspec.Struct, frozen=True):
 
 def run(name: str, seed: int, scale: float) -> Run:
     """Run one test."""
-    size, before = max(SIZE_MIN, round(GATES[name].size * scale)), time.process_time()
+    size, before = max(SIZE_MIN, round(TESTS[name].size * scale)), time.process_time()
     with rare_collections():
-        figures = GATES[name].measure(seed, size)
+        figures = TESTS[name].measure(seed, size)
     passes = all(figure.passes for figure in figures)
     return Run(name, seed, size, time.process_time() - before, passes, figures)
 
 
-def print_gate(runs: Sequence[Run]) -> None:
+def print_test(runs: Sequence[Run]) -> None:
     """Print the figures of one test over all seeds."""
     cpu_s = sum(each.cpu_s for each in runs)
     print(f"\n{runs[0].gate} (size {runs[0].size:,}; {cpu_s:.0f} s of CPU)")
@@ -85,15 +85,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(GATES))
+    parser.add_argument("names", nargs="*", metavar="NAME", help=", ".join(TESTS))
     parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3], metavar="SEED")
-    parser.add_argument("--scale", type=float, default=1.0, help="factor on the size of each gate")
+    parser.add_argument("--scale", type=float, default=1.0, help="factor on the size of each test")
     parser.add_argument("--jobs", type=int, default=min(4, os.cpu_count() or 1), help="processes")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each run")
     chosen = parser.parse_args()
     for name in chosen.names:
-        if name not in GATES:
-            parser.error(f"there is no gate {name!r}; choose from {', '.join(GATES)}")
+        if name not in TESTS:
+            parser.error(f"there is no gate {name!r}; choose from {', '.join(TESTS)}")
     if chosen.jobs < 1 or not 0 < chosen.scale < math.inf:
         parser.error("--jobs and --scale must be positive numbers")
     if not chosen.json:
@@ -104,7 +104,7 @@ def main() -> int:
     try:
         started = [
             [pool.submit(run, name, seed, chosen.scale) for seed in chosen.seeds]
-            for name in chosen.names or GATES
+            for name in chosen.names or TESTS
         ]
         for futures in started:
             runs = [future.result() for future in futures]
@@ -112,7 +112,7 @@ def main() -> int:
             if chosen.json:
                 print(msgspec.json.Encoder().encode_lines(runs).decode(), end="", flush=True)
             else:
-                print_gate(runs)
+                print_test(runs)
     finally:
         pool.shutdown(cancel_futures=True)
     if missed:

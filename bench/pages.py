@@ -44,7 +44,7 @@ PAGES_AGAIN = 100
 OTHERS_TIMES = 20
 FOLD_S_MAX = 120
 TARGET = "target: p99_ms <= 30, max_kb <= 100"
-RIVAL_NOTE = "the newest 150 messages of the followed, one below the other"
+BASELINE_NOTE = "the newest 150 messages of the followed, one below the other"
 OTHERS = (
     "/people",
     "/people?kind=nearby",
@@ -60,7 +60,7 @@ _OLDER = re.compile(rb'href="([^"]+)" rel="next"')
 _THREAD = re.compile(rb'<footer class="thread-foot"><a href="(/thread/[^"#]+)')
 
 
-class Village(msgspec.Struct, frozen=True):
+class Fixture(msgspec.Struct, frozen=True):
     """A running peer with a generated log, and the feeds that it follows."""
 
     peer: LichenPeer
@@ -73,7 +73,7 @@ class Village(msgspec.Struct, frozen=True):
         return [f"/people/{segment_of(FeedId(feed))}" for feed in self.followed]
 
 
-def settle(home: Path, messages: int) -> Village:
+def settle(home: Path, messages: int) -> Fixture:
     """Start a peer, fill it, and wait until everything can be shown."""
     folder = home.parent / "corpus"
     generate_corpus(messages, AUTHORS, SEED, folder)
@@ -94,22 +94,22 @@ def settle(home: Path, messages: int) -> Village:
     except BaseException:
         peer.kill()
         raise
-    return Village(peer, corpus, [feed for feed in others if edges.get(feed) == 1], messages)
+    return Fixture(peer, corpus, [feed for feed in others if edges.get(feed) == 1], messages)
 
 
-def measure(village: Village, _folder: Path) -> list[Row]:
+def measure(fixture: Fixture, _folder: Path) -> list[Row]:
     """Return the figures of every kind of page."""
-    bench = f"pages with {village.messages:,} messages, {len(village.followed)} feeds followed"
-    with Visitor(village.peer.open_web()) as visitor:
+    bench = f"pages with {fixture.messages:,} messages, {len(fixture.followed)} feeds followed"
+    with Visitor(fixture.peer.open_web()) as visitor:
         return [
-            Row(bench, name, _figures(village.peer.pid, visits), note)
-            for name, visits, note in _plans(village, visitor)
+            Row(bench, name, _figures(fixture.peer.pid, visits), note)
+            for name, visits, note in _plans(fixture, visitor)
         ]
 
 
-def _plans(village: Village, visitor: Visitor) -> Iterator[tuple[str, Iterable[Visited], str]]:
+def _plans(fixture: Fixture, visitor: Visitor) -> Iterator[tuple[str, Iterable[Visited], str]]:
     """Yield name, visits and target of each row. A row's visits are made before the next one."""
-    profiles = village.profiles()
+    profiles = fixture.profiles()
     # This compiles the templates, once for a process.
     yield "first requests after the start", map(visitor.get, ("/", "/activity", profiles[0])), ""
     home: dict[str, Visited] = {}
@@ -142,34 +142,34 @@ def _walk(visitor: Visitor, path: str, walked: dict[str, Visited]) -> Iterator[V
         path = html.unescape(older[1].decode())
 
 
-def measure_typing(village: Village, _folder: Path) -> list[Row]:
+def measure_typing(fixture: Fixture, _folder: Path) -> list[Row]:
     """Return the time for each key that is typed into the search field, and into a composer."""
     words = [*ENGLISH[::3], *(script[0] for script in SCRIPTS)]
     questions = [" ".join(pair) for pair in zip(words, reversed(words), strict=True)]
-    names = village.peer.call("social.names", {"ids": village.followed}).values()
+    names = fixture.peer.call("social.names", {"ids": fixture.followed}).values()
     marked = [*(f"#{each}" for each in CHANNELS), ":leaf", *(f"@{name[:4]}" for name in names)]
     plans = (("search", "/search", "q", questions), ("@ # :", "/suggest", "typed", marked))
     rows = []
-    with Visitor(village.peer.open_web()) as visitor:
+    with Visitor(fixture.peer.open_web()) as visitor:
         visitor.get("/search")
         for name, path, field, texts in plans:
             typed = (beginning for text in texts for beginning in accumulate(text))
             visits = (visitor.post(path, **{field: each}) for each in typed)
-            found = _figures(village.peer.pid, visits)
+            found = _figures(fixture.peer.pid, visits)
             rows.append(Row("as you type", name, found, "target: p99_ms <= 50"))
     return rows
 
 
-def measure_rival(village: Village, folder: Path) -> list[Row]:
+def measure_baseline(fixture: Fixture, folder: Path) -> list[Row]:
     """Return home beside ssb-viewer's page for somebody who follows the same people."""
-    with Visitor(village.peer.open_web()) as visitor:
+    with Visitor(fixture.peer.open_web()) as visitor:
         visitor.get("/")
-        ours = _figures(village.peer.pid, _again(visitor, ["/"]))
+        ours = _figures(fixture.peer.pid, _again(visitor, ["/"]))
     peer = JsPeer("viewer", folder).start()
     try:
-        for author in village.followed:
+        for author in fixture.followed:
             peer.follow(author)
-        peer.load(village.corpus)
+        peer.load(fixture.corpus)
         with Visitor(peer.web) as visitor:
             path = f"/user-feed/{peer.feed}"
             visitor.get(path)  # waits for its indexes
@@ -177,10 +177,10 @@ def measure_rival(village: Village, folder: Path) -> list[Row]:
     finally:
         peer.kill()
     ours["ratio"] = theirs["p50_ms"] / ours["p50_ms"]
-    bench = f"newest page of home with {village.messages:,} messages"
+    bench = f"newest page of home with {fixture.messages:,} messages"
     return [
         Row(bench, "lichen", ours, "target: ratio >= 5"),
-        Row(bench, "ssb-viewer", theirs, RIVAL_NOTE),
+        Row(bench, "ssb-viewer", theirs, BASELINE_NOTE),
     ]
 
 

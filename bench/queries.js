@@ -8,7 +8,7 @@
 // with ssb-friends to leave out the blocked and ssb-about-self for what somebody says of themselves.
 
 const pull = require("pull-stream")
-const asking = require("./asking")
+const asking = require("./db2")
 const { ask, questions } = require("./questions")
 
 const asked = JSON.parse(process.argv[2])

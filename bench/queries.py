@@ -38,8 +38,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
 import install
+from handshake import shake_hands
 from lichen_peer import LichenPeer
-from shaking import shake_hands
 
 from lichen.apps import all_apps
 from lichen.apps.social.content import parse_vote
@@ -82,14 +82,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Measure folding and questions.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="of the smaller log")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
-    parser.add_argument("--lines", type=Path, help="the same messages as JSON lines, for the rival")
+    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument(
+        "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
+    )
     parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
+    show = figures.print_json if chosen.json else figures.print_table
     install.main()
-    tell([figures.machine()])
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
         logs = [(chosen.log, chosen.lines)]
@@ -100,7 +102,7 @@ def main() -> None:
         elif chosen.large:
             logs.append((prepare(folder / "large", chosen.large)[0], None))
         for rows in tables(folder, logs):
-            tell(rows)
+            show(rows)
 
 
 def measure(folder: Path, messages: int, large: int) -> list[figures.Row]:
@@ -134,9 +136,9 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
         folded.append(figures.Row("logs", f"lichen, {size:,}", folding))
         theirs = {}
         if lines is not None:
-            told = ask_rival(folder / "rival", log, lines, subjects)
-            theirs = told.pop("answers")
-            folded.append(figures.Row("logs", f"ssb-db2, {size:,}", told, "asked each once"))
+            result = ask_baseline(folder / "rival", log, lines, subjects)
+            theirs = result.pop("answers")
+            folded.append(figures.Row("logs", f"ssb-db2, {size:,}", result, "asked each once"))
         answers.append((size, mine, theirs))
     yield folded
     for name in answers[0][1]:
@@ -145,10 +147,10 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
             row.figures["growth"] = row.figures["median_ms"] / rows[0].figures["median_ms"]
         size, _, theirs = answers[0]
         if name in theirs:
-            rival = row_of(name, f"ssb-db2, {size:,}", theirs[name]["taken"])
+            baseline = row_of(name, f"ssb-db2, {size:,}", theirs[name]["taken"])
             for row in rows:
-                row.figures["of_theirs"] = row.figures["median_ms"] / rival.figures["median_ms"]
-            rows.insert(1, rival)
+                row.figures["of_theirs"] = row.figures["median_ms"] / baseline.figures["median_ms"]
+            rows.insert(1, baseline)
         yield rows
     yield [measure_start(logs[-1][0], size)]
 
@@ -157,8 +159,8 @@ def measure_lichen(log: Path) -> tuple[dict[str, list[float]], dict[str, float],
     """Fold a log in a process of its own, then ask; return milliseconds, and what folding cost."""
     command = [sys.executable, str(Path(__file__)), "--fold", str(log)]
     done = subprocess.run(command, check=True, stdout=subprocess.PIPE)
-    told = json.loads(done.stdout)
-    return told["answers"], told["folding"], msgspec.convert(told["subjects"], Subjects)
+    result = json.loads(done.stdout)
+    return result["answers"], result["folding"], msgspec.convert(result["subjects"], Subjects)
 
 
 def fold_and_ask(log: Path) -> None:
@@ -184,8 +186,8 @@ def fold_and_ask(log: Path) -> None:
     folding["view_bytes_per_message"] = (log / "views.db").stat().st_size / total
     folding["log_bytes_per_message"] = (log / "log.db").stat().st_size / total
     folding["peak_memory_mib"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    told = {"answers": answers, "folding": folding, "subjects": msgspec.to_builtins(subjects)}
-    print(json.dumps(told))
+    result = {"answers": answers, "folding": folding, "subjects": msgspec.to_builtins(subjects)}
+    print(json.dumps(result))
 
 
 class open_store:  # noqa: N801 (used as a function)
@@ -281,11 +283,11 @@ def timed(ask: Callable[[], object]) -> list[float]:
 
 
 def row_of(name: str, subject: str, taken: list[float]) -> figures.Row:
-    told = {
+    result = {
         "median_ms": round(statistics.median(taken), 3),
         "p99_ms": round(figures.percentile(taken, 0.99), 3),
     }
-    return figures.Row(f"question: {name}", subject, told)
+    return figures.Row(f"question: {name}", subject, result)
 
 
 def measure_start(home: Path, messages: int) -> figures.Row:
@@ -300,29 +302,29 @@ def measure_start(home: Path, messages: int) -> figures.Row:
         used.append(figures.cpu_s(peer.pid))
         memory = figures.memory_mib(peer.pid)
         peer.stop()
-    told = {
+    result = {
         "cold_start_ms": statistics.median(times) * 1000,
         "start_cpu_ms": statistics.median(used) * 1000,
         "memory_mib": memory,
     }
-    return figures.Row(f"start with {messages:,} messages", "lichen", told, "target: <= 1,000 ms")
+    return figures.Row(f"start with {messages:,} messages", "lichen", result, "target: <= 1,000 ms")
 
 
-def ask_rival(path: Path, log: Path, lines: Path, about: Subjects) -> dict[str, Any]:
+def ask_baseline(path: Path, log: Path, lines: Path, about: Subjects) -> dict[str, Any]:
     """Ask ssb-db2 for messages, and its plugins for pages."""
-    run_rival("folding.js", {"path": str(path), "lines": str(lines)})
+    run_baseline("folding.js", {"path": str(path), "lines": str(lines)})
     asked = {"path": str(path), "secret": str(log / "secret"), "runs": RUNS}
-    return run_rival("queries.js", asked | msgspec.to_builtins(about))
+    return run_baseline("queries.js", asked | msgspec.to_builtins(about))
 
 
-def run_rival(script: str, asked: dict[str, Any]) -> dict[str, Any]:
+def run_baseline(script: str, asked: dict[str, Any]) -> dict[str, Any]:
     """Run a script of ssb-db2, and return what it answers."""
     install.install("modern")
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     command = [str(install.NODE), str(Path(__file__).with_name(script)), json.dumps(asked)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
-    told: dict[str, Any] = json.loads(done.stdout)
-    return told
+    result: dict[str, Any] = json.loads(done.stdout)
+    return result
 
 
 if __name__ == "__main__":

@@ -57,13 +57,13 @@ def main() -> None:
     unknown = set(chosen.names) - set(benches)
     if unknown:
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
-    tell = figures.print_json if chosen.json else figures.print_table
+    show = figures.print_json if chosen.json else figures.print_table
     install.main()
-    tell([figures.machine()])
+    show([figures.machine()])
     for name in chosen.names or benches:
         with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
             for rows in benches[name](Path(folder) / name):
-                tell(rows)
+                show(rows)
 
 
 def _by_bench(rows: list[figures.Row]) -> Iterator[list[figures.Row]]:

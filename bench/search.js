@@ -6,7 +6,7 @@
 
 const fs = require("fs")
 const { where, and, author, descending, paginate, toCallback } = require("ssb-db2/operators")
-const asking = require("./asking")
+const asking = require("./db2")
 
 const PAGE = 20
 

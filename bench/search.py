@@ -2,7 +2,7 @@
 
 python bench/search.py                         100,000 messages beside ssb-search2, then 1,000,000
 python bench/search.py --log DIR --lines FILE  a log that is there, and the file it came from
-python bench/search.py --log DIR --large 0     one log, without the rival
+python bench/search.py --log DIR --large 0     one log, without the baseline
 
 Each query runs as on a page, from the typed text to the 20 newest results with highlighted
 excerpts, thread titles and notes. "messages alone" stops once the messages are read, which is what
@@ -61,14 +61,16 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Measure full-text search.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
-    parser.add_argument("--lines", type=Path, help="the same messages as JSON lines, for the rival")
+    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument(
+        "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
+    )
     parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
         log, lines, large = chosen.log, chosen.lines, chosen.large_log
@@ -77,7 +79,7 @@ def main() -> None:
         if large is None and chosen.large:
             large, _ = queries.prepare(folder / "large", chosen.large)
         for rows in measure(folder, log, lines, large, chosen.runs):
-            tell(rows)
+            show(rows)
 
 
 def measure(
@@ -91,10 +93,10 @@ def measure(
         mine = ask_all(store, me, questions, runs)
     theirs: dict[str, Any] = {}
     if lines is not None:
-        told = ask_rival(folder, lines, questions, runs)
-        theirs = told["answers"]
-        per_message = round(told["index_bytes"] / total, 1)
-        seconds = {"seconds": told["index_s"], "bytes_per_message": per_message}
+        result = ask_baseline(folder, lines, questions, runs)
+        theirs = result["answers"]
+        per_message = round(result["index_bytes"] / total, 1)
+        seconds = {"seconds": result["index_s"], "bytes_per_message": per_message}
         folding.append(figures.Row(folding[0].bench, "ssb-search2", seconds, "after loading"))
     grown: dict[tuple[str, str], _Timed] = {}
     if large is not None:
@@ -239,17 +241,17 @@ def timed(work: Callable[[], Answer | Matched], runs: int) -> _Timed:
 def row_of(
     bench: str, subject: str, taken: Sequence[float], cpu_ms: float, found: int
 ) -> figures.Row:
-    told = {
+    result = {
         "median_ms": round(statistics.median(taken), 2),
         "p99_ms": round(figures.percentile(taken, 0.99), 2),
         "cpu_ms": round(cpu_ms, 2),
         "first_ms": round(taken[0], 2),
         "found": float(found),
     }
-    return figures.Row(bench, subject, told)
+    return figures.Row(bench, subject, result)
 
 
-def ask_rival(folder: Path, lines: Path, questions: dict[str, str], runs: int) -> dict[str, Any]:
+def ask_baseline(folder: Path, lines: Path, questions: dict[str, str], runs: int) -> dict[str, Any]:
     """Run the queries that ssb-search2 supports."""
     install.install("modern")
     plain: dict[str, dict[str, str]] = {
@@ -269,8 +271,8 @@ def ask_rival(folder: Path, lines: Path, questions: dict[str, str], runs: int) -
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     command = [str(install.NODE), str(script), json.dumps(asked)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
-    told: dict[str, Any] = json.loads(done.stdout)
-    return told
+    result: dict[str, Any] = json.loads(done.stdout)
+    return result
 
 
 if __name__ == "__main__":

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from figures import Row, cpu_s, memory_mib
+from handshake import shake_hands
 from peers import Peer
 from program import PYTHON
-from shaking import shake_hands
 from sync import make_peer
 
 STARTS = 5

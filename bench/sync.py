@@ -23,10 +23,10 @@ from lichen.store.origin import forget_origin
 
 RUNS = 3
 SYNC_S_MAX = 600
-LOOK_EVERY_S = 0.1
+POLL_S = 0.1
 NEARLY = 0.9
-LOOK_AT_THE_END_EVERY_S = 0.01
-CALM_S = 1.5
+FINAL_POLL_S = 0.01
+SETTLE_S = 1.5
 """Pause before dialling: the JavaScript peers let the follow graph settle for a while."""
 QUESTIONS = Path(__file__).with_name("questions.js")
 PAIRS = (
@@ -53,12 +53,12 @@ def measure(folder: Path, messages: int, pairs: tuple[tuple[str, str], ...] = PA
 
 
 def _rows(messages: int, runs: dict[tuple[str, str], list[dict[str, float]]]) -> Iterator[Row]:
-    rival = medians(runs[PAIRS[0]])
+    baseline = medians(runs[PAIRS[0]])
     for (sender, receiver), measured in runs.items():
         figures = medians(measured)
-        figures["ratio"] = figures["messages_per_s"] / rival["messages_per_s"]
+        figures["ratio"] = figures["messages_per_s"] / baseline["messages_per_s"]
         for cpu in ("both_cpu_s", "audited_cpu_s", "ready_cpu_s"):
-            figures[cpu.replace("_s", "_ratio")] = rival[cpu] / figures[cpu]
+            figures[cpu.replace("_s", "_ratio")] = baseline[cpu] / figures[cpu]
         yield Row(f"initial sync of {messages:,} messages", f"{sender} -> {receiver}", figures)
 
 
@@ -93,7 +93,7 @@ def _prepare_sender(kind: str, folder: Path, corpus: Path, clock: dict[str, int]
         peer.wait_for(clock, SYNC_S_MAX)
         if isinstance(peer, LichenPeer):
             peer.wait_until_ready(SYNC_S_MAX)
-        time.sleep(CALM_S)
+        time.sleep(SETTLE_S)
         peer.stop()
     finally:
         peer.kill()
@@ -116,7 +116,7 @@ def _run(
         receiver.start()
         wanted = clock | {sender.feed: len(clock)}
         receiver.publish_many([_follow(feed) for feed in wanted])
-        time.sleep(CALM_S)
+        time.sleep(SETTLE_S)
         with Usage(sender.pid) as sending, Usage(receiver.pid) as receiving:
             began = time.monotonic_ns()
             receiver.connect(sender.address)
@@ -152,7 +152,7 @@ def _run(
 
 def _wait_audited(peer: Peer) -> None:
     while isinstance(peer, LichenPeer) and peer.unaudited():
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
 
 
 def _wait_ready(peer: Peer, subjects: Mapping[str, str]) -> None:
@@ -173,7 +173,7 @@ def _wait_for(receiver: Peer, wanted: dict[str, int]) -> int:
         if time.monotonic() > deadline:
             raise TimeoutError(f"{receiver.held()} of {total} messages after {SYNC_S_MAX} s")
         # The JavaScript peers report the time themselves.
-        time.sleep(LOOK_EVERY_S if held < total * NEARLY else LOOK_AT_THE_END_EVERY_S)
+        time.sleep(POLL_S if held < total * NEARLY else FINAL_POLL_S)
     ended = time.monotonic_ns()
     receiver.wait_for(wanted, 1)
     return ended

@@ -30,15 +30,15 @@ MESSAGES = 100_000
 WITHOUT_WEB = ("--host", "127.0.0.1", "--no-lan", "--no-web")
 
 
-PARTS: dict[str, Callable[[pages.Village, Path], list[figures.Row]]] = {
+PARTS: dict[str, Callable[[pages.Fixture, Path], list[figures.Row]]] = {
     "pages": pages.measure,
     "paint": browsers.measure_paint,
     "typing": pages.measure_typing,
-    "rival": pages.measure_rival,
+    "rival": pages.measure_baseline,
     # These add messages to the log.
-    "seen": lambda village, folder: browsers.measure_seen(village.peer, folder),
-    "flood": lambda village, folder: flood.measure(village.peer, folder),
-    "open": lambda village, _folder: browsers.measure_open_pages(village.peer),
+    "seen": lambda fixture, folder: browsers.measure_seen(fixture.peer, folder),
+    "flood": lambda fixture, folder: flood.measure(fixture.peer, folder),
+    "open": lambda fixture, _folder: browsers.measure_open_pages(fixture.peer),
 }
 
 
@@ -53,19 +53,19 @@ def main() -> None:
     names = set(chosen.names or PARTS.keys() - {"open"})
     if unknown := names - set(known):
         parser.error(f"no benchmark is called {', '.join(sorted(unknown))}")
-    tell = figures.print_json if chosen.json else figures.print_table
+    show = figures.print_json if chosen.json else figures.print_table
     install.main()
-    tell([figures.machine()])
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
         if "start" in names:
-            tell(measure_start(Path(folder) / "start"))
+            show(measure_start(Path(folder) / "start"))
         if parts := [name for name in PARTS if name in names]:
-            village = pages.settle(Path(folder) / "village", chosen.messages)
+            fixture = pages.settle(Path(folder) / "village", chosen.messages)
             try:
                 for name in parts:
-                    tell(PARTS[name](village, Path(folder) / name))
+                    show(PARTS[name](fixture, Path(folder) / name))
             finally:
-                village.peer.kill()
+                fixture.peer.kill()
 
 
 def measure_start(folder: Path) -> list[figures.Row]:

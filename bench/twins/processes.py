@@ -65,9 +65,9 @@ class Processes:
             if peer in link:
                 relay.cut()
 
-    def mend(self) -> None:
+    def reconnect(self) -> None:
         for relay in self.relays.values():
-            relay.mend()
+            relay.reconnect()
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)

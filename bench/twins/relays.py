@@ -59,7 +59,7 @@ class Relay:
         for task in self._connections:
             task.cancel()
 
-    def mend(self) -> None:
+    def reconnect(self) -> None:
         """Accept connections again."""
         self._is_cut = False
 

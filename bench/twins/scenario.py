@@ -13,8 +13,8 @@ import msgspec
 from figures import percentile
 
 from lichen.feed.message import RawMessage
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import lab_identity
+from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 from twins.records import Record
 
@@ -35,7 +35,7 @@ ARCHIVE_MESSAGES = 100
 ROUNDS = 5
 """Posts of each writer in a phase."""
 POST_EVERY_S = 0.2
-LOOK_EVERY_S = 0.5
+POLL_S = 0.5
 QUIET_S = 1.5
 """A phase ends after so long without a byte, so that its surplus copies count for it."""
 WAIT_S_MAX = 120.0
@@ -48,7 +48,7 @@ class Network(Protocol):
     def byte_count(self) -> int: ...
     def slow(self, peer: int, factor: float) -> None: ...
     def cut(self, peer: int) -> None: ...
-    def mend(self) -> None: ...
+    def reconnect(self) -> None: ...
     async def sleep(self, seconds: float) -> None: ...
     async def connect(self, client: int, server: int) -> None: ...
     async def publish(self, peer: int, content: dict[str, object]) -> None: ...
@@ -64,7 +64,7 @@ class Phase(msgspec.Struct, frozen=True):
 
 def delay_s(first: int, second: int) -> float:
     """Return the delay between two peers, without jitter."""
-    return Chance(1, "delay", *sorted((first, second))).within(*DELAY_S)
+    return Rng(1, "delay", *sorted((first, second))).within(*DELAY_S)
 
 
 def follows(peer: int) -> list[dict[str, object]]:
@@ -80,7 +80,7 @@ def archive(*, is_sealed: bool) -> tuple[RawMessage, ...]:
     messages = []
     for author in [world.add_peer() for _ in range(PEERS + ARCHIVE_FEEDS)][PEERS:]:
         for _ in range(ARCHIVE_MESSAGES):
-            author.publish({"type": "post", "text": "x" * author.chance.between(20, 600)})
+            author.publish({"type": "post", "text": "x" * author.rng.between(20, 600)})
         messages += [world.feed_format.parse(data) for data in author.log.feeds[author.id]]
     return tuple(each for each in messages if isinstance(each, RawMessage))
 
@@ -108,7 +108,7 @@ class Scenario:
         for peer in CUT_PEERS:
             network.cut(peer)
         await self._write("cut", [peer for peer in FRIENDS if peer not in CUT_PEERS])
-        network.mend()
+        network.reconnect()
         # On request: left alone, a peer dials after a random wait, which no two runs share.
         await self._connect([link for link in LINKS if set(link) & set(CUT_PEERS)])
         await self._end("mended", FRIENDS)
@@ -135,7 +135,7 @@ class Scenario:
             while (held := await network.held(peer)) < self._written:
                 if network.now() > self._start + WAIT_S_MAX:
                     raise TimeoutError(f"{name}: peer {peer} has {held} of {self._written}")
-                await network.sleep(LOOK_EVERY_S)
+                await network.sleep(POLL_S)
         before = None
         while network.byte_count() != before:
             if network.now() > self._start + WAIT_S_MAX:

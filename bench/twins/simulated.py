@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Connected, Event, ReceiptRecalled, ReceiptsWanted
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 from lichen.wire.events import Command
 from twins import scenario
@@ -20,7 +20,7 @@ INGEST_S = (0.001, 0.01)
 class Delays:
     """The delays of the scenario as a ``Latency``."""
 
-    def draw_s(self, _chance: Chance, sender: int, receiver: int) -> float:
+    def draw_s(self, _rng: Rng, sender: int, receiver: int) -> float:
         return scenario.delay_s(sender, receiver)
 
 
@@ -33,13 +33,13 @@ class Recorder:
     def handled(self, peer: LabPeer, event: Event, _answer: Sequence[Effect]) -> None:
         self.records[peer.number].add(event, peer.world.now)
         if isinstance(event, Connected):
-            peer.world.after(0.0, peer.world.tell, peer, ReceiptRecalled(event.connection, 0))
+            peer.world.after(0.0, peer.world.dispatch, peer, ReceiptRecalled(event.connection, 0))
 
     def delivered(self, end: End, command: Command) -> None:
         """Do nothing: the core gets an event for it."""
 
     def published(self, peer: LabPeer, _sequence: int, _data: bytes, _branch: int) -> None:
-        peer.world.after(0.0, peer.world.tell, peer, ReceiptsWanted())
+        peer.world.after(0.0, peer.world.dispatch, peer, ReceiptsWanted())
 
 
 class Simulated:
@@ -62,7 +62,7 @@ class Simulated:
         for other in self._peers:
             self._world.cut(self._peers[peer], other)
 
-    def mend(self) -> None:
+    def reconnect(self) -> None:
         self._world.heal()
 
     async def sleep(self, seconds: float) -> None:
@@ -89,7 +89,7 @@ async def play(seed: int) -> tuple[list[Phase], list[Record]]:
         for content in scenario.follows(number):
             peer.publish(content)
         if number != scenario.NEWCOMER:
-            world.tell(peer, peer.log.ingest(None, scenario.archive(is_sealed=True)))
+            world.dispatch(peer, peer.log.ingest(None, scenario.archive(is_sealed=True)))
     world.run(1.0)
     world.watcher = recorder = Recorder()
     return await Scenario(Simulated(world)).play(), recorder.records

@@ -73,7 +73,7 @@ class Probe:
         self.everything: list[Effect] = []
         self._connection_last = 0
         edges = [Contact(self.own, feed, 1, n) for n, feed in enumerate(self.ids[1 : follows + 1])]
-        self.tell(
+        self.dispatch(
             events.Started(
                 (*edges, *contacts),
                 (),
@@ -84,7 +84,7 @@ class Probe:
             )
         )
 
-    def tell(self, event: Event, *, after_s: float = 0.0) -> list[Effect]:
+    def dispatch(self, event: Event, *, after_s: float = 0.0) -> list[Effect]:
         self.now += after_s
         self.out = self.node.handle(event, self.now)
         self.everything += self.out
@@ -95,7 +95,7 @@ class Probe:
         found: list[Effect] = []
         end = self.now + seconds
         while self.now < end:
-            found += self.tell(events.Woke(), after_s=min(step_s, end - self.now))
+            found += self.dispatch(events.Woke(), after_s=min(step_s, end - self.now))
         return found
 
     def hold(self, number: int, count: int) -> None:
@@ -111,7 +111,7 @@ class Probe:
     ) -> ConnectionId:
         self._connection_last += 1
         connection = ConnectionId(self._connection_last)
-        self.tell(
+        self.dispatch(
             events.Connected(connection, self.ids[number], is_client, f"lab:{number}", saved or {})
         )
         return connection
@@ -122,8 +122,8 @@ class Probe:
         self.say(connection, {self.ids[feed]: note for feed, note in (notes or {}).items()})
         return connection
 
-    def hear(self, connection: ConnectionId, event: Any) -> list[Effect]:
-        return self.tell(events.FromPeer(connection, event))
+    def receive(self, connection: ConnectionId, event: Any) -> list[Effect]:
+        return self.dispatch(events.FromPeer(connection, event))
 
     def call(
         self,
@@ -133,15 +133,15 @@ class Probe:
         kind: CallKind = CallKind.DUPLEX,
         number: int = -1,
     ) -> list[Effect]:
-        return self.hear(connection, CallReceived(number, name, args, kind))
+        return self.receive(connection, CallReceived(number, name, args, kind))
 
     def say(self, connection: ConnectionId, notes: Any, *, call: int = 1) -> list[Effect]:
         """The peer sends an object of notes (or any other JSON, or bytes as they are)."""
         item = notes if isinstance(notes, bytes) else orjson.dumps(notes)
-        return self.hear(connection, ItemsReceived(call, BodyType.JSON, [item]))
+        return self.receive(connection, ItemsReceived(call, BodyType.JSON, [item]))
 
     def give(self, connection: ConnectionId, *items: bytes, call: int = 1) -> list[Effect]:
-        return self.hear(connection, ItemsReceived(call, BodyType.JSON, list(items)))
+        return self.receive(connection, ItemsReceived(call, BodyType.JSON, list(items)))
 
     def show_life(self, connection: ConnectionId) -> list[Effect]:
         """Answer the last whoami with a refusal, as most peers do."""
@@ -155,14 +155,14 @@ class Probe:
         return self.end(connection, asked.call, "method:whoami is not in list of allowed methods")
 
     def end(self, connection: ConnectionId, call: int, error: str | None = None) -> list[Effect]:
-        return self.hear(connection, CallEnded(call, error))
+        return self.receive(connection, CallEnded(call, error))
 
     def ingest(self, *, chain_first: bool = False) -> list[Effect]:
         """Perform the last ingest effects; return the resulting effects."""
         found: list[Effect] = []
         for effect in [each for each in self.out if isinstance(each, effects.Ingest)]:
             verifies_all = effect.verifies_all or not chain_first
-            found += self.tell(
+            found += self.dispatch(
                 self.log.ingest(
                     effect.connection, effect.batch, effect.source, verifies_all=verifies_all
                 )
@@ -171,14 +171,14 @@ class Probe:
 
     def publish(self) -> list[Effect]:
         sequence = self.log.received(self.own) + 1
-        return self.tell(self.log.append(self.message(0, sequence)))
+        return self.dispatch(self.log.append(self.message(0, sequence)))
 
     def grow(self, number: int) -> list[Effect]:
         """A feed grows by an import."""
         data = self.message(number, self.log.received(self.ids[number]) + 1)
         raw = parse_message(data)
         assert isinstance(raw, RawMessage)
-        return self.tell(self.log.ingest(None, (raw,)))
+        return self.dispatch(self.log.ingest(None, (raw,)))
 
     def of(self, kind: type[T], found: list[Effect] | None = None) -> list[T]:
         """Return the effects of one type."""
@@ -209,7 +209,7 @@ class Probe:
     def sent(self, queued_bytes: int = 0) -> list[Effect]:
         """Report that the last run was sent."""
         run = self.of(effects.SendMessages, self.everything)[-1]
-        return self.tell(
+        return self.dispatch(
             events.MessagesSent(
                 run.connection, run.call, run.feed, run.first, run.last, queued_bytes
             )
@@ -248,7 +248,7 @@ class BlobProbe:
         found: list[Any] = self.probe.say(connection, wants, call=self.wants_calls[connection])
         return found
 
-    def told(self, found: list[Any] | None = None) -> list[tuple[int, dict[str, int]]]:
+    def notices(self, found: list[Any] | None = None) -> list[tuple[int, dict[str, int]]]:
         """Return (connection, wants and haves sent to it) in order."""
         return [
             (each.connection, orjson.loads(item))
@@ -266,7 +266,7 @@ class BlobProbe:
         ]
 
     def give(self, connection: int, call: int, *items: bytes) -> list[Any]:
-        found: list[Any] = self.probe.hear(
+        found: list[Any] = self.probe.receive(
             ConnectionId(connection), ItemsReceived(call, BodyType.BINARY, list(items))
         )
         return found
@@ -281,11 +281,11 @@ class BlobProbe:
             elif isinstance(effect, effects.DropBlob):
                 blobs.drop(effect.connection, effect.call)
             elif isinstance(effect, effects.FinishBlob):
-                found += self.probe.tell(blobs.finish(effect, is_disk_full=is_full))
+                found += self.probe.dispatch(blobs.finish(effect, is_disk_full=is_full))
         return found
 
     def want(self, blob: BlobId) -> list[Any]:
-        found: list[Any] = self.probe.tell(events.BlobWanted(blob))
+        found: list[Any] = self.probe.dispatch(events.BlobWanted(blob))
         return found
 
     def transfer(self, connection: int, call: int, data: bytes) -> list[Any]:

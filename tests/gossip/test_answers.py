@@ -112,7 +112,7 @@ def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any)
     assert pings(probe, probe.out, 2) == 1
 
     def receive() -> list[Any]:
-        return list(probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1795355631332"])))
+        return list(probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1795355631332"])))
 
     assert pings(probe, receive(), 2) == 0, "the answer to our ball"
     probe.wait(290.0, step_s=10.0)
@@ -124,7 +124,7 @@ def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any)
 def test_a_ball_that_never_comes_back_is_served_again(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
-    probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
+    probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
     assert pings(probe, probe.wait(365.0, step_s=5.0), 2) == 1
 
 
@@ -137,7 +137,9 @@ def test_a_caller_of_ping_gets_its_ball_back_but_not_in_a_hurry(
     probe.call(connection, *name, args=b'[{"timeout":10000}]')
     sent = 0
     for _ in range(1000):
-        sent += pings(probe, probe.hear(connection, ItemsReceived(-1, BodyType.JSON, [b"1"])), -1)
+        sent += pings(
+            probe, probe.receive(connection, ItemsReceived(-1, BodyType.JSON, [b"1"])), -1
+        )
     assert sent == 1
     assert pings(probe, probe.wait(11.0), -1) == 1, "it is our turn after the interval"
 
@@ -165,6 +167,6 @@ def test_events_of_unknown_calls_and_connections_are_ignored(make_probe: Any) ->
     probe.give(connection, b"{}", call=77)
     probe.end(connection, 77, "what")
     probe.give(99, b"{}")
-    probe.tell(events.Drained(99, 0))
-    probe.tell(events.Disconnected(99, "x"))
+    probe.dispatch(events.Drained(99, 0))
+    probe.dispatch(events.Disconnected(99, "x"))
     assert probe.of(effects.Close, probe.everything) == []

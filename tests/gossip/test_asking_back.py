@@ -14,7 +14,7 @@ OWN, DECLINED = 0, 2
 def ask_back(core: Any, *feeds: int) -> Any:
     core.hold(OWN, 3)
     connection = core.connect_ebt(1, {OWN: 1, DECLINED: -1})
-    core.tell(events.ReceiptRecalled(connection, 0))
+    core.dispatch(events.ReceiptRecalled(connection, 0))
     core.wait(1)
     for call, feed in enumerate(feeds, 1):
         args = orjson.dumps([{"id": core.ids[feed], "seq": 1, "live": True}])

@@ -24,7 +24,7 @@ def audit(probe: Any, *, messages_max: int = 1000) -> list[Any]:
     """Perform one audit step; return the resulting effects."""
     found: list[Any] = []
     for news in probe.log.audit(messages_max):
-        found += probe.tell(news)
+        found += probe.dispatch(news)
     return found
 
 
@@ -57,8 +57,8 @@ def test_all_of_a_peer_that_was_distrusted_before_is_checked_at_once(make_probe:
 def test_who_was_distrusted_can_be_trusted_again(make_probe: Any) -> None:
     probe = make_probe(follows=2, distrusted=(1, 2))
     for number in (1, 2, 9):
-        probe.tell(events.PeerTrusted(probe.ids[number]))
-    probe.tell(events.AuditFailed(probe.ids[1], 9, probe.ids[2]))
+        probe.dispatch(events.PeerTrusted(probe.ids[number]))
+    probe.dispatch(events.AuditFailed(probe.ids[1], 9, probe.ids[2]))
     assert probe.node.snapshot().distrusted == (probe.ids[2],)
     probe.give(probe.connect_ebt(1, {1: 4}), probe.message(1, 1))
     assert [each.verifies_all for each in probe.of(effects.Ingest)] == [False]
@@ -107,7 +107,7 @@ def test_a_peer_with_less_is_not_asked_before_the_audit_and_then_it_is(make_prob
     probe = make_probe(follows=1)
     source = probe.connect_ebt(1, {1: 10})
     receive(probe, source, 1, 1, 5)
-    probe.tell(events.Disconnected(source, "gone"))
+    probe.dispatch(events.Disconnected(source, "gone"))
     other = probe.connect_ebt(2, {1: 4})
     assert asked(probe) == {other: {0: 0, 1: 1}}
     found = audit(probe, messages_max=3)
@@ -121,7 +121,7 @@ def test_a_peer_that_has_more_is_asked_in_the_middle_of_an_audit(make_probe: Any
     probe = make_probe(follows=1)
     source = probe.connect_ebt(1, {1: 10})
     receive(probe, source, 1, 1, 5)
-    probe.tell(events.Disconnected(source, "gone"))
+    probe.dispatch(events.Disconnected(source, "gone"))
     connection = probe.connect(2, is_client=False)
     probe.call(connection, "ebt", "replicate", args=EBT_ARGS)
     assert probe.notes(call=-1)[1] == 1, "its clock is not known"
@@ -133,7 +133,7 @@ def test_a_feed_on_which_both_agreed_is_left_out_also_before_its_audit(make_prob
     probe = make_probe(follows=1)
     source = probe.connect_ebt(1, {0: 0, 1: 10})
     receive(probe, source, 1, 1, 5)
-    probe.tell(events.Disconnected(source, "gone"))
+    probe.dispatch(events.Disconnected(source, "gone"))
     for number, claim, noted in ((1, 5, {}), (2, 0, {1: 1}), (3, 9, {1: 10})):
         saved = {probe.ids[1]: claim}
         connection = probe.connect(number, is_client=False, saved=saved)
@@ -149,21 +149,21 @@ def test_a_source_that_has_lost_messages_is_none_until_the_audit(make_probe: Any
     audit(probe, messages_max=3)
     probe.say(source, {probe.ids[1]: 3})
     assert probe.notes() == {1: 7}
-    assert probe.node._parts.ebt.sources.source(probe.ids[1]) is None
+    assert probe.node._state.ebt.sources.source(probe.ids[1]) is None
     assert asked(probe, audit(probe)) == {source: {1: 10}}
 
 
 def test_a_failed_audit_is_blamed_on_the_sender_and_another_is_asked(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    crook = probe.connect_ebt(2, {1: 10})
-    receive(probe, crook, 1, 1, 5, wrong=3)
+    behaviour = probe.connect_ebt(2, {1: 10})
+    receive(probe, behaviour, 1, 1, 5, wrong=3)
     honest = probe.connect_ebt(3, {1: 10})
     found = audit(probe)
     assert probe.log.received(probe.ids[1]) == probe.log.audited(probe.ids[1]) == 2
     assert probe.node.snapshot().distrusted == (probe.ids[2],)
     assert [each.topic for each in probe.of(effects.Notify, found)] == ["taken-back"]
-    assert asked(probe, found) == {crook: {1: -1}, honest: {1: 4}}
-    probe.give(crook, probe.message(1, 3))
+    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
+    probe.give(behaviour, probe.message(1, 3))
     assert probe.of(effects.Ingest) == []
     receive(probe, honest, 1, 3, 5)
     audit(probe)
@@ -172,34 +172,36 @@ def test_a_failed_audit_is_blamed_on_the_sender_and_another_is_asked(make_probe:
 
 def test_what_a_forked_feed_has_lost_is_asked_for_again(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    crook, honest = probe.connect_ebt(2, {1: 10}), probe.connect_ebt(3, {1: 10})
-    probe.give(crook, *(probe.message(1, n, valid=n != 3) for n in range(1, 6)))
+    behaviour, honest = probe.connect_ebt(2, {1: 10}), probe.connect_ebt(3, {1: 10})
+    probe.give(behaviour, *(probe.message(1, n, valid=n != 3) for n in range(1, 6)))
     under_way = probe.of(effects.Ingest)
     probe.give(honest, probe.message(1, 5, branch=1))
     for each in (*under_way, *probe.of(effects.Ingest)):
-        probe.tell(probe.log.ingest(each.connection, each.batch, each.source, verifies_all=False))
+        probe.dispatch(
+            probe.log.ingest(each.connection, each.batch, each.source, verifies_all=False)
+        )
     assert probe.node.snapshot().feeds_forked == 1
     found = audit(probe)
-    assert asked(probe, found) == {crook: {1: -1}, honest: {1: 4}}
+    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
     assert probe.node.snapshot().feeds_forked == 0
 
 
 def test_who_did_not_send_it_goes_on_and_is_told_what_is_lost(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    crook = probe.connect_ebt(2, {1: 10})
-    receive(probe, crook, 1, 1, 5, wrong=3)
+    behaviour = probe.connect_ebt(2, {1: 10})
+    receive(probe, behaviour, 1, 1, 5, wrong=3)
     honest = probe.connect_ebt(3, {1: 16})
     receive(probe, honest, 1, 6, 8)
     found = audit(probe)
-    assert asked(probe, found) == {crook: {1: -1}, honest: {1: 4}}
+    assert asked(probe, found) == {behaviour: {1: -1}, honest: {1: 4}}
     assert probe.node.snapshot().peers[1].faults == 0
 
 
 def test_a_source_that_has_no_more_than_is_left_is_asked_no_more(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    crook = probe.connect_ebt(2, {1: 10})
-    receive(probe, crook, 1, 1, 5, wrong=3)
-    probe.tell(events.Disconnected(crook, "gone"))
+    behaviour = probe.connect_ebt(2, {1: 10})
+    receive(probe, behaviour, 1, 1, 5, wrong=3)
+    probe.dispatch(events.Disconnected(behaviour, "gone"))
     other = probe.connect_ebt(3, {1: 10})
     probe.say(other, {probe.ids[1]: 4})
     found = audit(probe)
@@ -210,7 +212,7 @@ def test_a_feed_left_out_of_the_notes_is_refused_all_the_same(make_probe: Any) -
     probe = make_probe(follows=2)
     source = probe.connect_ebt(2, {0: 0, 1: 10, 2: 0})
     receive(probe, source, 1, 1, 5, wrong=3)
-    probe.tell(events.Disconnected(source, "gone"))
+    probe.dispatch(events.Disconnected(source, "gone"))
     again = probe.connect(2, is_client=False, saved={probe.ids[1]: 5})
     probe.call(again, "ebt", "replicate", args=EBT_ARGS)
     assert 1 not in probe.notes(call=-1)
@@ -222,9 +224,9 @@ def test_a_feed_left_out_of_the_notes_is_refused_all_the_same(make_probe: Any) -
 
 def test_a_crook_that_is_gone_is_remembered(make_probe: Any) -> None:
     probe = make_probe(follows=2)
-    crook = probe.connect_ebt(2, {1: 10})
-    receive(probe, crook, 1, 1, 5, wrong=3)
-    probe.tell(events.Disconnected(crook, "gone"))
+    behaviour = probe.connect_ebt(2, {1: 10})
+    receive(probe, behaviour, 1, 1, 5, wrong=3)
+    probe.dispatch(events.Disconnected(behaviour, "gone"))
     audit(probe)
     assert probe.node.snapshot().distrusted == (probe.ids[2],)
     again = probe.connect_ebt(2, {1: 10})
@@ -237,17 +239,17 @@ def test_a_failed_audit_without_a_known_sender_blames_nobody(make_probe: Any) ->
     probe = make_probe(follows=1)
     source = probe.connect_ebt(2, {1: 10})
     receive(probe, source, 1, 1, 5)
-    probe.tell(events.AuditFailed(probe.ids[1], 9, None))
+    probe.dispatch(events.AuditFailed(probe.ids[1], 9, None))
     assert probe.node.snapshot().distrusted == ()
 
 
 def test_a_peer_that_spoils_many_feeds_is_closed(make_probe: Any) -> None:
     probe = make_probe(follows=FAULTS_MAX + 1)
-    crook = probe.connect_ebt(1, {1: 10})
+    behaviour = probe.connect_ebt(1, {1: 10})
     for number in range(1, FAULTS_MAX + 1):
         assert probe.of(effects.Close) == []
-        probe.tell(events.AuditFailed(probe.ids[number], 1, probe.ids[1]))
-    assert probe.of(effects.Close) == [effects.Close(crook, "invalid-messages")]
+        probe.dispatch(events.AuditFailed(probe.ids[number], 1, probe.ids[1]))
+    assert probe.of(effects.Close) == [effects.Close(behaviour, "invalid-messages")]
 
 
 @pytest.mark.parametrize("is_live", [True, False])
@@ -301,8 +303,8 @@ def test_streams_from_old_peers_begin_again_where_the_feed_was_cut(make_probe: A
         opened = [each for each in probe.opened() if each.name == ("createHistoryStream",)]
         calls[number] = next(e.call for e in opened if probe.ids[1].encode() in e.args)
         if number == 2:
-            crook = connection
-    receive(probe, crook, 1, 1, 5, wrong=3, call=calls[2])
+            behaviour = connection
+    receive(probe, behaviour, 1, 1, 5, wrong=3, call=calls[2])
     found = audit(probe)
     assert [orjson.loads(each.args)[0]["seq"] for each in probe.commands(OpenCall, found)] == [3]
     assert len(probe.errors(found)) == 2, "both streams had gone too far"

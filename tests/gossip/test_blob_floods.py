@@ -36,7 +36,7 @@ def test_many_wants_are_bounded(peer: Any) -> None:
     wants = dict.fromkeys(MANY, -1)
     peer.say(friend, wants)
     peer.say(stranger, wants)
-    blobs = peer.probe.node._parts.blobs
+    blobs = peer.probe.node._state.blobs
     assert len(blobs.wants) == WANTS_FORWARDED_MAX
     assert len(blobs.peers[friend].wants) == 5000
     assert len(blobs.peers[stranger].wants) == WANTS_REMEMBERED_STRANGER_MAX
@@ -44,7 +44,7 @@ def test_many_wants_are_bounded(peer: Any) -> None:
         peer.want(blob)
     assert len(blobs._own) == WANTS_OWN_MAX
     assert len(blobs.wants) <= WANTS_OWN_MAX + WANTS_FORWARDED_MAX
-    peer.probe.tell(events.Disconnected(friend, "gone"))
+    peer.probe.dispatch(events.Disconnected(friend, "gone"))
     assert set(blobs.wants) == set(blobs._own)
 
 
@@ -67,7 +67,7 @@ def test_other_keys_and_values_are_ignored(peer: Any) -> None:
         MANY[2]: 0, MANY[3]: True, MANY[4]: 1.5, MANY[5]: [-1], MANY[6]: -1e300, BLOB: -1.0,
     }  # fmt: skip
     peer.say(one, nonsense)
-    assert peer.told() == [(one, {BLOB: -2})]
+    assert peer.notices() == [(one, {BLOB: -2})]
 
 
 def test_beginning_wants_anew_all_the_time_ends_the_connection(peer: Any) -> None:
@@ -103,7 +103,7 @@ def test_whatever_peers_do_the_books_agree(
     waiting: list[Any] = []
     for name, index, value in story:
         connection = connections[index]
-        download = getattr(probe.node._parts.blobs.peers.get(connection), "download", None)
+        download = getattr(probe.node._state.blobs.peers.get(connection), "download", None)
         if name == "say":
             peer.say(connection, value)
         elif name == "give" and download is not None:
@@ -113,24 +113,24 @@ def test_whatever_peers_do_the_books_agree(
         elif name == "want":
             peer.want(value)
         elif name == "leave":
-            probe.tell(events.Disconnected(connection, "gone"))
+            probe.dispatch(events.Disconnected(connection, "gone"))
             connections[index] = peer.connect((1, 2, 3, STRANGER)[index])
         elif name == "wait":
             probe.wait(value, step_s=30)
         elif name == "disk" and waiting:
-            probe.tell(probe.blobs.finish(waiting.pop(0), is_disk_full=value))
+            probe.dispatch(probe.blobs.finish(waiting.pop(0), is_disk_full=value))
         for effect in probe.out:
             if isinstance(effect, effects.WriteBlob):
                 probe.blobs.write(effect)
             elif isinstance(effect, effects.DropBlob):
                 probe.blobs.drop(effect.connection, effect.call)
         waiting += probe.of(effects.FinishBlob)
-        check_books(probe.node._parts.blobs, waiting)
+        check_consistency(probe.node._state.blobs, waiting)
     for blob, data in probe.blobs.held.items():
         assert blob_of(data) == blob
 
 
-def check_books(blobs: Any, waiting: list[Any]) -> None:
+def check_consistency(blobs: Any, waiting: list[Any]) -> None:
     for blob, want in blobs.wants.items():
         assert want.is_own or want.askers or blob in blobs.downloads
         assert want.is_own == (blob in blobs._own)

@@ -48,7 +48,7 @@ def test_blobs_are_fetched_one_by_one_from_each_peer(peer: Any) -> None:
 
 def test_few_blobs_are_fetched_at_once(peer: Any) -> None:
     found = []
-    peer.probe.tell(events.DisclosureChanged(tells_all=True))
+    peer.probe.dispatch(events.DisclosureChanged(tells_all=True))
     for number in range(12):
         peer.want(MANY[number])
         found += peer.say(peer.connect(number + 1), {MANY[number]: 5})
@@ -68,7 +68,7 @@ def test_a_peer_cannot_have_us_fetch_without_end(
             peer.transfer(connection, call, data)
     assert len(peer.probe.blobs.held) == 2
     peer.say(two, {MANY[0]: -1})
-    assert (one, {MANY[0]: -2}) in peer.told(), "the others are helped as before"
+    assert (one, {MANY[0]: -2}) in peer.notices(), "the others are helped as before"
 
 
 def test_of_two_sources_the_lying_one_is_left(peer: Any) -> None:
@@ -132,7 +132,7 @@ def test_text_instead_of_bytes_is_no_blob(peer: Any) -> None:
     peer.want(BLOB)
     peer.say(one, {BLOB: 10})
     ((_, call, _),) = peer.gets()
-    peer.probe.hear(one, ItemsReceived(call, BodyType.JSON, [b"{}"]))
+    peer.probe.receive(one, ItemsReceived(call, BodyType.JSON, [b"{}"]))
     assert peer.probe.errors() == ["not the blob"]
     assert not peer.probe.of(effects.WriteBlob)
 
@@ -173,9 +173,9 @@ def test_silence_while_we_do_not_read_is_no_stall(peer: Any) -> None:
     one = peer.connect(1)
     peer.want(BLOB)
     peer.say(one, {BLOB: len(DATA)})
-    peer.probe.node._parts.sessions[one].is_paused = True
+    peer.probe.node._state.sessions[one].is_paused = True
     assert peer.probe.errors(peer.probe.wait(DOWNLOAD_STALL_S * 3)) == []
-    peer.probe.node._parts.sessions[one].is_paused = False
+    peer.probe.node._state.sessions[one].is_paused = False
     assert peer.probe.errors(peer.probe.wait(DOWNLOAD_STALL_S * 2)) == ["stalled"]
 
 
@@ -201,7 +201,7 @@ def test_disconnect_in_mid_download_moves_on(peer: Any) -> None:
     ((connection, call, _),) = peer.gets(found)
     peer.give(connection, call, DATA[:1000])
     peer.disk()
-    found = peer.probe.tell(events.Disconnected(ConnectionId(connection), "gone"))
+    found = peer.probe.dispatch(events.Disconnected(ConnectionId(connection), "gone"))
     assert peer.probe.of(effects.DropBlob, found) == [
         effects.DropBlob(ConnectionId(connection), call)
     ]
@@ -219,8 +219,10 @@ def test_disconnect_while_the_disk_works_loses_nothing(peer: Any) -> None:
     peer.give(one, call, DATA)
     peer.disk()
     (finish,) = peer.probe.of(effects.FinishBlob, peer.probe.end(one, call))
-    assert not peer.probe.of(effects.DropBlob, peer.probe.tell(events.Disconnected(one, "gone")))
-    found = peer.probe.tell(peer.probe.blobs.finish(finish, is_disk_full=False))
+    assert not peer.probe.of(
+        effects.DropBlob, peer.probe.dispatch(events.Disconnected(one, "gone"))
+    )
+    found = peer.probe.dispatch(peer.probe.blobs.finish(finish, is_disk_full=False))
     assert [each.topic for each in peer.probe.of(effects.Notify, found)] == ["blob"]
 
 
@@ -232,7 +234,7 @@ def test_an_error_of_the_peer_is_tried_again_later(peer: Any) -> None:
     peer.probe.end(one, call, "could not get blob")
     assert peer.gets() == []
     assert peer.probe.node.snapshot().blob_faults == 0
-    told = peer.told(peer.probe.wait(70))
+    told = peer.notices(peer.probe.wait(70))
     assert told == [(one, {BLOB: -1})]
     peer.say(one, {BLOB: len(DATA)})
     assert len(peer.gets()) == 1
@@ -260,7 +262,7 @@ def test_adding_by_hand_what_is_being_fetched_ends_the_download(peer: Any) -> No
     ((_, call, _),) = peer.gets()
     peer.give(one, call, DATA[:10])
     peer.probe.blobs.add(DATA)
-    peer.probe.tell(events.BlobStored(BLOB, len(DATA)))
+    peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
     assert peer.probe.commands(EndCall) == [EndCall(call)]
     assert len(peer.probe.of(effects.DropBlob)) == 1
     peer.want(MANY[0])

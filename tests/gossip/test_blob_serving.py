@@ -43,14 +43,14 @@ def get(peer: Any, connection: ConnectionId, call: int, *args: Any, name: str = 
 
 def offer(peer: Any) -> None:
     """Store the blob and offer it to anybody."""
-    peer.probe.tell(events.BlobsOffered("test", (peer.probe.blobs.add(DATA),)))
+    peer.probe.dispatch(events.BlobsOffered("test", (peer.probe.blobs.add(DATA),)))
 
 
 def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
     """Report that the run in these effects was read and sent."""
     (run,) = peer.probe.of(effects.ReadBlob, found)
     event = events.BlobRead(run.connection, run.call, run.blob, run.end, queued_bytes)
-    return list(peer.probe.tell(event))
+    return list(peer.probe.dispatch(event))
 
 
 @pytest.mark.parametrize("form", ["text", "id", "hash", "key"])
@@ -62,8 +62,8 @@ def test_a_blob_is_served_in_runs_when_there_is_room(peer: Any, form: str) -> No
     assert runs == [(0, BLOB_RUN_BYTES)]
     found = serve(peer, found, queued_bytes=500_000)
     assert peer.probe.of(effects.ReadBlob, found) == []
-    assert len(peer.probe.of(effects.AwaitRoom, found)) == 1
-    found = peer.probe.tell(events.Drained(one, 0))
+    assert len(peer.probe.of(effects.AwaitDrain, found)) == 1
+    found = peer.probe.dispatch(events.Drained(one, 0))
     runs = [(run.start, run.end) for run in peer.probe.of(effects.ReadBlob, found)]
     assert runs == [(BLOB_RUN_BYTES, len(DATA))]
     serve(peer, found)
@@ -132,7 +132,7 @@ def test_a_blob_that_cannot_be_read_ends_with_an_error(peer: Any) -> None:
     peer.probe.blobs.add(DATA)
     one = peer.connect(1)
     get(peer, one, -1, BLOB)
-    peer.probe.tell(events.BlobRead(one, -1, BLOB, 0, 0))
+    peer.probe.dispatch(events.BlobRead(one, -1, BLOB, 0, 0))
     assert peer.probe.commands(EndCall) == [EndCall(-1, "could not get blob")]
 
 
@@ -189,7 +189,7 @@ def test_changes_are_told_to_friends_only(peer: Any) -> None:
         peer.probe.call(connection, "blobs", "changes", kind=CallKind.SOURCE, number=-7)
     assert peer.probe.errors() == ["method:blobs,changes is not in list of allowed methods"]
     peer.probe.blobs.add(DATA)
-    peer.probe.tell(events.BlobStored(BLOB, len(DATA)))
+    peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
     sent = [each for each in peer.probe.commands(SendItems) if each.call == -7]
     assert sent == [SendItems(-7, BodyType.TEXT, (BLOB.encode(),))]
 
@@ -203,15 +203,15 @@ def test_a_peer_without_wants_is_asked_by_has_and_changes(peer: Any) -> None:
     changes, has = probe.opened()
     assert (changes.name, changes.kind) == (("blobs", "changes"), CallKind.SOURCE)
     assert (has.name, has.args) == (("blobs", "has"), orjson.dumps([[BLOB]]))
-    probe.hear(one, AnswerReceived(has.call, BodyType.JSON, b"[true]"))
+    probe.receive(one, AnswerReceived(has.call, BodyType.JSON, b"[true]"))
     ((connection, call, _),) = peer.gets()
     peer.transfer(connection, call, DATA)
     assert BLOB in probe.blobs.held
     peer.want(MANY[0])
     (has,) = probe.opened()
-    probe.hear(one, AnswerReceived(has.call, BodyType.JSON, b"[false]"))
+    probe.receive(one, AnswerReceived(has.call, BodyType.JSON, b"[false]"))
     assert peer.gets() == []
-    probe.hear(one, ItemsReceived(changes.call, BodyType.TEXT, [MANY[0].encode(), b"nonsense"]))
+    probe.receive(one, ItemsReceived(changes.call, BodyType.TEXT, [MANY[0].encode(), b"nonsense"]))
     assert [blob for _, _, blob in peer.gets()] == [MANY[0]]
     probe.end(one, changes.call, "no")
     peer.want(MANY[1])

@@ -37,27 +37,27 @@ def test_a_node_without_blobs_neither_asks_nor_serves(make_probe: Any) -> None:
     assert not [each for each in probe.opened() if each.name[0] == "blobs"]
     probe.call(connection, "blobs", "createWants", kind=CallKind.SOURCE)
     assert probe.errors() == ["method:blobs,createWants is not in list of allowed methods"]
-    probe.tell(events.BlobWanted(BLOB))
+    probe.dispatch(events.BlobWanted(BLOB))
 
 
 def test_the_first_object_is_all_that_is_wanted_even_if_nothing(peer: Any) -> None:
     one = peer.connect(1)
-    assert peer.told() == [(one, {})]
+    assert peer.notices() == [(one, {})]
     peer.want(BLOB)
-    assert peer.told() == [(one, {BLOB: -1})]
+    assert peer.notices() == [(one, {BLOB: -1})]
     two = peer.connect(2)
-    assert peer.told() == [(two, {BLOB: -1})]
+    assert peer.notices() == [(two, {BLOB: -1})]
     assert peer.want(BLOB) == [], "wanting twice says nothing new"
 
 
 def test_what_is_here_is_told_to_who_wants_it_and_not_wanted(peer: Any) -> None:
     blob = peer.probe.blobs.add(DATA)
-    peer.probe.tell(events.BlobsNamed((blob,), {}))
+    peer.probe.dispatch(events.BlobsNamed((blob,), {}))
     stranger = peer.connect(STRANGER)
     peer.say(stranger, {blob: -1, blob_of(b""): -1})
-    assert peer.told() == [(stranger, {blob: len(DATA)})]
+    assert peer.notices() == [(stranger, {blob: len(DATA)})]
     peer.want(blob)
-    assert peer.told() == []
+    assert peer.notices() == []
 
 
 @pytest.mark.parametrize(("hops", "forwarded"), [(-1, -2), (-2, -3), (-3, None), (-9, None)])
@@ -67,7 +67,7 @@ def test_wants_of_friends_go_on_as_far_as_sympathy(
     one, two = peer.connect(1), peer.connect(2)
     peer.say(one, {BLOB: hops})
     expected = [] if forwarded is None else [(one, {BLOB: forwarded}), (two, {BLOB: forwarded})]
-    assert sorted(peer.told()) == expected
+    assert sorted(peer.notices()) == expected
     peer.say(two, {BLOB: len(DATA)})
     assert len(peer.gets()) == len(expected) / 2
 
@@ -76,7 +76,7 @@ def test_a_stranger_makes_us_fetch_nothing(peer: Any) -> None:
     stranger, other, friend = peer.connect(STRANGER), peer.connect(8), peer.connect(1)
     peer.say(stranger, {BLOB: -1})
     peer.say(other, {BLOB: len(DATA)})
-    assert peer.told() == []
+    assert peer.notices() == []
     for name, args in (("has", [BLOB]), ("get", [{"key": BLOB}])):
         kind = CallKind.ASYNC if name == "has" else CallKind.SOURCE
         number = -60 - len(name)
@@ -93,52 +93,52 @@ def test_a_stranger_that_is_followed_is_helped_and_helped_no_more_when_it_is_not
     friend, stranger = peer.connect(1), peer.connect(STRANGER)
     peer.say(stranger, {BLOB: -1})
     follow = Contact(probe.own, probe.ids[STRANGER], 1, 50)
-    found = probe.tell(events.Ingested(None, 0, (), contacts=(follow,))) + probe.wait(1)
-    assert (friend, {BLOB: -2}) in peer.told(found)
+    found = probe.dispatch(events.Ingested(None, 0, (), contacts=(follow,))) + probe.wait(1)
+    assert (friend, {BLOB: -2}) in peer.notices(found)
     unfollow = Contact(probe.own, probe.ids[STRANGER], -2, 51)
-    probe.tell(events.Ingested(None, 0, (), contacts=(unfollow,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(unfollow,)))
     probe.wait(1)
     assert probe.node.snapshot().blobs_wanted == 0
-    probe.tell(events.BlobStored(probe.blobs.add(DATA), len(DATA)))
-    assert peer.told() == []
+    probe.dispatch(events.BlobStored(probe.blobs.add(DATA), len(DATA)))
+    assert peer.notices() == []
 
 
 def test_the_nearest_want_counts_and_an_echo_does_not(peer: Any) -> None:
     one, two, three = peer.connect(1), peer.connect(2), peer.connect(3)
     peer.say(one, {BLOB: -2})
-    assert (three, {BLOB: -3}) in peer.told()
+    assert (three, {BLOB: -3}) in peer.notices()
     peer.say(two, {BLOB: -1})
-    assert (three, {BLOB: -2}) in peer.told()
+    assert (three, {BLOB: -2}) in peer.notices()
     for connection, hops in ((three, -1), (three, -2), (one, -3)):
         peer.say(connection, {BLOB: hops})
-        assert peer.told() == []
+        assert peer.notices() == []
     peer.want(BLOB)
-    assert (three, {BLOB: -1}) in peer.told()
+    assert (three, {BLOB: -1}) in peer.notices()
 
 
 def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
     one, two = peer.connect(1), peer.connect(2)
     peer.say(one, {BLOB: -1})
-    assert (two, {BLOB: -2}) in peer.told()
+    assert (two, {BLOB: -2}) in peer.notices()
     peer.say(two, {BLOB: -3})
-    peer.probe.tell(events.Disconnected(one, "gone"))
+    peer.probe.dispatch(events.Disconnected(one, "gone"))
     assert peer.probe.node.snapshot().blobs_wanted == 0
     peer.want(BLOB)
     peer.say(two, {BLOB: -2})
     for blob in MANY[:WANTS_OWN_MAX]:
         peer.want(blob)
-    assert BLOB not in peer.probe.node._parts.blobs.wants, "the oldest was forgotten"
+    assert BLOB not in peer.probe.node._state.blobs.wants, "the oldest was forgotten"
 
 
 def test_a_blob_that_came_is_told_to_those_who_wanted_it(peer: Any) -> None:
     one, two, three = peer.connect(1), peer.connect(2), peer.connect(STRANGER)
-    peer.probe.tell(events.BlobsOffered("test", (BLOB,)))
+    peer.probe.dispatch(events.BlobsOffered("test", (BLOB,)))
     peer.say(one, {BLOB: -1})
     peer.say(three, {BLOB: -1})
     peer.say(two, {BLOB: len(DATA)})
     ((connection, call, _blob),) = peer.gets()
     found = peer.transfer(connection, call, DATA)
-    assert sorted(peer.told(found)) == [(one, {BLOB: len(DATA)}), (three, {BLOB: len(DATA)})]
+    assert sorted(peer.notices(found)) == [(one, {BLOB: len(DATA)}), (three, {BLOB: len(DATA)})]
     assert peer.probe.of(effects.Notify, found) == [], "nobody here wanted it"
     assert peer.probe.node.snapshot().blobs_wanted == 0
 
@@ -168,11 +168,11 @@ def test_a_peer_that_listens_later_is_told_everything(peer: Any) -> None:
     held = peer.probe.blobs.add(b"late")
     peer.want(BLOB)
     peer.say(one, {held: -1})
-    assert peer.told() == []
+    assert peer.notices() == []
     peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
-    assert peer.told() == [(one, {BLOB: -1})]
+    assert peer.notices() == [(one, {BLOB: -1})]
     peer.say(one, {held: -1})
-    assert peer.told() == [(one, {held: 4})]
+    assert peer.notices() == [(one, {held: 4})]
 
 
 def test_a_blob_added_after_it_was_wanted_by_a_silent_peer_is_told_when_it_listens(
@@ -181,9 +181,9 @@ def test_a_blob_added_after_it_was_wanted_by_a_silent_peer_is_told_when_it_liste
     one = peer.connect(1, listens=False)
     peer.say(one, {BLOB: -3})
     peer.probe.blobs.add(DATA)
-    peer.probe.tell(events.BlobStored(BLOB, len(DATA)))
+    peer.probe.dispatch(events.BlobStored(BLOB, len(DATA)))
     peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=THEIRS)
-    assert peer.told() == [(one, {BLOB: len(DATA)})]
+    assert peer.notices() == [(one, {BLOB: len(DATA)})]
 
 
 def test_wants_wait_while_the_pipe_is_full_and_are_merged(peer: Any) -> None:
@@ -193,23 +193,23 @@ def test_wants_wait_while_the_pipe_is_full_and_are_merged(peer: Any) -> None:
     found = []
     for _ in range(40):
         found += peer.say(one, dict.fromkeys(MANY[:900], -1))
-    objects = len(peer.told(found))
+    objects = len(peer.notices(found))
     assert objects < 10
-    found = peer.probe.tell(events.Drained(one, 0))
-    assert [len(told) for _, told in peer.told(found)] == [900]
+    found = peer.probe.dispatch(events.Drained(one, 0))
+    assert [len(told) for _, told in peer.notices(found)] == [900]
 
 
 def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
     probe = peer.probe
     peer.connect(1)
     probe.blobs.add(DATA)
-    probe.tell(events.BlobsNamed((BLOB,), {}))
-    found = probe.tell(events.BlobPushed(BLOB))
-    assert [told for _, told in peer.told(found)] == [{BLOB: -1}]
+    probe.dispatch(events.BlobsNamed((BLOB,), {}))
+    found = probe.dispatch(events.BlobPushed(BLOB))
+    assert [told for _, told in peer.notices(found)] == [{BLOB: -1}]
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, ())]
     for number in (STRANGER, 2, 2, 3, 4):
         connection = peer.connect(number)
-        assert peer.told() == [(connection, {BLOB: -1})]
+        assert peer.notices() == [(connection, {BLOB: -1})]
         peer.say(connection, {BLOB: len(DATA)})
     assert [each.peers for each in probe.of(effects.SavePush, probe.everything)] == [
         (),
@@ -218,17 +218,17 @@ def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
         None,
     ]
     connection = peer.connect(5)
-    assert peer.told() == [(connection, {})]
+    assert peer.notices() == [(connection, {})]
     assert peer.gets(probe.everything) == [], "what is here is not fetched"
 
 
 def test_the_oldest_push_gives_way(peer: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("lichen.gossip.exchange.blobs.PUSHES_MAX", 2)
     for blob in MANY[:3]:
-        peer.probe.tell(events.BlobPushed(blob))
+        peer.probe.dispatch(events.BlobPushed(blob))
     assert effects.SavePush(MANY[0], None) in peer.probe.of(effects.SavePush)
     connection = peer.connect(1)
-    assert peer.told() == [(connection, {MANY[1]: -1, MANY[2]: -1})]
+    assert peer.notices() == [(connection, {MANY[1]: -1, MANY[2]: -1})]
 
 
 def test_pushes_go_on_in_the_next_run_and_end_with_the_blob(
@@ -238,8 +238,8 @@ def test_pushes_go_on_in_the_next_run_and_end_with_the_blob(
     assert probe.of(effects.SavePush) == [], "what was read is not written again"
     peer = make_blob_probe(probe)
     one = peer.connect(1)
-    assert peer.told() == [(one, {BLOB: -1})]
-    probe.tell(events.BlobRemoved(BLOB))
+    assert peer.notices() == [(one, {BLOB: -1})]
+    probe.dispatch(events.BlobRemoved(BLOB))
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, None)]
     peer.connect(2)
-    assert peer.told()[-1][1] == {}
+    assert peer.notices()[-1][1] == {}

@@ -30,7 +30,7 @@ def test_a_wanted_blob_comes_from_three_links_away_and_no_further(
     world = World(seed=count)
     peers = make_chain(world, count)
     blob = peers[-1].blobs.add(PICTURE)
-    world.tell(peers[0], events.BlobWanted(blob))
+    world.dispatch(peers[0], events.BlobWanted(blob))
     world.run(until=60.0)
     assert [blob in peer.blobs.held for peer in peers[:-1]] == [is_reached] * (count - 1)
     topics = [notice.topic for notice in peers[0].notices]
@@ -74,11 +74,11 @@ def test_a_crash_in_the_middle_of_a_blob_is_got_over() -> None:
     world.connect(reader, source)
     world.connect(reader, other)
     world.run(until=10.0)
-    world.tell(reader, events.BlobWanted(blob))
+    world.dispatch(reader, events.BlobWanted(blob))
     world.run(until=12.5)
-    (download,) = reader.node._parts.blobs.downloads.values()
+    (download,) = reader.node._state.blobs.downloads.values()
     assert 0 < download.received < len(PICTURE)
-    peer = reader.node._parts.blobs.peers[download.connection].peer
+    peer = reader.node._state.blobs.peers[download.connection].peer
     (source if peer == source.id else other).crash()
     world.run(until=30.0)
     assert blob in reader.blobs.held
@@ -90,7 +90,7 @@ def test_messages_go_on_while_blobs_are_sent() -> None:
     source, reader = make_chain(world, 2)
     for number in range(20):
         blob = source.blobs.add(PICTURE + bytes([number]))
-        world.tell(reader, events.BlobWanted(blob))
+        world.dispatch(reader, events.BlobWanted(blob))
     began = world.now
     world.run(until=began + 2.0)
     source.publish()

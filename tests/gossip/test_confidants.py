@@ -9,7 +9,7 @@ import pytest
 from lichen.feed.content import Contact
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import effects, events
-from lichen.gossip.further.events import BlobsSought, FeedsKept
+from lichen.gossip.events import BlobsSought, FeedsSought
 from lichen.wire.events import Answer, CallKind
 
 DATA = b"a picture"
@@ -24,15 +24,15 @@ def peer(make_probe: Any, make_blob_probe: Any) -> Any:
     probe = make_probe(follows=1, hops_max=2, keeps_blobs=True)
     follow(probe, FRIEND, FAR)
     probe.hold(MEMBER, 3)
-    probe.tell(events.MembersChanged((probe.ids[MEMBER],)))
+    probe.dispatch(events.MembersChanged((probe.ids[MEMBER],)))
     probe.blobs.add(DATA)
-    probe.tell(events.BlobWanted(WANTED))
+    probe.dispatch(events.BlobWanted(WANTED))
     return make_blob_probe(probe)
 
 
 def follow(probe: Any, source: int, target: int, value: int = 1) -> list[Any]:
     contact = Contact(probe.ids[source], probe.ids[target], value, len(probe.everything) + 10)
-    return [*probe.tell(events.Ingested(None, 0, (), contacts=(contact,))), *probe.wait(1)]
+    return [*probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,))), *probe.wait(1)]
 
 
 def address(probe: Any, source: str = events.FROM_ADDRESS) -> events.Address:
@@ -53,9 +53,11 @@ def learnt(peer: Any, number: int) -> set[str]:
     """Connect a peer that tries every call; return the calls that revealed something."""
     probe, member = peer.probe, peer.probe.ids[MEMBER]
     connection = peer.connect(number)
-    told = {"wants": WANTED in peer.told()[0][1]}
+    told = {"wants": WANTED in peer.notices()[0][1]}
     told["asked"] = bool(peer.gets(peer.say(connection, {WANTED: 5})))
-    told["offer"] = (connection, {HELD: len(DATA)}) in peer.told(peer.say(connection, {HELD: -1}))
+    told["offer"] = (connection, {HELD: len(DATA)}) in peer.notices(
+        peer.say(connection, {HELD: -1})
+    )
     told["has"] = answer(probe, connection, "blobs", "has", argument=HELD)
     told["size"] = answer(probe, connection, "blobs", "size", argument=HELD)
     got = ask(probe, connection, "blobs", "get", argument=HELD, kind=CallKind.SOURCE)
@@ -84,25 +86,25 @@ def test_only_followed_people_and_members_learn(peer: Any, number: int, expected
 
 @pytest.mark.parametrize("source", [events.FROM_ADDRESS, events.FROM_INVITE])
 def test_a_peer_whose_address_a_person_gave_learns(peer: Any, source: str) -> None:
-    peer.probe.tell(events.AddressAdded(address(peer.probe, source)))
+    peer.probe.dispatch(events.AddressAdded(address(peer.probe, source)))
     assert learnt(peer, OTHER) == ALL
 
 
 def test_an_announced_pub_learns_nothing(peer: Any) -> None:
     offered = events.Address("lab:9", peer.probe.ids[OTHER], False, events.FROM_PUB)
-    peer.probe.tell(events.AddressesOffered((offered,)))
+    peer.probe.dispatch(events.AddressesOffered((offered,)))
     assert learnt(peer, OTHER) == set()
 
 
 def test_a_pub_from_an_imported_address_book_learns_nothing(peer: Any) -> None:
     book = (address(peer.probe, events.FROM_IMPORT),)
-    peer.probe.tell(events.Started((), book, 2, False, members=(peer.probe.ids[MEMBER],)))
+    peer.probe.dispatch(events.Started((), book, 2, False, members=(peer.probe.ids[MEMBER],)))
     assert learnt(peer, OTHER) == set()
 
 
 def test_a_room_learns_nothing(peer: Any) -> None:
-    peer.probe.tell(events.RoomsChanged((peer.probe.ids[OTHER],)))
-    peer.probe.tell(events.AddressAdded(address(peer.probe, events.FROM_INVITE)))
+    peer.probe.dispatch(events.RoomsChanged((peer.probe.ids[OTHER],)))
+    peer.probe.dispatch(events.AddressAdded(address(peer.probe, events.FROM_INVITE)))
     assert learnt(peer, OTHER) == set()
 
 
@@ -116,39 +118,39 @@ def test_a_room_learns_nothing(peer: Any) -> None:
     ],
 )
 def test_what_is_for_anybody(peer: Any, event: Any, expected: set[str]) -> None:
-    peer.probe.tell(event)
+    peer.probe.dispatch(event)
     assert learnt(peer, OTHER) == expected
 
 
 def test_only_the_recipient_gets_the_file_of_a_private_message(peer: Any) -> None:
-    peer.probe.tell(events.BlobsNamed((), {HELD: (peer.probe.ids[OTHER],)}))
+    peer.probe.dispatch(events.BlobsNamed((), {HELD: (peer.probe.ids[OTHER],)}))
     assert learnt(peer, FAR) == set()
     assert learnt(peer, OTHER) == HAVE
 
 
 def test_what_a_mirror_keeps_is_no_secret(peer: Any) -> None:
     member = peer.probe.ids[MEMBER]
-    peer.probe.tell(BlobsSought("mirror", {WANTED: member}, {member: 1e9}, 1e9))
-    peer.probe.tell(FeedsKept("mirror", {member: 1e9}, 1e9))
+    peer.probe.dispatch(BlobsSought("mirror", {WANTED: member}, {member: 1e9}, 1e9))
+    peer.probe.dispatch(FeedsSought("mirror", {member: 1e9}, 1e9))
     assert learnt(peer, OTHER) == ALL - HAVE
 
 
 def test_a_waiting_stranger_is_told_once_a_blob_is_offered(peer: Any) -> None:
     connection = peer.connect(OTHER)
-    assert peer.told(peer.say(connection, {HELD: -1})) == []
-    assert peer.told(peer.probe.tell(events.BlobPushed(HELD))) == []
-    peer.probe.tell(events.BlobsOffered("app", (HELD,)))
-    assert peer.told() == [(connection, {HELD: len(DATA)})]
-    peer.probe.tell(events.BlobsOffered("app", (), (HELD,)))
+    assert peer.notices(peer.say(connection, {HELD: -1})) == []
+    assert peer.notices(peer.probe.dispatch(events.BlobPushed(HELD))) == []
+    peer.probe.dispatch(events.BlobsOffered("app", (HELD,)))
+    assert peer.notices() == [(connection, {HELD: len(DATA)})]
+    peer.probe.dispatch(events.BlobsOffered("app", (), (HELD,)))
     assert answer(peer.probe, connection, "blobs", "has", argument=HELD) is False
 
 
 def test_a_waiting_stranger_is_told_of_a_pushed_blob_that_a_message_names_twice(peer: Any) -> None:
     connection = peer.connect(OTHER)
     peer.say(connection, {HELD: -1})
-    peer.probe.tell(events.BlobPushed(HELD))
-    peer.probe.tell(events.BlobsNamed((HELD, HELD), {}))
-    assert peer.told() == [(connection, {HELD: len(DATA)})]
+    peer.probe.dispatch(events.BlobPushed(HELD))
+    peer.probe.dispatch(events.BlobsNamed((HELD, HELD), {}))
+    assert peer.notices() == [(connection, {HELD: len(DATA)})]
 
 
 @pytest.mark.parametrize("way", ["follow", "address"])
@@ -159,11 +161,11 @@ def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
     probe.say(connection, {probe.ids[MEMBER]: 0, probe.ids[500]: 0}, call=-2)
     assert (probe.notes(call=-2), probe.runs()) == ({MEMBER: -1, 500: -1}, [])
     is_follow, given = way == "follow", address(probe)
-    found = follow(probe, 0, OTHER) if is_follow else probe.tell(events.AddressAdded(given))
-    assert peer.told(found) == [(connection, {WANTED: -1})]
+    found = follow(probe, 0, OTHER) if is_follow else probe.dispatch(events.AddressAdded(given))
+    assert peer.notices(found) == [(connection, {WANTED: -1})]
     assert probe.runs(found) == [(MEMBER, 1, 3)]
     forgotten = events.AddressForgotten(given.address)
-    found = follow(probe, 0, OTHER, -2) if is_follow else probe.tell(forgotten)
+    found = follow(probe, 0, OTHER, -2) if is_follow else probe.dispatch(forgotten)
     assert probe.notes(found, call=-2)[MEMBER] == -1
     assert answer(probe, connection, "blobs", "has", argument=HELD) is False
 
@@ -171,7 +173,7 @@ def test_a_change_applies_to_an_open_connection(peer: Any, way: str) -> None:
 def test_a_member_is_hidden_for_as_long_as_nobody_follows_it(make_probe: Any) -> None:
     probe = make_probe(follows=1, hops_max=2)
     probe.connect_ebt(OTHER)
-    assert probe.notes(probe.tell(events.MembersChanged((probe.ids[MEMBER],)))) == {}
+    assert probe.notes(probe.dispatch(events.MembersChanged((probe.ids[MEMBER],)))) == {}
     assert probe.notes(probe.grow(MEMBER)) == {}
     assert probe.notes(follow(probe, FRIEND, MEMBER))[MEMBER] >= 0
     assert probe.notes(follow(probe, FRIEND, MEMBER, -2)) == {MEMBER: -1}
@@ -180,9 +182,9 @@ def test_a_member_is_hidden_for_as_long_as_nobody_follows_it(make_probe: Any) ->
 def test_a_former_member_whose_feed_an_app_keeps_privately_is_hidden_too(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     rooms = {probe.ids[MEMBER]: 1e9}
-    probe.tell(FeedsKept("market", rooms, 1e9, is_private=True))
+    probe.dispatch(FeedsSought("market", rooms, 1e9, is_private=True))
     for number, is_told in ((OTHER, False), (FRIEND, True), (MEMBER, True)):
         before = len(probe.everything)
         probe.connect_ebt(number)
         assert (MEMBER in probe.notes(probe.everything[before:])) == is_told, number
-    assert MEMBER in probe.notes(probe.tell(FeedsKept("mirror", rooms, 1e9)))
+    assert MEMBER in probe.notes(probe.dispatch(FeedsSought("mirror", rooms, 1e9)))

@@ -22,11 +22,11 @@ OCCASIONS = (events.Resumed(), events.NetworkChanged(is_online=True))
 @pytest.mark.parametrize("occasion", OCCASIONS)
 def test_who_shows_no_life_is_closed_and_dialled_at_once(make_probe: Any, occasion: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
-    probe.tell(events.AddressAdded(address(6)))
+    probe.dispatch(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(6)))
     dead, alive = probe.connect(5), probe.connect(6)
     probe.wait(100.0)
-    probe.tell(occasion)
+    probe.dispatch(occasion)
     probe.show_life(alive)
     assert not probe.of(effects.Close, probe.wait(TEST_S_MAX - 1.0))
     found = probe.wait(1.0)
@@ -40,7 +40,7 @@ def test_who_shows_no_life_is_closed_and_dialled_at_once(make_probe: Any, occasi
 def test_a_refusal_is_a_sign_of_life_and_no_fault(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5)
-    probe.tell(events.Resumed())
+    probe.dispatch(events.Resumed())
     probe.show_life(connection)
     (peer,) = probe.node.snapshot().peers
     assert peer.last_error is None
@@ -49,13 +49,13 @@ def test_a_refusal_is_a_sign_of_life_and_no_fault(make_probe: Any) -> None:
 def test_who_sends_or_takes_much_may_answer_later(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5)
-    probe.tell(events.Resumed())
+    probe.dispatch(events.Resumed())
     for step in range(20):
         probe.wait(TEST_S_MAX - 1.0)
         if step % 2:
             probe.say(connection, {})
         else:
-            probe.tell(events.Drained(connection, 0))
+            probe.dispatch(events.Drained(connection, 0))
     assert not probe.of(effects.Close, probe.everything)
     assert probe.of(effects.Close, probe.wait(TEST_S_MAX))
 
@@ -68,12 +68,12 @@ def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, asks_for_lif
         probe.now += step / 7 + 0.001
         probe.connect(5)
         if asks_for_life:
-            probe.tell(events.Resumed())
+            probe.dispatch(events.Resumed())
         while not probe.of(effects.Close):
             before = probe.now
             (*_, wake) = probe.of(effects.WakeAt, probe.everything)
             probe.now = wake.at
-            probe.tell(events.Woke())
+            probe.dispatch(events.Woke())
             assert probe.now > before
 
 
@@ -81,31 +81,31 @@ def test_a_person_who_asks_for_a_connected_peer_waits_for_a_sign_of_life(make_pr
     probe = make_probe()
     connection = probe.connect(5)
     assert probe.node.is_reached(probe.ids[5])
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     assert not probe.node.is_reached(probe.ids[5])
     assert probe.of(effects.Reached, probe.show_life(connection)) == [effects.Reached(probe.ids[5])]
     assert probe.node.is_reached(probe.ids[5])
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     assert probe.of(effects.Dial, probe.wait(TEST_S_MAX)) != [], "dead: dialled at once"
     assert not probe.node.is_reached(probe.ids[5])
 
 
 def test_being_offline_is_no_failure_of_a_peer(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
-    probe.tell(events.DialFailed("lab:5", "connection-refused"))
-    probe.tell(events.NetworkChanged(is_online=False))
+    probe.dispatch(events.AddressAdded(address(5)))
+    probe.dispatch(events.DialFailed("lab:5", "connection-refused"))
+    probe.dispatch(events.NetworkChanged(is_online=False))
     told = []
     for _ in range(10):
         while not probe.of(effects.Dial):
-            probe.tell(events.Woke(), after_s=1.0)
-        told += probe.of(effects.Notify, probe.tell(events.DialFailed("lab:5", "unknown-host")))
+            probe.dispatch(events.Woke(), after_s=1.0)
+        told += probe.of(effects.Notify, probe.dispatch(events.DialFailed("lab:5", "unknown-host")))
     (known,) = probe.node.snapshot().addresses
     assert known.failures == 1
     assert len(told) == 1, "people hear of it once"
     assert known.next_at is not None
     assert known.next_at > probe.now + 10.0, "nor is the battery emptied"
-    probe.tell(events.NetworkChanged(is_online=True))
+    probe.dispatch(events.NetworkChanged(is_online=True))
     assert [dial.address for dial in probe.of(effects.Dial)] == ["lab:5"]
 
 
@@ -123,38 +123,38 @@ def test_no_way_there_does_not_grow_the_wait() -> None:
 
 def test_a_dial_that_began_in_another_network_begins_anew(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     probe.wait(3.0)
-    probe.tell(events.NetworkChanged(is_online=True))
+    probe.dispatch(events.NetworkChanged(is_online=True))
     assert [dial.address for dial in probe.of(effects.Dial)] == ["lab:5"]
 
 
 def test_what_a_person_asks_for_waits_for_nothing(make_probe: Any) -> None:
     probe = make_probe()
     book = tuple(address(number) for number in range(1, 101))
-    found = probe.tell(events.Started((), book, 1, is_guarded=False))
+    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
     assert len(probe.of(effects.Dial, found)) == 8
     for asked in (address(200), address(99), address(1), address(1, place="b")):
-        probe.tell(events.AddressAdded(asked))
+        probe.dispatch(events.AddressAdded(asked))
         assert asked.address in [dial.address for dial in probe.of(effects.Dial)]
-    probe.tell(events.DialFailed("lab:200", "no"))
+    probe.dispatch(events.DialFailed("lab:200", "no"))
     assert not probe.of(effects.Dial), "the others have no more room than before"
 
 
 def test_who_was_there_last_time_is_dialled_first(make_probe: Any) -> None:
     probe = make_probe(follows=0)
     dead = [Address(f"lab:{n}", lab_feed_id(n), failures=7) for n in range(1, 101)]
-    found = probe.tell(events.Started((), (*dead, address(200)), 1, is_guarded=False))
+    found = probe.dispatch(events.Started((), (*dead, address(200)), 1, is_guarded=False))
     assert probe.of(effects.Dial, found)[0].address == "lab:200"
 
 
 def test_a_silent_address_does_not_hold_up_the_next_one_of_its_peer(make_probe: Any) -> None:
     probe = make_probe()
     book = (address(5, place="a"), address(5, place="b"), address(5, place="c"))
-    found = probe.tell(events.Started((), book, 1, is_guarded=False))
+    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
     assert [dial.address for dial in probe.of(effects.Dial, found)] == ["lab:5a"]
     assert [dial.address for dial in probe.of(effects.Dial, probe.wait(1.0))] == ["lab:5b"]
-    probe.tell(events.Connected(events.ConnectionId(1), probe.ids[5], True, "lab:5b", {}))
+    probe.dispatch(events.Connected(events.ConnectionId(1), probe.ids[5], True, "lab:5b", {}))
     assert not any(each.is_dialling for each in probe.node.snapshot().addresses)
 
 
@@ -162,7 +162,7 @@ def test_pings_tell_the_time_of_a_clock_that_was_set(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5, is_client=False)
     probe.call(connection, "gossip", "ping")
-    probe.tell(events.ClockSet(1_000_000_000.0))
+    probe.dispatch(events.ClockSet(1_000_000_000.0))
     probe.give(connection, b"1", call=-1)
     (answer,) = probe.of(effects.Send)
     assert answer.command.items == (b"%d" % (1_000_000_000 + int(probe.now * 1000)),)

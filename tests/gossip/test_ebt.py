@@ -125,7 +125,7 @@ def test_when_the_source_goes_the_next_one_is_asked_at_once(make_probe: Any) -> 
     first = probe.connect_ebt(2, {1: 8})
     probe.connect_ebt(3, {1: 8})
     assert probe.notes()[1] == 1
-    probe.tell(events.Disconnected(first, "gone"))
+    probe.dispatch(events.Disconnected(first, "gone"))
     assert probe.notes() == {1: 0}
 
 
@@ -145,7 +145,7 @@ def test_an_idle_feed_that_was_received_is_asked_of_another_at_once(make_probe: 
     probe.connect_ebt(3, {1: 2, 0: 0})
     probe.give(first, probe.message(1, 1))
     probe.ingest()
-    probe.tell(events.Disconnected(first, "gone"))
+    probe.dispatch(events.Disconnected(first, "gone"))
     assert probe.notes()[1] == 2
 
 
@@ -238,9 +238,9 @@ def test_a_run_that_ended_early_is_continued(make_probe: Any) -> None:
     probe.hold(1, 10)
     connection = probe.connect_ebt(2, {1: 0})
     assert probe.runs() == [(1, 1, 10)]
-    probe.tell(events.MessagesSent(connection, 1, probe.ids[1], 1, 4, 0))
+    probe.dispatch(events.MessagesSent(connection, 1, probe.ids[1], 1, 4, 0))
     assert probe.runs() == [(1, 5, 10)]
-    probe.tell(events.MessagesSent(connection, 1, probe.ids[1], 5, 4, 0))
+    probe.dispatch(events.MessagesSent(connection, 1, probe.ids[1], 5, 4, 0))
     assert probe.runs() == [], "nothing was found: it is not tried in a circle"
     probe.say(connection, {probe.ids[1]: 8})
     assert probe.runs() == [(1, 5, 10)]
@@ -301,7 +301,7 @@ def test_following_later_asks_who_has_most(make_probe: Any) -> None:
     poor = probe.connect_ebt(2, {1: 0, 0: 0, 7: 2})
     rich = probe.connect_ebt(3, {1: 0, 0: 0, 7: 8})
     contact = Contact(probe.own, probe.ids[7], 1, 99)
-    probe.tell(events.Ingested(None, 0, (), contacts=(contact,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
     assert probe.of(effects.Send) == []
     found = probe.wait(0.2, step_s=0.2)
     told = {
@@ -315,11 +315,15 @@ def test_unfollowing_says_so(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     probe.hold(2, 4)
     connection = probe.connect_ebt(3, {1: 0, 2: 4})
-    probe.tell(events.Ingested(None, 0, (), contacts=(Contact(probe.own, probe.ids[2], -2, 99),)))
+    probe.dispatch(
+        events.Ingested(None, 0, (), contacts=(Contact(probe.own, probe.ids[2], -2, 99),))
+    )
     assert probe.notes(probe.wait(0.2, step_s=0.2)) == {2: -1}
     probe.give(connection, probe.message(2, 5))
     assert probe.of(effects.Ingest) == []
-    probe.tell(events.Ingested(None, 0, (), contacts=(Contact(probe.own, probe.ids[2], 1, 100),)))
+    probe.dispatch(
+        events.Ingested(None, 0, (), contacts=(Contact(probe.own, probe.ids[2], 1, 100),))
+    )
     assert probe.notes(probe.wait(0.2, step_s=0.2)) == {2: 8}
 
 
@@ -337,12 +341,12 @@ def test_a_block_during_a_session_stops_the_feed(make_probe: Any) -> None:
     probe.hold(1, 3)
     probe.connect_ebt(2, {1: 6, 0: 0})
     block = Contact(probe.ids[1], probe.ids[2], -1, 5)
-    probe.tell(events.Ingested(None, 0, (), contacts=(block,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
     assert probe.notes(probe.wait(0.2, step_s=0.2)) == {1: -1}
     probe.grow(1)
     assert probe.runs() == []
     unblock = Contact(probe.ids[1], probe.ids[2], -2, 6)
-    probe.tell(events.Ingested(None, 0, (), contacts=(unblock,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(unblock,)))
     found = probe.wait(0.2, step_s=0.2)
     assert probe.notes(found) == {1: 8}
     assert probe.runs(found) == [(1, 4, 4)], "its last note had been even"
@@ -353,7 +357,7 @@ def test_blocking_a_peer_closes_the_connection(make_probe: Any) -> None:
     probe.connect_ebt(1)
     assert probe.node.may_connect(probe.ids[1])
     block = Contact(probe.own, probe.ids[1], -1, 99)
-    probe.tell(events.Ingested(None, 0, (), contacts=(block,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
     assert probe.closed(probe.wait(0.2, step_s=0.2)) == ["blocked"]
     assert not probe.node.may_connect(probe.ids[1])
     probe.connect(1)
@@ -367,7 +371,7 @@ def test_the_peers_clock_is_saved_at_the_end_and_now_and_then(make_probe: Any) -
     (saved,) = probe.of(effects.SaveClock, probe.wait(61.0))
     assert saved.clock == expected
     assert probe.of(effects.SaveClock, probe.wait(61.0)) == [], "nothing new was heard"
-    probe.tell(events.Disconnected(connection, "gone"))
+    probe.dispatch(events.Disconnected(connection, "gone"))
     (saved,) = probe.of(effects.SaveClock)
     assert (saved.peer, saved.clock) == (probe.ids[2], expected)
 
@@ -378,9 +382,9 @@ def test_feeds_that_we_declined_are_not_in_the_clock(make_probe: Any) -> None:
     probe.give(connection, probe.message(2, 1, valid=False))
     probe.ingest()
     edges = (Contact(probe.own, probe.ids[3], -2, 99), Contact(probe.ids[1], probe.ids[4], -1, 9))
-    probe.tell(events.Ingested(None, 0, (), contacts=edges))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=edges))
     probe.wait(1.0)
-    probe.tell(events.Disconnected(connection, "gone"))
+    probe.dispatch(events.Disconnected(connection, "gone"))
     (saved,) = probe.of(effects.SaveClock)
     assert saved.clock == {}
 
@@ -467,7 +471,7 @@ def test_a_failed_write_is_asked_for_again(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     connection = probe.connect_ebt(2, {1: 4})
     probe.give(connection, probe.message(1, 1), probe.message(1, 2))
-    probe.tell(events.IngestFailed(connection, 2, "disk full"))
+    probe.dispatch(events.IngestFailed(connection, 2, "disk full"))
     assert probe.notes(probe.wait(9.0)) == {}
     assert probe.notes(probe.wait(2.0)) == {1: 0}
 
@@ -477,5 +481,5 @@ def test_a_refusal_of_the_store_without_author_is_survived(make_probe: Any) -> N
     connection = probe.connect_ebt(2, {1: 4})
     probe.give(connection, probe.message(1, 1))
     rejected = (Rejected(Reason.NOT_JSON), Rejected(Reason.DEPENDS, probe.ids[1], 1))
-    probe.tell(events.Ingested(connection, 1, (), rejected=rejected))
+    probe.dispatch(events.Ingested(connection, 1, (), rejected=rejected))
     assert probe.closed() == []

@@ -6,8 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.feed.message import BlobId
-from lichen.gossip.events import BlobStored
-from lichen.gossip.further.events import BlobsSought, FeedsKept
+from lichen.gossip.events import BlobsSought, BlobStored, FeedsSought
 from lichen.lab.world.peers import lab_feed_id
 from lichen.wire.packets import missing_method
 
@@ -20,8 +19,8 @@ def test_a_feed_pauses_at_its_quota(make_probe: Any, is_total: bool) -> None:
     probe = make_probe()
     messages = [probe.message(9, sequence) for sequence in range(1, 9)]
     room = 3 * len(messages[0])
-    kept = FeedsKept("a", {FAR: inf}, room) if is_total else FeedsKept("a", {FAR: room}, inf)
-    probe.tell(kept)
+    kept = FeedsSought("a", {FAR: inf}, room) if is_total else FeedsSought("a", {FAR: room}, inf)
+    probe.dispatch(kept)
     connection = probe.connect_ebt(1, {9: 16})
     probe.give(connection, *messages)
     assert probe.notes()[9] % 2 == 1
@@ -29,40 +28,40 @@ def test_a_feed_pauses_at_its_quota(make_probe: Any, is_total: bool) -> None:
     assert (probe.log.received(FAR), probe.node.snapshot().feeds_forked) == (3, 0)
     probe.connect_ebt(2, {9: 0})
     assert probe.runs() == [(9, 1, 3)]
-    probe.tell(kept)
+    probe.dispatch(kept)
     assert probe.notes() == {9: 6}
     probe.give(connection, *messages[3:])
-    probe.tell(kept)  # the holder has not seen what waits for the store
+    probe.dispatch(kept)  # the holder has not seen what waits for the store
     assert probe.notes() == {}
 
 
 def test_a_history_stream_pauses_too(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(FeedsKept("a", {FAR: 1}, inf))
+    probe.dispatch(FeedsSought("a", {FAR: 1}, inf))
     connection = probe.connect(1)
     probe.end(connection, 1, missing_method(("ebt", "replicate")))
     (call,) = (each.call for each in probe.opened() if FAR.encode() in each.args)
     probe.give(connection, probe.message(9, 1), probe.message(9, 2), call=call)
     assert (probe.errors(), probe.opened()) == ([None], [])
     probe.ingest()
-    probe.tell(FeedsKept("b", {FAR: inf}, inf))
+    probe.dispatch(FeedsSought("b", {FAR: inf}, inf))
     assert b'"seq":2' in probe.opened()[0].args
-    probe.tell(FeedsKept("a", {}, inf))
+    probe.dispatch(FeedsSought("a", {}, inf))
     assert FAR in probe.node.wanted()
 
 
 def test_nothing_is_fetched_for_the_author_of_a_further_feed(peer: Any) -> None:
-    peer.probe.tell(FeedsKept("a", {FAR: inf}, inf))
+    peer.probe.dispatch(FeedsSought("a", {FAR: inf}, inf))
     peer.say(peer.connect(9), {ONE: -1})
     assert peer.probe.node.snapshot().blobs_wanted == 0
 
 
 def test_a_holder_withdraws_only_its_own_wants(peer: Any) -> None:
     connection = peer.connect(1)
-    peer.probe.tell(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: inf}, inf))
-    assert peer.told() == [(connection, {ONE: -1, TWO: -1})]
+    peer.probe.dispatch(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: inf}, inf))
+    assert peer.notices() == [(connection, {ONE: -1, TWO: -1})]
     peer.want(TWO)
-    peer.probe.tell(BlobsSought("a", {}, {}, inf))
+    peer.probe.dispatch(BlobsSought("a", {}, {}, inf))
     peer.say(connection, {ONE: 5, TWO: 5})
     assert [blob for *_, blob in peer.gets()] == [TWO]
 
@@ -70,9 +69,9 @@ def test_a_holder_withdraws_only_its_own_wants(peer: Any) -> None:
 @pytest.mark.parametrize(("room", "total"), [(9, inf), (inf, 9)])
 def test_a_blob_is_fetched_only_if_it_fits(peer: Any, room: float, total: float) -> None:
     first, second = peer.connect(1), peer.connect(2)
-    peer.probe.tell(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: room}, total))
+    peer.probe.dispatch(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: room}, total))
     assert len(peer.gets(peer.say(first, {ONE: 5}))) == 1
     assert peer.gets(peer.say(second, {TWO: 5})) == []
-    assert peer.gets(peer.probe.tell(BlobsSought("a", {TWO: FAR}, {FAR: room}, total))) == []
-    assert peer.gets(peer.probe.tell(BlobStored(ONE, 5))) == []
+    assert peer.gets(peer.probe.dispatch(BlobsSought("a", {TWO: FAR}, {FAR: room}, total))) == []
+    assert peer.gets(peer.probe.dispatch(BlobStored(ONE, 5))) == []
     assert [blob for *_, blob in peer.gets(peer.want(TWO))] == [TWO]

@@ -41,7 +41,7 @@ class GoSsb:
         self.run(0)
 
     def disconnect(self) -> dict[FeedId, int]:
-        self.probe.tell(events.Disconnected(self.connection, "gone"))
+        self.probe.dispatch(events.Disconnected(self.connection, "gone"))
         self.connection = 0
         (saved,) = self.probe.of(effects.SaveClock)
         return dict(saved.clock)
@@ -110,7 +110,7 @@ def test_news_come_from_it_though_another_was_the_source(
     go.connect()
     go.run(quiet_s)
     if source_leaves:
-        go.probe.tell(events.Disconnected(source, "gone"))
+        go.probe.dispatch(events.Disconnected(source, "gone"))
     go.grow(AUTHOR)
     go.run(SETTLED_S)
     assert held(go) == 3
@@ -135,7 +135,7 @@ def test_it_stays_asked_after_its_copy_came_second_and_after_a_change_of_source(
     probe.ingest()
     go.grow(AUTHOR)
     assert go.remembered[AUTHOR] % 2 == 0
-    probe.tell(events.Disconnected(source, "gone"))
+    probe.dispatch(events.Disconnected(source, "gone"))
     go.grow(AUTHOR)
     go.run(SETTLED_S)
     quicker = probe.connect_ebt(OTHER, {AUTHOR: 11})

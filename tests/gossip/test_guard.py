@@ -54,7 +54,7 @@ def test_what_is_claimed_must_have_come(make_probe: Any) -> None:
 def test_a_missing_claim_holds_the_guard_after_its_peer_is_gone(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     first = probe.connect_ebt(1, {0: 4})
-    probe.tell(events.Disconnected(first, "gone"))
+    probe.dispatch(events.Disconnected(first, "gone"))
     probe.connect_ebt(2, {0: 0})
     probe.connect_ebt(3, {0: 0})
     probe.wait(100.0)
@@ -64,7 +64,7 @@ def test_a_missing_claim_holds_the_guard_after_its_peer_is_gone(make_probe: Any)
 def test_a_peer_that_left_holds_the_guard_for_a_day_and_no_longer(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     first = probe.connect_ebt(1, {0: 4})
-    probe.tell(events.Disconnected(first, "gone"))
+    probe.dispatch(events.Disconnected(first, "gone"))
     probe.connect_ebt(2, {0: 0})
     probe.connect_ebt(3, {0: 0})
     probe.wait(24 * 3600.0 - 60.0)
@@ -80,7 +80,7 @@ def test_a_peer_that_left_holds_the_guard_for_a_day_and_no_longer(make_probe: An
 def test_a_peer_that_came_back_holds_the_guard_again(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     first = probe.connect_ebt(1, {0: 4})
-    probe.tell(events.Disconnected(first, "gone"))
+    probe.dispatch(events.Disconnected(first, "gone"))
     probe.connect_ebt(2, {0: 0})
     probe.connect_ebt(3, {0: 0})
     probe.wait(24 * 3600.0 - 5.0)
@@ -102,7 +102,9 @@ def test_a_liar_does_not_hold_the_guard_for_ever(make_probe: Any) -> None:
 
 def test_peers_of_earlier_runs_count(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.Started((), (), 1, is_guarded=True, asked_peers=(probe.ids[5], probe.ids[6])))
+    probe.dispatch(
+        events.Started((), (), 1, is_guarded=True, asked_peers=(probe.ids[5], probe.ids[6]))
+    )
     probe.wait(11.0)
     assert not probe.node.is_guarded
 
@@ -110,7 +112,7 @@ def test_peers_of_earlier_runs_count(make_probe: Any) -> None:
 def test_a_peer_of_an_earlier_run_may_claim_more_now(make_probe: Any) -> None:
     probe = make_probe()
     asked = tuple(probe.ids[4:7])
-    probe.tell(events.Started((), (), 1, is_guarded=True, asked_peers=asked))
+    probe.dispatch(events.Started((), (), 1, is_guarded=True, asked_peers=asked))
     probe.connect_ebt(5, {0: 6})
     probe.wait(5.0)
     assert probe.node.snapshot().asked_peers == (probe.ids[4], probe.ids[6])
@@ -120,7 +122,7 @@ def test_a_peer_of_an_earlier_run_may_claim_more_now(make_probe: Any) -> None:
 
 def test_a_person_lifts_it_at_once(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
-    probe.tell(events.GuardLifted())
+    probe.dispatch(events.GuardLifted())
     assert not probe.node.is_guarded
     assert guards(probe) == [effects.SaveGuard(False, ())]
 
@@ -189,13 +191,13 @@ def test_a_restored_peer_gets_its_feed_back_before_it_publishes() -> None:
             peer.follow(*(other for other in peers if other is not peer))
         for first, second in ((0, 1), (0, 2), (1, 2), (2, 3), (0, 3)):
             world.connect(peers[first], peers[second])
-        count = world.chance.between(10, 500)
+        count = world.rng.between(10, 500)
         for _ in range(count):
             peers[0].publish()
-        world.run(world.chance.within(0.1, 20.0))
+        world.run(world.rng.within(0.1, 20.0))
         published = peers[0].has(peers[0])
         known = max(peer.has(peers[0]) for peer in peers[1:])
-        restore(world, peers[0], world.chance.between(3, published))
+        restore(world, peers[0], world.rng.between(3, published))
         started = world.now
         while peers[0].node.is_guarded and world.now < started + 100:
             world.run(world.now + 0.5)

@@ -134,7 +134,7 @@ def test_a_feed_is_not_served_to_whom_its_author_blocks(make_probe: Any) -> None
     assert (probe.runs(), probe.errors()) == ([], [None])
     ask(probe, connection, id=ids[2], live=True, number=-8)
     block = Contact(ids[2], ids[9], -1, 5)
-    probe.tell(events.Ingested(None, 0, (), contacts=(block,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
     ended = probe.commands(EndCall, probe.wait(0.2, step_s=0.2))
     assert [end.call < 0 for end in ended] == [True, False], "theirs, and ours of the same feed"
     probe.grow(2)
@@ -317,7 +317,7 @@ def test_a_peer_that_serves_nothing_is_asked_less_and_less(make_probe: Any) -> N
             probe.end(connection, call.call)
         calls = probe.opened(probe.wait(30.0, step_s=10.0))
         times += [probe.now - 1000.0] * bool(calls)
-        probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
+        probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
     assert len(times) == 5, times
     assert times[-1] > 1500.0
 
@@ -342,6 +342,6 @@ def test_streams_of_a_feed_end_when_it_is_replicated_no_longer(make_probe: Any) 
     connection = probe.connect(9, is_client=False)
     ask(probe, connection, id=probe.ids[2], live=True)
     contact = Contact(probe.own, probe.ids[2], -2, 99)
-    probe.tell(events.Ingested(None, 0, (), contacts=(contact,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
     ended = [end.call for end in probe.commands(EndCall, probe.wait(0.2, step_s=0.2))]
     assert -7 in ended

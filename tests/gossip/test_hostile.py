@@ -51,7 +51,7 @@ def test_strange_numbers_do_no_harm(make_probe: Any, value: str) -> None:
     assert len(probe.of(effects.Ingest)) == 1
     probe.wait(30.0)
     assert probe.closed(probe.everything) == []
-    probe.tell(events.Disconnected(connection, "gone"))
+    probe.dispatch(events.Disconnected(connection, "gone"))
     (saved,) = probe.of(effects.SaveClock)
     assert all(-1 <= claim < 2**30 for claim in saved.clock.values())
 
@@ -67,7 +67,7 @@ def test_nonsense_is_counted_and_too_much_of_it_ends_the_connection(
     assert probe.closed(probe.everything) == []
     probe.give(connection, probe.message(2, 1))
     assert len(probe.of(effects.Ingest)) == 1
-    probe.hear(connection, ItemsReceived(1, BodyType.BINARY, [b"\x00"] * 101))
+    probe.receive(connection, ItemsReceived(1, BodyType.BINARY, [b"\x00"] * 101))
     assert probe.closed() == ["malformed-items"]
 
 
@@ -104,7 +104,7 @@ def test_a_million_feeds_are_not_remembered(make_probe: Any) -> None:
         declined += sum(
             len(orjson.loads(item)) for each in probe.commands(SendItems) for item in each.items
         )
-        probe.tell(events.Drained(connection, 0))
+        probe.dispatch(events.Drained(connection, 0))
     ids = [f"@{number}" for number in range(50_000)]
     probe.say(connection, dict.fromkeys(ids, 2))
     assert probe.out == []
@@ -113,7 +113,7 @@ def test_a_million_feeds_are_not_remembered(make_probe: Any) -> None:
     tracemalloc.stop()
     assert declined == 5_000
     assert used < 8 * 2**20
-    assert len(probe.node._parts.ebt.sessions[connection].declined) == 5_000
+    assert len(probe.node._state.ebt.sessions[connection].declined) == 5_000
 
 
 def test_notes_that_are_too_long_are_not_read(make_probe: Any) -> None:
@@ -153,7 +153,9 @@ def test_messages_that_wait_for_the_store_are_bounded(make_probe: Any) -> None:
     assert probe.of(effects.PauseReading) == [], "once is enough"
     resumed_at = 0
     for each in batches + more:
-        if probe.of(effects.ResumeReading, probe.tell(probe.log.ingest(connection, each.batch))):
+        if probe.of(
+            effects.ResumeReading, probe.dispatch(probe.log.ingest(connection, each.batch))
+        ):
             resumed_at = probe.log.received(probe.ids[1])
     assert resumed_at == 3_900
     assert probe.log.received(probe.ids[1]) == 6_200
@@ -178,7 +180,7 @@ def test_a_failed_batch_no_longer_counts_as_waiting(make_probe: Any) -> None:
     probe.give(connection, *(probe.message(1, n) for n in range(1, 4_101)))
     assert len(probe.of(effects.PauseReading)) == 1
     for count in (1000, 1000, 1000, 1000, 100):
-        probe.tell(events.IngestFailed(connection, count, "disk full"))
+        probe.dispatch(events.IngestFailed(connection, count, "disk full"))
     assert probe.of(effects.ResumeReading, probe.everything) != []
 
 
@@ -195,10 +197,10 @@ def test_one_run_of_messages_at_a_time_and_only_while_there_is_room(make_probe: 
     assert [feed for feed, _, _ in runs] == [1, 1, 1, 1], "a feed is sent as a whole"
     probe.sent(queued_bytes=10_000_000)
     assert probe.runs() == []
-    assert probe.of(effects.AwaitRoom) == [effects.AwaitRoom(connection)]
+    assert probe.of(effects.AwaitDrain) == [effects.AwaitDrain(connection)]
     probe.grow(1)
     assert probe.out == [], "nothing is sent into a full pipe"
-    probe.tell(events.Drained(connection, 1000))
+    probe.dispatch(events.Drained(connection, 1000))
     assert len(probe.runs()) == 1
 
 
@@ -229,8 +231,8 @@ def test_notes_are_merged_while_the_pipe_is_full(make_probe: Any) -> None:
             probe.grow(feed)
             sent += sum(len(item) for each in probe.commands(SendItems) for item in each.items)
     assert 64 * 1024 <= sent < 128 * 1024
-    assert probe.of(effects.AwaitRoom, probe.everything) == [effects.AwaitRoom(connection)]
-    probe.tell(events.Drained(connection, 0))
+    assert probe.of(effects.AwaitDrain, probe.everything) == [effects.AwaitDrain(connection)]
+    probe.dispatch(events.Drained(connection, 0))
     assert probe.notes(call=-1) == dict.fromkeys(range(1, 900), 80)
 
 
@@ -256,7 +258,7 @@ def test_a_slow_reader_is_not_closed(make_probe: Any) -> None:
         probe.sent(queued_bytes=1_000_000)
         probe.wait(120.0, step_s=10.0)
         probe.say(connection, {})
-        probe.tell(events.Drained(connection, 0))
+        probe.dispatch(events.Drained(connection, 0))
     assert probe.closed(probe.everything) == []
 
 
@@ -309,7 +311,7 @@ def test_answers_that_nobody_reads_are_not_given(make_probe: Any) -> None:
         probe.call(connection, "ebt", "clock", number=-number, kind=CallKind.ASYNC)
         given += sum(len(answer.body) for answer in probe.commands(Answer))
     assert given < 256 * 1024
-    probe.tell(events.Drained(connection, 0))
+    probe.dispatch(events.Drained(connection, 0))
     probe.call(connection, "ebt", "clock", number=-2000, kind=CallKind.ASYNC)
     assert len(probe.commands(Answer)) == 1
 
@@ -319,6 +321,6 @@ def test_the_other_branch_of_a_fork_is_not_held_against_its_bearer(make_probe: A
     connection = probe.connect_ebt(21, dict.fromkeys(range(1, 21), 8))
     for feed in range(1, 21):
         rejected = (Rejected(Reason.PREVIOUS, probe.ids[feed], 1),)
-        probe.tell(events.Ingested(connection, 0, (), rejected=rejected))
+        probe.dispatch(events.Ingested(connection, 0, (), rejected=rejected))
         assert probe.notes() == {feed: -1}
     assert probe.closed(probe.everything) == []

@@ -29,7 +29,7 @@ def asked(make_probe: Any) -> Any:
     core.wait(5)
     assert not questions(core)
     peer = core.node.snapshot().peers[0].peer
-    core.tell(events.IntroductionWanted(peer))
+    core.dispatch(events.IntroductionWanted(peer))
     core.wait(1)
     return core, connection, peer
 
@@ -42,7 +42,7 @@ def test_both_ends_of_a_long_feed_are_read_once_and_not_stored(asked: Any) -> No
         items = [about(peer, peer, name), *odd, b'{"a":' + b"[" * 100_000, b'{"author":"\xff"}']
         core.give(connection, *items, *[b"1"] * (MESSAGES_MAX - len(items)), call=call)
         core.end(connection, call)
-    core.tell(events.IntroductionWanted(peer))
+    core.dispatch(events.IntroductionWanted(peer))
     core.wait(5)
     assert [orjson.loads(each.args)[0]["seq"] for each in questions(core)] == [1, 4_001]
     assert core.node.introductions() == {peer: {"name": "new"}}

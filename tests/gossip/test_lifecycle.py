@@ -24,11 +24,11 @@ def address(number: int, *, autoconnect: bool = True) -> Address:
 def test_addresses_are_dialled_at_the_start_a_few_at_a_time(make_probe: Any) -> None:
     probe = make_probe()
     book = tuple(address(number) for number in range(20))
-    found = probe.tell(events.Started((), book, 1, is_guarded=False))
+    found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
     dials = probe.of(effects.Dial, found)
     assert len(dials) == 8
     assert probe.own not in {dial.peer for dial in dials}
-    probe.tell(events.DialFailed(dials[0].address, "no"))
+    probe.dispatch(events.DialFailed(dials[0].address, "no"))
     assert len(probe.of(effects.Dial)) == 1, "the next one moves up"
 
 
@@ -60,17 +60,17 @@ def test_a_dial_without_an_end_is_given_up() -> None:
 
 def test_an_address_without_autoconnect_is_tried_once(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5, autoconnect=False)))
+    probe.dispatch(events.AddressAdded(address(5, autoconnect=False)))
     assert len(probe.of(effects.Dial)) == 1
     assert probe.of(effects.SaveAddress) == []
-    probe.tell(events.DialFailed("lab:5", "no"))
+    probe.dispatch(events.DialFailed("lab:5", "no"))
     assert probe.of(effects.Dial, probe.wait(1000.0, step_s=10.0)) == []
 
 
 def test_failures_are_remembered_and_forgotten(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
-    probe.tell(events.DialFailed("lab:5", "no"))
+    probe.dispatch(events.AddressAdded(address(5)))
+    probe.dispatch(events.DialFailed("lab:5", "no"))
     assert [each.failures for each in probe.of(effects.SaveAddress)] == [1]
     probe.connect(5)
     assert [each.failures for each in probe.of(effects.SaveAddress)] == [0]
@@ -78,15 +78,15 @@ def test_failures_are_remembered_and_forgotten(make_probe: Any) -> None:
 
 def test_a_steady_connection_is_dialled_again_soon_a_short_one_later(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     waits = []
     for lasted_s in (100.0, 0.1, 0.1, 0.1, 0.1, 0.1, 100.0):
         connection = probe.connect(5)
         probe.wait(lasted_s, step_s=10.0)
-        probe.tell(events.Disconnected(connection, "gone"))
+        probe.dispatch(events.Disconnected(connection, "gone"))
         lost = probe.now
         while not probe.of(effects.Dial):
-            probe.tell(events.Woke(), after_s=0.1)
+            probe.dispatch(events.Woke(), after_s=0.1)
         waits.append(probe.now - lost)
     assert waits[0] < 2.0
     assert waits[5] > 10.0
@@ -95,19 +95,19 @@ def test_a_steady_connection_is_dialled_again_soon_a_short_one_later(make_probe:
 
 def test_a_peer_is_dialled_when_its_block_is_lifted(make_probe: Any) -> None:
     probe = make_probe(contacts=(Contact(lab_feed_id(0), lab_feed_id(5), -1, 50),))
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     assert not probe.of(effects.Dial)
     lifted = Contact(probe.own, lab_feed_id(5), -2, 51)
-    probe.tell(events.Ingested(None, 0, (), contacts=(lifted,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(lifted,)))
     assert [dial.peer for dial in probe.of(effects.Dial, probe.wait(2.0))] == [lab_feed_id(5)]
 
 
 def test_blocked_and_connected_peers_are_not_dialled(make_probe: Any) -> None:
     ids = make_probe().ids
     probe = make_probe(contacts=(Contact(ids[0], ids[5], -1, 90),))
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     connection = probe.connect(6)
-    probe.tell(events.AddressAdded(address(6)))
+    probe.dispatch(events.AddressAdded(address(6)))
     probe.show_life(connection)
     assert probe.of(effects.Dial, probe.wait(100.0)) == []
 
@@ -137,7 +137,7 @@ def test_a_newer_connection_replaces_an_older_one(make_probe: Any) -> None:
     ]
     kinds = [type(effect) for effect in probe.out]
     assert kinds.index(effects.Close) < kinds.index(effects.SaveClock)
-    probe.tell(events.Disconnected(first, "replaced"))
+    probe.dispatch(events.Disconnected(first, "replaced"))
     assert [peer.is_client for peer in probe.node.snapshot().peers] == [False]
     probe.call(second, "ebt", "replicate", args=b'[{"version":3}]')
     assert probe.notes(call=-1)[1] == 0
@@ -160,7 +160,7 @@ def test_simultaneous_dials_of_two_cores_leave_one_connection() -> None:
         first.follow(second)
         second.follow(first)
         world.connect(first, second)
-        world.run(world.chance.within(0.0, 0.2))
+        world.run(world.rng.within(0.0, 0.2))
         world.connect(second, first)
         world.run(5.0)
         assert [len(peer.ends) for peer in (first, second)] == [1, 1], f"seed {seed}"
@@ -196,10 +196,10 @@ def test_nobody_is_accepted_before_the_start() -> None:
 
 def test_at_most_one_wake_and_never_in_the_past(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(address(5)))
+    probe.dispatch(events.AddressAdded(address(5)))
     connection = probe.connect_ebt(1, {1: 40, 2: 8})
     for step in range(2000):
-        probe.tell(events.Woke(), after_s=0.7)
+        probe.dispatch(events.Woke(), after_s=0.7)
         if step % 50 == 0:
             probe.say(connection, {probe.ids[3]: step})
         wakes = probe.of(effects.WakeAt)
@@ -212,7 +212,7 @@ def test_a_lost_wake_loses_nothing(make_probe: Any) -> None:
     probe.connect_ebt(2, {1: 8})
     second = probe.connect_ebt(3, {1: 8})
     probe.now += 3.5
-    probe.tell(events.Drained(second, 0))
+    probe.dispatch(events.Drained(second, 0))
     assert probe.notes() != {}, "the stall is seen at any event"
 
 
@@ -220,7 +220,7 @@ def test_an_early_wake_arms_the_next(make_probe: Any) -> None:
     probe = make_probe()
     probe.connect(1)
     before = probe.of(effects.WakeAt)
-    probe.tell(events.Woke())
+    probe.dispatch(events.Woke())
     assert probe.of(effects.WakeAt) == before
 
 

@@ -51,9 +51,9 @@ class Scene:
         self.node = Node(feed(0), MemoryLog(feed(0)), random.Random(1), parse_message)
         graph = {0: [ABSENT, *friends], ABSENT: FEEDS, **(follows or {})}
         edges = [Contact(feed(a), feed(b), 1, 1) for a, each in graph.items() for b in each]
-        self.tell(events.Started(tuple(edges), tuple(map(address, saved)), 2, is_guarded=False))
+        self.dispatch(events.Started(tuple(edges), tuple(map(address, saved)), 2, is_guarded=False))
 
-    def tell(self, *told: events.Event) -> None:
+    def dispatch(self, *told: events.Event) -> None:
         queue = list(told)
         for event in queue:
             for effect in self.node.handle(event, self.now):
@@ -94,18 +94,18 @@ class Scene:
 
     def offer(self, numbers: Iterable[int], *, is_met: bool = False) -> None:
         for number in numbers if is_met else ():
-            self.tell(events.ClockRecalled(feed(number), {feed(n): 1 for n in self.up[number]}))
-        self.tell(events.AddressesOffered(tuple(map(address, numbers))))
+            self.dispatch(events.ClockRecalled(feed(number), {feed(n): 1 for n in self.up[number]}))
+        self.dispatch(events.AddressesOffered(tuple(map(address, numbers))))
 
     def lose(self, *numbers: int) -> None:
-        self.tell(*[events.Disconnected(self.links.pop(each), "reset") for each in numbers])
+        self.dispatch(*[events.Disconnected(self.links.pop(each), "reset") for each in numbers])
 
     def run(self, seconds: float) -> list[int]:
         """Wake the core only when it asks for it; return whom it dialled."""
         end, before = self.now + seconds, len(self.dials)
         while self.wake_at <= end:
             self.now, self.wake_at = max(self.now, self.wake_at), inf
-            self.tell(events.Woke())
+            self.dispatch(events.Woke())
             assert self.wake_at > self.now
         self.now = end
         return self.dials[before:]
@@ -174,7 +174,7 @@ def test_one_new_neighbour_a_day() -> None:
 def test_a_clock_that_jumps_causes_no_burst(jump_s: float) -> None:
     scene = among_strangers()
     scene.now += max(jump_s, 0)  # only the time of day can go back
-    scene.tell(events.ClockSet(jump_s * 1000))
+    scene.dispatch(events.ClockSet(jump_s * 1000))
     scene.run(HOUR_S)
     assert len(scene.dials) <= 9
     scene.lose(min(scene.links))
@@ -187,14 +187,14 @@ def test_a_friend_keeps_a_place_however_little_it_carries() -> None:
     scene.up[1] = ()
     scene.offer([1, 2])
     assert len(scene.links) == 8
-    scene.tell(events.LinksChanged(is_metered=True))
+    scene.dispatch(events.LinksChanged(is_metered=True))
     scene.run(2 * DAY_S)
     assert len(scene.links) == 4
     assert scene.whys()["friend"] == scene.dials.count(1) == 1
     scene.up[2] = scene.up.pop(1)
     scene.lose(1)
     assert 2 in scene.links
-    scene.tell(events.LinksChanged(is_metered=False))
+    scene.dispatch(events.LinksChanged(is_metered=False))
     scene.run(1)
     assert len(scene.links) == 8
 
@@ -202,7 +202,7 @@ def test_a_friend_keeps_a_place_however_little_it_carries() -> None:
 def test_callers_cannot_keep_the_first_friend_out() -> None:
     scene = Scene({1: ()}, friends=[1])
     scene.node.limit_connections(len(FEEDS))
-    scene.tell(*[events.Connected(ConnectionId(n), feed(n), False, "", {}) for n in FEEDS])
+    scene.dispatch(*[events.Connected(ConnectionId(n), feed(n), False, "", {}) for n in FEEDS])
     scene.offer([1])
     assert scene.whys() == {"friend": 1, "called-us": len(FEEDS) - 1}
 
@@ -212,7 +212,7 @@ def test_of_equal_peers_the_local_one_is_taken() -> None:
     scene = Scene(dict.fromkeys(friends, friends), friends=friends)
     scene.offer(friends[:8])
     scene.run(60)
-    scene.tell(events.PeerSeen(f"net:192.168.1.9:9~shs:{feed(9)[1:-8]}", feed(9), True))
+    scene.dispatch(events.PeerSeen(f"net:192.168.1.9:9~shs:{feed(9)[1:-8]}", feed(9), True))
     assert 9 in scene.links
     assert len(scene.links) == 8
 
@@ -221,7 +221,7 @@ def test_what_a_person_asks_for_is_beyond_the_limit() -> None:
     scene = among_strangers()
     asked = range(50, 60)
     scene.up |= dict.fromkeys(asked, ())
-    scene.tell(*[events.AddressAdded(address(each)) for each in asked])
+    scene.dispatch(*[events.AddressAdded(address(each)) for each in asked])
     scene.run(DAY_S)
     scene.lose(50)
     scene.run(1)
@@ -231,13 +231,13 @@ def test_what_a_person_asks_for_is_beyond_the_limit() -> None:
 
 def test_rooms_take_no_place_and_one_exchange_reaches_all_saved() -> None:
     scene = Scene(dict.fromkeys(STRANGERS, ()), saved=STRANGERS)
-    scene.tell(events.RoomsChanged((feed(min(set(STRANGERS) - set(scene.links))),)))
+    scene.dispatch(events.RoomsChanged((feed(min(set(STRANGERS) - set(scene.links))),)))
     assert len(scene.links) == 9
     assert all(each.next_at is None for each in scene.node.snapshot().addresses)
-    scene.tell(events.LinksChanged(dials_all=True), events.LinksChanged(dials_all=True))
-    scene.tell(events.LinksChanged(dials_all=False))
+    scene.dispatch(events.LinksChanged(dials_all=True), events.LinksChanged(dials_all=True))
+    scene.dispatch(events.LinksChanged(dials_all=False))
     assert len(scene.links) == len(STRANGERS)
-    scene.tell(events.LinksChanged(dials_all=False))
+    scene.dispatch(events.LinksChanged(dials_all=False))
     assert scene.whys() == {"room": 1, "asked": 8, "not-needed": 11}
 
 
@@ -277,7 +277,7 @@ def test_a_friend_who_returns_is_heard_although_others_carry_its_feed() -> None:
 def test_who_brought_news_gets_its_place_back() -> None:
     scene = among_strangers()
     bringer = min(scene.links)
-    scene.tell(scene.says(bringer, encode_message(feed(100), 1, {"type": "post"})))
+    scene.dispatch(scene.says(bringer, encode_message(feed(100), 1, {"type": "post"})))
     scene.lose(bringer)
     assert len(scene.links) == 7
     carried = scene.up.pop(bringer)
@@ -298,7 +298,7 @@ def test_a_flapping_friend_or_network_does_not_multiply_other_dials() -> None:
         scene.run(15)
     assert scene.dials.count(2) <= 2
     for _ in range(10):
-        scene.tell(events.NetworkChanged(is_online=True))
+        scene.dispatch(events.NetworkChanged(is_online=True))
     assert len(scene.dials) < 2 * limits.SCOUTS_BURST_MAX
 
 
@@ -308,7 +308,7 @@ def test_who_answers_too_late_gets_no_place() -> None:
     scene.offer([20])
     scene.offer(STRANGERS)
     scene.run(2)
-    scene.tell(*scene.open(20, "lab:20"))
+    scene.dispatch(*scene.open(20, "lab:20"))
     assert 20 not in scene.links
     assert len(scene.links) == 8
 
@@ -323,7 +323,7 @@ def test_waits_grow_to_three_hours_and_ten_minutes(reset: events.Event) -> None:
     assert {dials[20], dials[21]} <= {8, 9, 10}
     scene.offer([21])
     assert scene.whys() == {"failed": 3}, "to be offered again resets nothing"
-    scene.tell(reset)
+    scene.dispatch(reset)
     assert set(scene.run(30)) == {1, 20, 21}
 
 
@@ -335,7 +335,7 @@ def test_a_flapping_link_is_dialled_less_often_until_it_brings_news() -> None:
         assert scene.whys() == {"nothing-new": 1}
         scene.run(20)
     assert len(scene.dials) < 12
-    scene.tell(scene.says(20, encode_message(feed(100), 1, {"type": "post"})))
+    scene.dispatch(scene.says(20, encode_message(feed(100), 1, {"type": "post"})))
     scene.lose(20)
     assert scene.run(1) == [20]
 
@@ -353,7 +353,7 @@ def test_after_all_are_gone_nobody_waits_and_friends_come_first() -> None:
 def test_after_sleep_silent_links_do_not_hold_their_places() -> None:
     scene = among_strangers()
     scene.silent = set(scene.links)
-    scene.tell(events.Resumed())
+    scene.dispatch(events.Resumed())
     scene.run(limits.SILENT_S + limits.NEXT_ADDRESS_S)
     assert len(scene.links.keys() - scene.silent) == len(scene.links) == 8
 
@@ -374,11 +374,13 @@ def test_offers_displace_neither_a_saved_address_nor_one_that_answered() -> None
     scene = Scene({20: ()}, saved=[50])
     scene.offer([20])
     before = scene.node.snapshot().addresses
-    scene.tell(events.AddressesOffered(tuple(Address(f"lab:{n}", feed(20)) for n in range(41, 51))))
+    scene.dispatch(
+        events.AddressesOffered(tuple(Address(f"lab:{n}", feed(20)) for n in range(41, 51)))
+    )
     assert scene.node.snapshot().addresses == before
     scene.lose(20)
     scene.run(60)
     assert 20 in scene.links
-    scene.tell(events.AddressForgotten("lab:20"))
+    scene.dispatch(events.AddressForgotten("lab:20"))
     scene.lose(20)
     assert 20 not in scene.run(HOUR_S)

@@ -19,7 +19,7 @@ def core(make_probe: Any) -> Any:
 
 def meet(core: Any, notes: dict[int, int], saved: int = 0) -> Any:
     connection = core.connect_ebt(1, notes)
-    core.tell(events.ReceiptRecalled(connection, saved))
+    core.dispatch(events.ReceiptRecalled(connection, saved))
     core.wait(1)
     return connection
 
@@ -119,7 +119,7 @@ def test_wrong_answers_count_for_nothing_and_an_endless_one_is_ended(core: Any) 
 @pytest.mark.parametrize(("error", "told"), [(None, [0]), ("too many streams", [])])
 def test_a_peer_that_lost_the_feed_counts_no_longer(core: Any, error: Any, told: Any) -> None:
     connection = meet(core, {}, saved=3)
-    core.tell(events.ReceiptsWanted(is_urgent=True))
+    core.dispatch(events.ReceiptsWanted(is_urgent=True))
     core.end(connection, questions(core)[0].call, error)
     assert receipts(core) == told
 

@@ -18,11 +18,11 @@ LIKE_GO = b'{"name":"go","membership":true,"features":["tunnel","httpAuth","http
 class Visit:
     def __init__(self, probe: Any) -> None:
         self.probe, self.room = probe, probe.ids[ROOM]
-        probe.tell(events.RoomsChanged((self.room,)))
+        probe.dispatch(events.RoomsChanged((self.room,)))
         self.connection = probe.connect(ROOM)
         ping, metadata = probe.opened()
         assert (ping.name, metadata.name) == (("gossip", "ping"), ("room", "metadata"))
-        probe.hear(self.connection, AnswerReceived(metadata.call, BodyType.JSON, LIKE_GO))
+        probe.receive(self.connection, AnswerReceived(metadata.call, BodyType.JSON, LIKE_GO))
         (self.listing,) = probe.opened()
         assert self.listing.name == ("room", "attendants")
 
@@ -47,11 +47,11 @@ def test_a_friend_is_dialled_for_as_long_as_they_are_there(visit: Visit) -> None
     probe, joined = visit.probe, {"type": "joined", "id": visit.probe.ids[1]}
     (address,) = visit.say(joined)
     for _ in range(40):
-        probe.tell(events.DialFailed(address, "no-answer"))
+        probe.dispatch(events.DialFailed(address, "no-answer"))
         while not visit.say(joined):
             assert probe.node.snapshot().addresses
             probe.now += 20
-    probe.tell(events.DialFailed(address, "no-answer"))
+    probe.dispatch(events.DialFailed(address, "no-answer"))
     visit.say({"type": "left", "id": probe.ids[1]})
     assert probe.node.snapshot().addresses == ()
 
@@ -60,7 +60,7 @@ def test_following_an_attendant_admits_and_dials_them(visit: Visit) -> None:
     probe, peer = visit.probe, visit.probe.ids[STRANGER]
     assert visit.say({"type": "joined", "id": peer}) == []
     assert not probe.node.may_tunnel(visit.room, peer)
-    probe.tell(events.Ingested(None, 0, (), contacts=(Contact(probe.own, peer, 1, 9),)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(Contact(probe.own, peer, 1, 9),)))
     assert probe.node.may_tunnel(visit.room, peer)
     assert [dial.peer for dial in probe.of(effects.Dial, probe.wait(2))] == [peer]
 
@@ -78,7 +78,7 @@ def test_only_joined_rooms_open_tunnels(visit: Visit) -> None:
     args = f'[{{"target":"{probe.own}","origin":"{probe.ids[1]}"}}]'.encode()
     assert not probe.of(effects.Relay, probe.call(probe.connect(1), "tunnel", "connect", args=args))
     assert probe.of(effects.Relay, probe.call(visit.connection, "tunnel", "connect", args=args))
-    probe.tell(events.RoomsChanged(()))
+    probe.dispatch(events.RoomsChanged(()))
     assert visit.say([probe.ids[1]]) == []
     probe.call(visit.connection, "tunnel", "connect", args=args, number=-2)
     assert not probe.of(effects.Relay)

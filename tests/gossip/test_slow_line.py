@@ -45,7 +45,7 @@ class End:
             elif isinstance(event, Ready):
                 self.probe.connect(1, is_client=self.is_client)
             else:
-                self.probe.hear(1, event)
+                self.probe.receive(1, event)
 
     def send(self, bytes_max: int) -> bytes:
         while self._seen < len(self.probe.everything):
@@ -65,10 +65,10 @@ class End:
             items = probe.log.feeds[effect.feed][effect.first - 1 : effect.last]
             self.wire.perform(SendItems(effect.call, BodyType.JSON, items))
             probe.sent()
-        elif isinstance(effect, effects.AwaitRoom):
-            probe.tell(events.Drained(effect.connection, 0))
+        elif isinstance(effect, effects.AwaitDrain):
+            probe.dispatch(events.Drained(effect.connection, 0))
         elif isinstance(effect, effects.Ingest):
-            probe.tell(probe.log.ingest(effect.connection, effect.batch, effect.source))
+            probe.dispatch(probe.log.ingest(effect.connection, effect.batch, effect.source))
 
 
 def asks_by_history(probe: Any) -> bool:
@@ -103,7 +103,7 @@ def test_a_slow_line_carries_no_more_than_a_quick_one(
 
 def trickle(probe: Any, call: int, seconds: float) -> None:
     for _ in range(int(seconds / 5)):
-        probe.hear(1, FrameArriving(call))
+        probe.receive(1, FrameArriving(call))
         probe.wait(5.0, step_s=5.0)
 
 

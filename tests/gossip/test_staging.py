@@ -37,10 +37,10 @@ def topics(probe: Any, found: list[Any] | None = None) -> list[tuple[str, FeedId
 
 def test_a_stranger_is_shown_and_not_dialled(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     assert topics(probe) == [("nearby", probe.ids[STRANGER])]
     assert staged(probe) == [probe.ids[STRANGER]]
-    probe.tell(seen(STRANGER), after_s=2.0)
+    probe.dispatch(seen(STRANGER), after_s=2.0)
     assert topics(probe) == [], "they are news once"
     assert probe.of(effects.Dial, probe.everything + probe.wait(5.0)) == []
     (shown,) = probe.node.snapshot().staged
@@ -50,27 +50,27 @@ def test_a_stranger_is_shown_and_not_dialled(make_probe: Any) -> None:
 
 def test_who_is_unseen_is_gone(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
-    probe.tell(seen(STRANGER), after_s=6.0)
+    probe.dispatch(seen(STRANGER))
+    probe.dispatch(seen(STRANGER), after_s=6.0)
     assert topics(probe, probe.wait(STAGED_S_MAX - 0.5)) == []
     assert staged(probe) == [probe.ids[STRANGER]]
     assert topics(probe, probe.wait(0.5, step_s=0.5)) == [("nearby-gone", probe.ids[STRANGER])]
     assert staged(probe) == []
-    assert probe.node._parts.timers.next_at() is None
+    assert probe.node._state.timers.next_at() is None
 
 
 def test_the_timer_alone_lets_go(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     (wake,) = probe.of(effects.WakeAt)
     assert wake.at == probe.now + STAGED_S_MAX
-    probe.tell(events.Woke(), after_s=STAGED_S_MAX)
+    probe.dispatch(events.Woke(), after_s=STAGED_S_MAX)
     assert topics(probe) == [("nearby-gone", probe.ids[STRANGER])]
 
 
 def test_whom_we_follow_is_dialled_and_not_kept(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(FRIEND))
+    probe.dispatch(seen(FRIEND))
     assert probe.of(effects.Dial) == [effects.Dial(address(FRIEND), probe.ids[FRIEND])]
     assert probe.of(effects.SaveAddress, probe.everything) == []
     assert [each.source for each in probe.node.snapshot().addresses] == ["lan"]
@@ -80,7 +80,7 @@ def test_every_part_of_an_announced_address_counts(make_probe: Any) -> None:
     probe = make_probe()
     places = [address(FRIEND, host=host) for host in ("10.0.0.1", "10.0.0.2")]
     parts = [places[0].replace("net:", "ws://"), address(FRIEND, host="8.8.8.8"), *places]
-    probe.tell(events.PeerSeen(";".join(parts), probe.ids[FRIEND], is_verified=True))
+    probe.dispatch(events.PeerSeen(";".join(parts), probe.ids[FRIEND], is_verified=True))
     dialled = probe.of(effects.Dial) + probe.of(effects.Dial, probe.wait(2.0))
     assert {dial.address for dial in dialled} == set(places)
 
@@ -89,10 +89,10 @@ def test_a_person_who_asks_for_somebody_nearby_means_all_their_addresses(make_pr
     probe = make_probe()
     places = [address(STRANGER, host=host) for host in ("10.0.0.1", "10.0.0.2")]
     for place in places:
-        probe.tell(events.PeerSeen(place, probe.ids[STRANGER], is_verified=True))
-    probe.tell(events.AddressAdded(Address(places[1], probe.ids[STRANGER])))
+        probe.dispatch(events.PeerSeen(place, probe.ids[STRANGER], is_verified=True))
+    probe.dispatch(events.AddressAdded(Address(places[1], probe.ids[STRANGER])))
     assert [dial.address for dial in probe.of(effects.Dial)] == [places[1]]
-    probe.tell(events.DialFailed(places[1], "connection-refused"))
+    probe.dispatch(events.DialFailed(places[1], "connection-refused"))
     assert [dial.address for dial in probe.of(effects.Dial)] == [places[0]]
 
 
@@ -100,21 +100,21 @@ def test_whom_others_follow_is_a_stranger(make_probe: Any) -> None:
     ids = make_probe().ids
     probe = make_probe(hops_max=3, contacts=(Contact(ids[1], ids[STRANGER], 1, 1),))
     assert ids[STRANGER] in probe.node.hops()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     assert probe.of(effects.Dial) == []
 
 
 def test_a_follow_counts_from_the_next_announcement(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     follow = Contact(probe.own, probe.ids[STRANGER], 1, 90)
-    probe.tell(events.Ingested(None, 1, (), contacts=(follow,)))
-    probe.tell(seen(STRANGER), after_s=1.0)
+    probe.dispatch(events.Ingested(None, 1, (), contacts=(follow,)))
+    probe.dispatch(seen(STRANGER), after_s=1.0)
     assert len(probe.of(effects.Dial)) == 1
     unfollow = Contact(probe.own, probe.ids[STRANGER], -2, 91)
-    probe.tell(events.DialFailed(address(STRANGER), "no"))
-    probe.tell(events.Ingested(None, 1, (), contacts=(unfollow,)))
-    probe.tell(seen(STRANGER), after_s=0.1)
+    probe.dispatch(events.DialFailed(address(STRANGER), "no"))
+    probe.dispatch(events.Ingested(None, 1, (), contacts=(unfollow,)))
+    probe.dispatch(seen(STRANGER), after_s=0.1)
     assert probe.of(effects.Dial, probe.wait(9.0)) == []
     assert probe.node.snapshot().addresses == ()
 
@@ -123,10 +123,10 @@ def test_announcements_do_not_cut_the_back_off_short(make_probe: Any) -> None:
     probe = make_probe()
     dials = []
     for _ in range(60):
-        probe.tell(seen(FRIEND), after_s=2.0)
+        probe.dispatch(seen(FRIEND), after_s=2.0)
         for dial in probe.of(effects.Dial):
             dials.append(probe.now)
-            probe.tell(events.DialFailed(dial.address, "connection-refused"))
+            probe.dispatch(events.DialFailed(dial.address, "connection-refused"))
     assert 4 <= len(dials) <= 9
     (status,) = probe.node.snapshot().addresses
     assert status.failures == len(dials)
@@ -140,77 +140,77 @@ def test_announcements_do_not_cut_the_back_off_short(make_probe: Any) -> None:
 def test_who_is_connected_is_not_shown_and_is_shown_afterwards(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(STRANGER, is_client=False)
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     assert topics(probe) == []
     assert staged(probe) == []
     assert [each.source for each in probe.node.snapshot().peers] == ["called-us"]
-    probe.tell(events.Disconnected(connection, "closed-by-peer"))
+    probe.dispatch(events.Disconnected(connection, "closed-by-peer"))
     assert staged(probe) == [probe.ids[STRANGER]]
 
 
 def test_consent_is_a_persons_word(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     asked = events.Address(address(STRANGER), probe.ids[STRANGER])
-    probe.tell(events.AddressAdded(asked))
+    probe.dispatch(events.AddressAdded(asked))
     assert len(probe.of(effects.Dial)) == 1
     assert [each.source for each in probe.of(effects.SaveAddress)] == ["lan"]
     connected = events.Connected(1, probe.ids[STRANGER], True, address(STRANGER), {})
-    probe.tell(connected)
+    probe.dispatch(connected)
     assert [each.source for each in probe.node.snapshot().peers] == ["lan"]
 
 
 def test_own_blocked_and_early_announcements_are_nothing(make_probe: Any) -> None:
     ids = make_probe().ids
     probe = make_probe(contacts=(Contact(ids[0], ids[STRANGER], -1, 90),))
-    probe.tell(seen(0))
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(0))
+    probe.dispatch(seen(STRANGER))
     assert staged(probe) == []
     from lichen.gossip.node import Node  # noqa: PLC0415
 
     early = Node(
-        probe.own, probe.log, probe.node._lifecycle._schedule._rng, probe.node._parts.parse
+        probe.own, probe.log, probe.node._lifecycle._schedule._rng, probe.node._state.parse
     )
     assert early.handle(seen(STRANGER), 1.0) == []
 
 
 def test_a_block_takes_a_peer_away(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     block = Contact(probe.own, probe.ids[STRANGER], -1, 90)
-    probe.tell(events.Ingested(None, 1, (), contacts=(block,)))
+    probe.dispatch(events.Ingested(None, 1, (), contacts=(block,)))
     assert topics(probe, probe.wait(1.0, step_s=0.2)) == [("nearby-gone", probe.ids[STRANGER])]
     assert staged(probe) == []
 
 
 def test_who_is_dismissed_stays_away_until_asked_for(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(FRIEND))
-    probe.tell(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
-    probe.tell(events.PeerDismissed(probe.ids[FRIEND]))
+    probe.dispatch(seen(FRIEND))
+    probe.dispatch(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
+    probe.dispatch(events.PeerDismissed(probe.ids[FRIEND]))
     assert probe.closed() == ["dismissed"]
     found = []
     for _ in range(50):
-        found += probe.tell(seen(FRIEND), after_s=2.0)
+        found += probe.dispatch(seen(FRIEND), after_s=2.0)
     assert probe.of(effects.Dial, found) == []
     assert [each.next_at for each in probe.node.snapshot().addresses] == [None]
-    probe.tell(events.AddressAdded(events.Address(address(FRIEND), probe.ids[FRIEND])))
+    probe.dispatch(events.AddressAdded(events.Address(address(FRIEND), probe.ids[FRIEND])))
     assert len(probe.of(effects.Dial)) == 1
 
 
 def test_a_dial_that_reaches_a_dismissed_peer_is_closed(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(FRIEND))
-    probe.tell(events.PeerDismissed(probe.ids[FRIEND]))
-    probe.tell(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
+    probe.dispatch(seen(FRIEND))
+    probe.dispatch(events.PeerDismissed(probe.ids[FRIEND]))
+    probe.dispatch(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
     assert probe.closed() == ["dismissed"]
 
 
 def test_a_forgotten_address_is_neither_kept_nor_dialled(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(events.Address(address(STRANGER), probe.ids[STRANGER])))
-    probe.tell(events.DialFailed(address(STRANGER), "no-answer"))
-    probe.tell(events.AddressForgotten(address(STRANGER)))
+    probe.dispatch(events.AddressAdded(events.Address(address(STRANGER), probe.ids[STRANGER])))
+    probe.dispatch(events.DialFailed(address(STRANGER), "no-answer"))
+    probe.dispatch(events.AddressForgotten(address(STRANGER)))
     assert probe.of(effects.ForgetAddress) == [effects.ForgetAddress(address(STRANGER))]
     assert probe.node.snapshot().addresses == ()
     assert probe.of(effects.Dial, probe.wait(100.0)) == []
@@ -218,31 +218,31 @@ def test_a_forgotten_address_is_neither_kept_nor_dialled(make_probe: Any) -> Non
 
 def test_a_saved_address_is_tried_at_once_when_its_peer_comes_near(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(events.Address(address(STRANGER), probe.ids[STRANGER])))
+    probe.dispatch(events.AddressAdded(events.Address(address(STRANGER), probe.ids[STRANGER])))
     for _ in range(8):
         while not probe.of(effects.Dial):
-            probe.tell(events.Woke(), after_s=1.0)
-        probe.tell(events.DialFailed(address(STRANGER), "no-answer"))
+            probe.dispatch(events.Woke(), after_s=1.0)
+        probe.dispatch(events.DialFailed(address(STRANGER), "no-answer"))
     assert probe.of(effects.Dial, probe.wait(20.0)) == []
-    probe.tell(seen(STRANGER))
+    probe.dispatch(seen(STRANGER))
     assert len(probe.of(effects.Dial)) == 1
-    probe.tell(events.DialFailed(address(STRANGER), "no-answer"))
+    probe.dispatch(events.DialFailed(address(STRANGER), "no-answer"))
     probe.wait(STAGED_S_MAX + 1)
     assert len(probe.node.snapshot().addresses) == 1, "it is still in the book"
 
 
 def test_what_the_peer_signed_comes_before_what_others_say(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(seen(STRANGER, host="10.0.0.1"))
+    probe.dispatch(seen(STRANGER, host="10.0.0.1"))
     for last in range(2, 60):
-        probe.tell(seen(STRANGER, host=f"10.0.0.{last}", verified=False), after_s=0.1)
+        probe.dispatch(seen(STRANGER, host=f"10.0.0.{last}", verified=False), after_s=0.1)
     (shown,) = probe.node.snapshot().staged
     assert (shown.address, shown.is_verified) == (address(STRANGER, host="10.0.0.1"), True)
     staging = probe.node._lifecycle._staging
     hosts = [each.split(":")[1] for each in staging._peers[probe.ids[STRANGER]]]
     assert hosts == [f"10.0.0.{last}" for last in range(1, STAGED_ADDRESSES_MAX + 1)]
     for last in range(60, 64):
-        probe.tell(seen(STRANGER, host=f"10.0.0.{last}"), after_s=0.1)
+        probe.dispatch(seen(STRANGER, host=f"10.0.0.{last}"), after_s=0.1)
     hosts = [each.split(":")[1] for each in staging._peers[probe.ids[STRANGER]]]
     assert hosts == [f"10.0.0.{last}" for last in range(60, 64)]
 
@@ -250,9 +250,9 @@ def test_what_the_peer_signed_comes_before_what_others_say(make_probe: Any) -> N
 def test_a_flood_of_strangers_leaves_room_for_friends(make_probe: Any) -> None:
     probe = make_probe()
     for number in range(100, 100 + STAGED_PEERS_MAX + 50):
-        probe.tell(seen(number))
+        probe.dispatch(seen(number))
     assert len(staged(probe)) == STAGED_PEERS_MAX
-    probe.tell(seen(FRIEND))
+    probe.dispatch(seen(FRIEND))
     assert len(probe.of(effects.Dial)) == 1
     assert len(staged(probe)) == STAGED_PEERS_MAX
     assert probe.ids[FRIEND] in staged(probe)
@@ -266,7 +266,7 @@ def test_a_flood_of_strangers_leaves_room_for_friends(make_probe: Any) -> None:
 def test_only_addresses_of_a_local_network_count(make_probe: Any, host: str) -> None:
     assert local_address(address(STRANGER, host=host), lab_feed_id(STRANGER)) is None
     probe = make_probe()
-    probe.tell(seen(STRANGER, host=host))
+    probe.dispatch(seen(STRANGER, host=host))
     assert staged(probe) == []
 
 
@@ -283,19 +283,19 @@ def test_private_addresses_are_told_in_one_spelling(host: str) -> None:
 
 def test_last_error_is_told_and_cleared(make_probe: Any) -> None:
     probe = make_probe()
-    probe.tell(events.AddressAdded(events.Address("lab:5", probe.ids[5])))
+    probe.dispatch(events.AddressAdded(events.Address("lab:5", probe.ids[5])))
 
     def status() -> Any:
         (only,) = probe.node.snapshot().addresses
         return only
 
     assert status().is_dialling
-    probe.tell(events.DialFailed("lab:5", "connection-refused"))
+    probe.dispatch(events.DialFailed("lab:5", "connection-refused"))
     assert (status().last_error, status().failures) == ("connection-refused", 1)
     connection = probe.connect(5)
     assert status().last_error is None
     assert status().next_at is None
-    probe.tell(events.Disconnected(connection, "connection-reset"))
+    probe.dispatch(events.Disconnected(connection, "connection-reset"))
     assert status().last_error == "connection-reset"
     assert status().source == "address"
     probe.wait(5.0)
@@ -313,5 +313,5 @@ def test_messages_behind_counts_what_peers_claim_and_we_lack(make_probe: Any) ->
     probe.connect_ebt(6)
     probe.say(events.ConnectionId(2), {probe.ids[1]: 2 * 12, probe.ids[STRANGER]: 2 * 50})
     assert probe.node.snapshot().messages_behind == 9 + 4
-    probe.tell(events.Disconnected(events.ConnectionId(1), "gone"))
+    probe.dispatch(events.Disconnected(events.ConnectionId(1), "gone"))
     assert probe.node.snapshot().messages_behind == 9

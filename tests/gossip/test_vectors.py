@@ -14,8 +14,8 @@ from lichen.gossip import events
 from lichen.gossip.exchange.notes import decode_note, encode_note
 from lichen.gossip.exchange.replication import FollowGraph
 from lichen.lab.world.formats import StandInFormat, encode_message, parse_message
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.links import End
-from lichen.lab.world.network import Steady
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import Command, SendItems
@@ -115,11 +115,11 @@ def play(case: dict[str, Any]) -> tuple[RecordingWorld, dict[str, LabPeer]]:
             data = encode_message(feed, peer.log.received(feed) + 1, {"type": "x"})
             raw = parse_message(data)
             assert isinstance(raw, RawMessage)
-            world.tell(peer, peer.log.ingest(None, (raw,)))
+            world.dispatch(peer, peer.log.ingest(None, (raw,)))
         else:
             assert verb == "follow"
             contact = Contact(peer.id, feeds[second], 1, 9)
-            world.tell(peer, events.Ingested(None, 0, (), contacts=(contact,)))
+            world.dispatch(peer, events.Ingested(None, 0, (), contacts=(contact,)))
         world.run(world.now + 2.0)
     return world, peers
 

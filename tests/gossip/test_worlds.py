@@ -87,7 +87,7 @@ def test_a_peer_between_two_strangers_carries_within_hops_only() -> None:
     world.run(30.0)
     assert (first.has(middle), last.has(middle)) == (2, 2)
     assert (first.has(last), last.has(first)) == (0, 0), "two hops away"
-    world.tell(first, events.HopsChanged(2))
+    world.dispatch(first, events.HopsChanged(2))
     world.run(60.0)
     assert (first.has(last), last.has(first)) == (1, 0)
 
@@ -147,7 +147,7 @@ def test_a_stuck_source_is_handed_over_within_ten_seconds(seed: int) -> None:
         [author, first, second, reader],
         [(author, first), (author, second), (first, reader), (second, reader)],
     )
-    source = reader.node._parts.ebt.sources.source(author.id)
+    source = reader.node._state.ebt.sources.source(author.id)
     assert source is not None
     for _ in range(500):
         author.publish()
@@ -239,7 +239,7 @@ def test_a_million_feeds_leave_other_peers_alone() -> None:
     world.run(10.0)
     assert all_equal(peers)
     (session,) = [
-        each for each in peers[0].node._parts.ebt.sessions.values() if each.peer == flood.id
+        each for each in peers[0].node._state.ebt.sessions.values() if each.peer == flood.id
     ]
     assert len(session.declined) <= 5_000
     assert len(session.claims) <= 2

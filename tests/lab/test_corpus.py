@@ -13,9 +13,9 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage, Rejected
 from lichen.lab.corpus import CorpusSummary, generate_corpus
-from lichen.lab.corpus.dice import Dice
+from lichen.lab.corpus.edge_cases import MAKERS
 from lichen.lab.corpus.generator import CORPUS_FILE
-from lichen.lab.corpus.odd import MAKERS
+from lichen.lab.corpus.rng import CorpusRng
 
 MESSAGES = 3000
 AUTHORS = 20
@@ -188,9 +188,9 @@ def test_a_corpus_can_be_tiny(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("maker", sorted(set(MAKERS), key=lambda maker: maker.__name__))
-def test_every_odd_content_is_json_with_a_type(maker: Callable[[Dice], str]) -> None:
-    dice = Dice(3)
-    texts = {maker(dice) for _ in range(30)}
+def test_every_odd_content_is_json_with_a_type(maker: Callable[[CorpusRng], str]) -> None:
+    rng = CorpusRng(3)
+    texts = {maker(rng) for _ in range(30)}
     assert len(texts) > 1
     kinds = {json.loads(text)["type"] for text in texts}
     assert all(3 <= len(kind.encode("utf-16-le")) // 2 <= 52 for kind in kinds)

@@ -9,7 +9,7 @@ import pytest
 from lichen.cli.main import run
 from lichen.feed.message import FeedId
 from lichen.gossip import events
-from lichen.gossip.choices import Choice, Choices, Why
+from lichen.gossip.status import Choice, Choices, Why
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings

@@ -20,7 +20,7 @@ from lichen.feed.identity import Identity, generate_identity
 from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.lab.conformance.recording import Recorder, Recording, decode, encode
-from lichen.lab.conformance.replay import Compared, Deviates, replay, replay_in_lab
+from lichen.lab.conformance.replay import Compared, DeviationError, replay, replay_in_lab
 from lichen.node import service as service_module
 from lichen.node.home import network_key_default
 from lichen.store.store import Store
@@ -340,10 +340,10 @@ def test_a_core_that_thinks_otherwise_is_found_out(
     last = max(n for n, step in enumerate(recording.steps) if step.effects)
     changed = list(recording.steps)
     changed[last] = msgspec.structs.replace(changed[last], effects=())
-    with pytest.raises(Deviates, match=f"step {last}"):
+    with pytest.raises(DeviationError, match=f"step {last}"):
         replay(Recording(recording.own, recording.has_blobs, tuple(changed)))
     monkeypatch.setattr("lichen.gossip.timers.Timers.next_at", lambda _timers: None)
-    with pytest.raises(Deviates):
+    with pytest.raises(DeviationError):
         replay(recording)
 
 

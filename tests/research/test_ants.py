@@ -9,16 +9,16 @@ import pytest
 
 from lichen.research.arrays.ants import expected_rates, rates
 from lichen.research.arrays.bottleneck import STEP_S, Carried, Control, Rule, carry
-from lichen.research.chance import Chance
 from lichen.research.reproduce.ants import _fairness
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
+from lichen.research.rng import ArrayRng
 
 
 def test_the_law_is_the_mean_of_many_runs() -> None:
     means = np.repeat((0.5, 0.1), 60)
-    chance = Chance(1, "law")
-    drawn = rates(chance.poisson(means[:, None] * np.ones((1, 8_000))), 0.1, 0.1, 0.01, chance)
+    rng = ArrayRng(1, "law")
+    drawn = rates(rng.poisson(means[:, None] * np.ones((1, 8_000))), 0.1, 0.1, 0.01, rng)
     assert np.abs(expected_rates(means, 0.1, 0.01) - drawn.mean(axis=1)).max() < 0.01
 
 
@@ -39,7 +39,7 @@ def test_no_number_of_runs_meets_the_gate_of_the_plateau() -> None:
 
 def narrow(rule: Rule, *, buffer: float = 50, flows: int = 1, seconds: int = 30) -> Carried:
     capacity = np.full(round(seconds / STEP_S), 200.0)
-    return carry(Control(rule), capacity, buffer, np.zeros(flows), Chance(1, "narrow", rule))
+    return carry(Control(rule), capacity, buffer, np.zeros(flows), ArrayRng(1, "narrow", rule))
 
 
 @pytest.mark.parametrize("rule", Rule)
@@ -67,7 +67,7 @@ def test_the_raw_rule_drives_the_link_too_hard() -> None:
 def test_one_flow_that_came_first_shares_with_one_that_comes_later() -> None:
     capacity = np.full(round(40 / STEP_S), 200.0)
     begins = np.array([0.0, 20.0])
-    served = carry(Control(Rule.COLONY), capacity, 50, begins, Chance(1, "share")).served
+    served = carry(Control(Rule.COLONY), capacity, 50, begins, ArrayRng(1, "share")).served
     assert served[: round(20 / STEP_S), 1].sum() == 0
     late = served[-round(10 / STEP_S) :].sum(axis=0)
     assert late.min() / late.max() > 0.9

@@ -12,23 +12,23 @@ from lichen.research.arrays.flood import flood, settled
 from lichen.research.arrays.forks import choice, crowd, equal_branches
 from lichen.research.arrays.quorum import SCOUTS, Swarm, committed_at
 from lichen.research.arrays.reconcile import Control, fairness, reconcile
-from lichen.research.arrays.repair import mend
+from lichen.research.arrays.repair import repair
 from lichen.research.arrays.rounds import Way, rounds_to_all
 from lichen.research.arrays.routing import greedy_steps
 from lichen.research.arrays.rumours import pull_feedback, push_blind, push_feedback
 from lichen.research.arrays.shortest import maze, solve
 from lichen.research.arrays.slime import Mesh, grow, one_in_each_cell, strewn
-from lichen.research.chance import Chance
-from lichen.research.compiled import Engine
+from lichen.research.extras import Engine
+from lichen.research.graphs.deterministic import clique, grid, ring, star, tree
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody
-from lichen.research.graphs.orderly import clique, grid, ring, star, tree
+from lichen.research.graphs.measures import random_peers
 from lichen.research.graphs.random import random_graph, random_regular, scale_free
+from lichen.research.rng import ArrayRng
 
 NETS = {
-    "regular": random_regular(3000, 5, Chance(1, "a")),
-    "hubs": scale_free(3000, 2, Chance(1, "b")),
-    "parts": random_graph(3000, 3500, Chance(1, "c")),
+    "regular": random_regular(3000, 5, ArrayRng(1, "a")),
+    "hubs": scale_free(3000, 2, ArrayRng(1, "b")),
+    "parts": random_graph(3000, 3500, ArrayRng(1, "c")),
     "ring": ring(500),
     "star": star(300),
 }
@@ -59,10 +59,10 @@ def test_redundancy_of_a_regular_net_is_the_law() -> None:
 @pytest.mark.parametrize("loss", [0.0, 0.3])
 def test_engines_agree_under_loss_and_crashes(net: str, loss: float) -> None:
     graph = NETS[net]
-    is_gone = anybody(graph, graph.peers // 4, Chance(1, "gone"))
+    is_gone = random_peers(graph, graph.peers // 4, ArrayRng(1, "gone"))
     is_gone[0] = False
     told = [
-        flood(graph, 0, loss=loss, is_gone=is_gone, chance=Chance(1, "f"), engine=engine)
+        flood(graph, 0, loss=loss, is_gone=is_gone, rng=ArrayRng(1, "f"), engine=engine)
         for engine in Engine
     ]
     assert told[0] == told[1]
@@ -76,9 +76,9 @@ def test_hops_of_shares() -> None:
 
 
 def test_two_peers_need_one_round_and_pull_is_no_faster_than_both() -> None:
-    assert all(rounds_to_all(way, 2, Chance(1, way)) == 1 for way in Way)
+    assert all(rounds_to_all(way, 2, ArrayRng(1, way)) == 1 for way in Way)
     means = {
-        way: np.mean([rounds_to_all(way, 500, Chance(run, way)) for run in range(30)])
+        way: np.mean([rounds_to_all(way, 500, ArrayRng(run, way)) for run in range(30)])
         for way in Way
     }
     assert means[Way.BOTH] < means[Way.PULL] < means[Way.PUSH]
@@ -86,37 +86,37 @@ def test_two_peers_need_one_round_and_pull_is_no_faster_than_both() -> None:
 
 def test_rumours_lose_fewer_peers_the_longer_they_last() -> None:
     for spread in (push_feedback, push_blind, pull_feedback):
-        found = [spread(300, k, 40, Chance(1, spread.__name__, k)) for k in (1, 2, 3)]
+        found = [spread(300, k, 40, ArrayRng(1, spread.__name__, k)) for k in (1, 2, 3)]
         assert found[0].residue > found[1].residue > found[2].residue
         assert found[0].traffic < found[1].traffic < found[2].traffic
-    told = push_feedback(1000, 2, 100, Chance(1, "law"))
+    told = push_feedback(1000, 2, 100, ArrayRng(1, "law"))
     assert told.residue == pytest.approx(math.exp(-told.traffic), rel=0.15)
 
 
 def test_one_coin_at_k_1_stops_after_one_push_each() -> None:
     # Everybody who hears pushes once: messages and hearers differ by the last, useless push.
-    told = push_blind(200, 1, 50, Chance(1, "coin"))
+    told = push_blind(200, 1, 50, ArrayRng(1, "coin"))
     assert told.traffic == pytest.approx(1 - told.residue, abs=1e-9)
 
 
 def test_greedy_routing_without_useful_long_links_walks_the_grid() -> None:
     # With r = 8 long links are as good as neighbours: the mean distance on a torus is side / 2.
-    steps = greedy_steps(20, 8, 4000, Chance(1, "walk"))
+    steps = greedy_steps(20, 8, 4000, ArrayRng(1, "walk"))
     assert 8.5 < steps.mean() < 10.2
-    far = greedy_steps(400, 0, 100, Chance(1, "far")).mean()
+    far = greedy_steps(400, 0, 100, ArrayRng(1, "far")).mean()
     assert far < 100
 
 
 def test_mending_respects_the_number_of_links_and_finds_nobody_dead() -> None:
-    graph = random_regular(400, 5, Chance(1, "mend"))
-    views = Chance(1, "views").others(400, np.repeat(np.arange(400)[:, None], 30, axis=1))
-    is_gone = anybody(graph, 280, Chance(1, "gone"))
-    mended = mend(graph.without(is_gone), views, is_gone, 5, Chance(1, "sweeps"))
-    assert mended.degrees.max() <= 5
-    assert not is_gone[mended.first].any()
-    assert not is_gone[mended.second].any()
+    graph = random_regular(400, 5, ArrayRng(1, "mend"))
+    views = ArrayRng(1, "views").others(400, np.repeat(np.arange(400)[:, None], 30, axis=1))
+    is_gone = random_peers(graph, 280, ArrayRng(1, "gone"))
+    repaired = repair(graph.without(is_gone), views, is_gone, 5, ArrayRng(1, "sweeps"))
+    assert repaired.degrees.max() <= 5
+    assert not is_gone[repaired.first].any()
+    assert not is_gone[repaired.second].any()
     source = int(np.flatnonzero(~is_gone)[0])
-    assert flood(mended, source).reached == 120
+    assert flood(repaired, source).reached == 120
     assert flood(graph.without(is_gone), source).reached < 120
 
 
@@ -125,7 +125,7 @@ def test_mending_respects_the_number_of_links_and_finds_nobody_dead() -> None:
     "graph", [clique(40), ring(41), star(50), grid(12), NETS["parts"], NETS["hubs"]]
 )
 def test_leaders_are_apart_and_everybody_has_one(graph: Graph, schedule: Schedule) -> None:
-    made = elect(graph, schedule, Chance(1, "mis"))
+    made = elect(graph, schedule, ArrayRng(1, "mis"))
     assert conflicts(graph, made.members) == 0
     assert uncovered(graph, made.members) == 0
     assert made.beeps >= made.members.sum()
@@ -140,18 +140,18 @@ def test_faults_of_elections_are_seen() -> None:
 
 def test_members_that_clash_heal() -> None:
     graph = NETS["regular"]
-    made = elect(graph, Schedule.FEEDBACK, Chance(1, "loss"), loss=0.3)
+    made = elect(graph, Schedule.FEEDBACK, ArrayRng(1, "loss"), loss=0.3)
     assert conflicts(graph, made.members) > 0
     joined_at = np.array(made.joined_at)
-    epochs, members = heal(graph, joined_at, Chance(1, "heal"), loss=0.3, epochs_max=50)
+    epochs, members = heal(graph, joined_at, ArrayRng(1, "heal"), loss=0.3, epochs_max=50)
     assert 0 < epochs <= 50
     assert conflicts(graph, members) == 0
 
 
 def test_stop_signals_break_a_tie() -> None:
-    stopped = committed_at(Swarm((1.0, 1.0), 2.0), 60, 20, Chance(1, "stop")).max(axis=1)
+    stopped = committed_at(Swarm((1.0, 1.0), 2.0), 60, 20, ArrayRng(1, "stop")).max(axis=1)
     assert (stopped > 0.8 * SCOUTS).all()
-    split = committed_at(Swarm((1.0, 1.0), 0.0), 60, 20, Chance(1, "stop")).max(axis=1)
+    split = committed_at(Swarm((1.0, 1.0), 0.0), 60, 20, ArrayRng(1, "stop")).max(axis=1)
     assert (split < 0.75 * SCOUTS).mean() > 0.5
 
 
@@ -159,32 +159,32 @@ def test_choice_at_a_fork() -> None:
     even, odd = np.array([5.0]), np.array([65.0])
     assert choice(even, even, 2, 20)[0] == 0.5
     assert choice(odd, even, 2, 20)[0] == pytest.approx(85**2 / (85**2 + 25**2))
-    _share, late = equal_branches(1, 20, 200, Chance(1, "linear"), ants=400, last=200)
+    _share, late = equal_branches(1, 20, 200, ArrayRng(1, "linear"), ants=400, last=200)
     assert (late < 0.8).all()
 
 
 def test_a_crowd_that_nobody_begins_never_acts_without_pledges() -> None:
-    plain, pledged = crowd(1000, 0.25, 0.05, Chance(1, "crowd"))
+    plain, pledged = crowd(1000, 0.25, 0.05, ArrayRng(1, "crowd"))
     assert (plain, pledged) == (0.0, 1.0)
 
 
 def test_rates_settle_where_the_law_says() -> None:
-    returns = Chance(1, "returns").poisson(np.full((400, 200), 0.5))
-    alpha = rates(returns, 0.1, 0.05, 0.01, Chance(1, "ants"))
+    returns = ArrayRng(1, "returns").poisson(np.full((400, 200), 0.5))
+    alpha = rates(returns, 0.1, 0.05, 0.01, ArrayRng(1, "ants"))
     assert alpha[200:].mean() == pytest.approx(0.1 * 0.5 / 0.05, rel=0.03)
 
 
 def test_mould_finds_the_shortest_path() -> None:
-    mazes = [maze(30, 70, Chance(number, "maze")) for number in range(6)]
+    mazes = [maze(30, 70, ArrayRng(number, "maze")) for number in range(6)]
     clear = [one for one in mazes if one.margin >= 0.05]
     assert len(clear) >= 3
     assert all(solve(clear, 30, 0.1, 1500))
 
 
 def test_mould_joins_cities_with_more_than_a_tree() -> None:
-    chance = Chance(3, "mould")
-    mesh = Mesh(strewn(150, chance), 8, 0.25, chance)
-    mould = grow(mesh, chance, flow=3.65, gamma=1.8, dt=0.03, steps=800)
+    rng = ArrayRng(3, "mould")
+    mesh = Mesh(strewn(150, rng), 8, 0.25, rng)
+    mould = grow(mesh, rng, flow=3.65, gamma=1.8, dt=0.03, steps=800)
     assert mould.is_connected
     assert 1.0 <= mould.cost < 3.0
     assert 0.4 < mould.distance < 1.2
@@ -193,7 +193,7 @@ def test_mould_joins_cities_with_more_than_a_tree() -> None:
 
 
 def test_an_even_mesh_has_one_point_in_each_cell() -> None:
-    places = one_in_each_cell(4, 3, Chance(1, "mesh"))
+    places = one_in_each_cell(4, 3, ArrayRng(1, "mesh"))
     cells = (places * [4, 3]).astype(int)
     assert {(int(column), int(row)) for column, row in cells} == {
         (column, row) for column in range(4) for row in range(3)
@@ -203,17 +203,17 @@ def test_an_even_mesh_has_one_point_in_each_cell() -> None:
 def test_flow_control_bounds_how_stale_news_gets_and_is_fair() -> None:
     # 32 participants, about 50 updates a second for each: 1.56 of every origin.
     wanted = np.full(32, 4.0)
-    free = reconcile(wanted, 25, 120, None, Chance(1, "free"))
+    free = reconcile(wanted, 25, 120, None, ArrayRng(1, "free"))
     assert free.staleness[-1] > 1.5 * free.staleness[60]
     assert free.staleness[-1] > 60
-    held = reconcile(wanted, 25, 120, Control(step=0.02, share=0.2), Chance(1, "held"))
+    held = reconcile(wanted, 25, 120, Control(step=0.02, share=0.2), ArrayRng(1, "held"))
     assert held.staleness[60:].max() < 15
     assert fairness(held.rates) > 0.95
     assert 0.3 < held.rates.mean() < 1.6
 
 
 def test_what_fits_arrives_within_the_rounds_that_gossip_takes() -> None:
-    done = reconcile(np.full(16, 1.0), 100, 40, None, Chance(1, "fits"))
+    done = reconcile(np.full(16, 1.0), 100, 40, None, ArrayRng(1, "fits"))
     assert done.staleness[10:].max() <= 8
 
 

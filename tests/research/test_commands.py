@@ -163,7 +163,7 @@ def test_a_gate_that_is_missed_is_said_and_fails_the_command(
 ) -> None:
     missed = Row("stigmergy/traces", "made up", 1.0, "S", None, 2.0, "± 0", False, "known why")
     monkeypatch.setattr(
-        "lichen.research.reproduce.work.reproduce",
+        "lichen.research.reproduce.jobs.reproduce",
         lambda names, effort, jobs: iter([(names[0], [missed])]),
     )
     ended = lichen("lab", "reproduce", "stigmergy/traces")

@@ -7,30 +7,30 @@ from scipy import special
 
 from lichen.research.arrays.beeps import conflicts, uncovered
 from lichen.research.arrays.drift import elect_adrift
-from lichen.research.chance import Chance
+from lichen.research.graphs.deterministic import clique, grid, star
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import part_by_law
-from lichen.research.graphs.orderly import clique, grid, star
 from lichen.research.graphs.random import random_graph
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
+from lichen.research.rng import ArrayRng
 
 
 @pytest.mark.parametrize("drift", [0.0, 0.2])
 @pytest.mark.parametrize("graph", [clique(60), star(60), grid(20)])
 def test_leaders_are_apart_and_everybody_has_one(graph: Graph, drift: float) -> None:
     for seed in range(5):
-        made = elect_adrift(graph, drift, Chance(seed, "drift"))
+        made = elect_adrift(graph, drift, ArrayRng(seed, "drift"))
         assert conflicts(graph, made.is_member) == 0
         assert uncovered(graph, made.is_member) == 0
         assert made.beeps >= made.is_member.sum()
 
 
 def test_late_beeps_must_count_for_the_next_slot() -> None:
-    chance = Chance(1, "late")
-    graph = random_graph(4096, 4 * 4096, chance)
+    rng = ArrayRng(1, "late")
+    graph = random_graph(4096, 4 * 4096, rng)
     clashes = [
-        conflicts(graph, elect_adrift(graph, 0.2, chance, is_late_kept=kept).is_member)
+        conflicts(graph, elect_adrift(graph, 0.2, rng, is_late_kept=kept).is_member)
         for kept in (True, False, False, False, False)
     ]
     assert clashes[0] == 0 < sum(clashes)

@@ -8,7 +8,7 @@ import sys
 import pytest
 from sizes import sized
 
-from lichen.lab.world.garbage import rare_collections
+from lichen.lab.world.tuning import rare_collections
 from lichen.research.experiments.catalogue import (
     BROADCAST,
     DEGREE,
@@ -19,7 +19,7 @@ from lichen.research.experiments.catalogue import (
     JOINING,
     TOPOLOGY,
 )
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values, perform
+from lichen.research.experiments.experiment import ParameterError, ResultRow, Values, perform
 from lichen.research.experiments.topology import best_of_both
 
 SMALL: dict[str, Values] = {
@@ -94,10 +94,10 @@ def test_parameters_say_what_they_are(name: str) -> None:
     for one in experiment.parameters:
         assert one.parse(str(one.default)) == one.default
         assert one.words
-        with pytest.raises(Impossible, match=one.flag):
+        with pytest.raises(ParameterError, match=one.flag):
             one.parse("nan")
         if not one.choices:
-            with pytest.raises(Impossible, match="between"):
+            with pytest.raises(ParameterError, match="between"):
                 one.parse("-1")
 
 
@@ -222,7 +222,7 @@ def test_flood_counts_exactly() -> None:
     ],
 )
 def test_impossible_nets_are_refused(name: str, values: Values) -> None:
-    with pytest.raises(Impossible, match=r"\w+ \w+"):
+    with pytest.raises(ParameterError, match=r"\w+ \w+"):
         perform(EXPERIMENTS[name], 1, values)
 
 
@@ -249,7 +249,7 @@ def test_the_deployed_code_reaches_everybody_with_less_than_a_flood() -> None:
     ],
 )
 def test_a_net_that_cannot_be_is_refused(values: Values, words: str) -> None:
-    with pytest.raises(Impossible, match=words):
+    with pytest.raises(ParameterError, match=words):
         perform(GOSSIP, 1, values)
 
 

@@ -4,18 +4,17 @@ import networkx as nx
 import numpy as np
 import pytest
 
-from lichen.research.chance import Chance
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.graphs.deterministic import clique, grid, ring, star, tree
+from lichen.research.graphs.graph import Graph, GraphError
 from lichen.research.graphs.measures import (
-    anybody,
     best_connected,
     breakdown_share,
     clustering,
     hops_from,
-    largest_part,
+    largest_component,
     mean_distance,
+    random_peers,
 )
-from lichen.research.graphs.orderly import clique, grid, ring, star, tree
 from lichen.research.graphs.plane import Plane
 from lichen.research.graphs.random import (
     likely_links,
@@ -25,6 +24,7 @@ from lichen.research.graphs.random import (
     scale_free,
     small_world,
 )
+from lichen.research.rng import ArrayRng
 
 GRAPHS = {
     "ring": ring(60, 4),
@@ -32,15 +32,15 @@ GRAPHS = {
     "clique": clique(20),
     "tree": tree(50, 3),
     "grid": grid(7),
-    "regular": random_regular(80, 5, Chance(1, "r")),
-    "small world": small_world(90, 6, 0.2, Chance(1, "s")),
-    "scale-free": scale_free(100, 3, Chance(1, "f")),
-    "random": random_graph(70, 200, Chance(1, "g")),
-    "sparse": random_graph(70, 40, Chance(1, "h")),
-    "likely": likely_links(40, 0.5, Chance(1, "l")),
-    "made": links_made(100, 2.5, Chance(1, "m")),
+    "regular": random_regular(80, 5, ArrayRng(1, "r")),
+    "small world": small_world(90, 6, 0.2, ArrayRng(1, "s")),
+    "scale-free": scale_free(100, 3, ArrayRng(1, "f")),
+    "random": random_graph(70, 200, ArrayRng(1, "g")),
+    "sparse": random_graph(70, 40, ArrayRng(1, "h")),
+    "likely": likely_links(40, 0.5, ArrayRng(1, "l")),
+    "made": links_made(100, 2.5, ArrayRng(1, "m")),
     "near": Plane(97).near(6),
-    "near and far": Plane(97).near_and_far(6, 0.2, Chance(1, "n")),
+    "near and far": Plane(97).near_and_far(6, 0.2, ArrayRng(1, "n")),
 }
 
 
@@ -70,7 +70,7 @@ def test_measures_agree_with_networkx(name: str) -> None:
     graph = GRAPHS[name]
     other = networkx_of(graph)
     assert clustering(graph) == pytest.approx(nx.average_clustering(other))
-    assert largest_part(graph) == max(map(len, nx.connected_components(other)))
+    assert largest_component(graph) == max(map(len, nx.connected_components(other)))
     lengths = nx.single_source_shortest_path_length(other, 3)
     hops = hops_from(graph, np.array([3]))[0]
     assert {peer: int(hop) for peer, hop in enumerate(hops) if np.isfinite(hop)} == lengths
@@ -80,14 +80,14 @@ def test_measures_agree_with_networkx(name: str) -> None:
 
 def test_regular_graphs_are_regular() -> None:
     for degree in (0, 1, 2, 3, 10, 24, 25, 33, 48, 49):
-        graph = random_regular(50, degree, Chance(1, "regular", degree))
+        graph = random_regular(50, degree, ArrayRng(1, "regular", degree))
         assert set(graph.degrees.tolist()) == {degree}
 
 
 def test_small_world_keeps_the_number_of_links() -> None:
     for rewired in (0.0, 0.01, 0.5, 1.0):
-        assert small_world(200, 6, rewired, Chance(1, "w")).links == 600
-    nearest, kept = ring(200, 6), small_world(200, 6, 0.1, Chance(1, "w"))
+        assert small_world(200, 6, rewired, ArrayRng(1, "w")).links == 600
+    nearest, kept = ring(200, 6), small_world(200, 6, 0.1, ArrayRng(1, "w"))
     same = np.isin(nearest.first * 200 + nearest.second, kept.first * 200 + kept.second).mean()
     assert 0.85 < same < 0.95
     # Any link may be rewired, wherever it lies on the ring.
@@ -99,7 +99,7 @@ def test_small_world_keeps_the_number_of_links() -> None:
 
 
 def test_scale_free_has_hubs_and_the_right_number_of_links() -> None:
-    graph = scale_free(2000, 2, Chance(1, "hubs"))
+    graph = scale_free(2000, 2, ArrayRng(1, "hubs"))
     assert graph.links == 2 + 2 * (2000 - 3)
     assert graph.degrees.max() > 60
     assert graph.degrees.min() >= 1
@@ -107,33 +107,33 @@ def test_scale_free_has_hubs_and_the_right_number_of_links() -> None:
 
 def test_losses_take_whom_they_should() -> None:
     graph = star(100)
-    attacked = best_connected(graph, 1, Chance(1, "x"))
+    attacked = best_connected(graph, 1, ArrayRng(1, "x"))
     assert attacked[0]
     assert attacked.sum() == 1
-    assert largest_part(graph, attacked) == 1
-    chosen = anybody(graph, 30, Chance(1, "x"))
+    assert largest_component(graph, attacked) == 1
+    chosen = random_peers(graph, 30, ArrayRng(1, "x"))
     assert chosen.sum() == 30
-    assert largest_part(clique(20), anybody(clique(20), 5, Chance(1, "y"))) == 15
+    assert largest_component(clique(20), random_peers(clique(20), 5, ArrayRng(1, "y"))) == 15
 
 
 def test_breakdown_of_a_regular_graph_is_the_law() -> None:
-    graph = random_regular(100, 5, Chance(1, "law"))
+    graph = random_regular(100, 5, ArrayRng(1, "law"))
     assert breakdown_share(graph) == pytest.approx(0.75)
 
 
 @pytest.mark.parametrize(
     "make",
     [
-        lambda: random_regular(10, 10, Chance(1, "i")),
-        lambda: random_regular(9, 3, Chance(1, "i")),
-        lambda: random_regular(9, -2, Chance(1, "i")),
-        lambda: small_world(10, 3, 0.1, Chance(1, "i")),
-        lambda: small_world(10, 4, 1.5, Chance(1, "i")),
-        lambda: random_graph(10, 46, Chance(1, "i")),
-        lambda: random_graph(10, -1, Chance(1, "i")),
-        lambda: scale_free(5, 5, Chance(1, "i")),
-        lambda: links_made(5, 5, Chance(1, "i")),
-        lambda: likely_links(5, -0.1, Chance(1, "i")),
+        lambda: random_regular(10, 10, ArrayRng(1, "i")),
+        lambda: random_regular(9, 3, ArrayRng(1, "i")),
+        lambda: random_regular(9, -2, ArrayRng(1, "i")),
+        lambda: small_world(10, 3, 0.1, ArrayRng(1, "i")),
+        lambda: small_world(10, 4, 1.5, ArrayRng(1, "i")),
+        lambda: random_graph(10, 46, ArrayRng(1, "i")),
+        lambda: random_graph(10, -1, ArrayRng(1, "i")),
+        lambda: scale_free(5, 5, ArrayRng(1, "i")),
+        lambda: links_made(5, 5, ArrayRng(1, "i")),
+        lambda: likely_links(5, -0.1, ArrayRng(1, "i")),
         lambda: clique(10_001),
         lambda: tree(5, 0),
         lambda: ring(5, 6),
@@ -142,7 +142,7 @@ def test_breakdown_of_a_regular_graph_is_the_law() -> None:
 )
 def test_what_cannot_be_is_refused_in_words(make: object) -> None:
     assert callable(make)
-    with pytest.raises(ImpossibleGraph, match=r"\w+ \w+"):
+    with pytest.raises(GraphError, match=r"\w+ \w+"):
         make()
 
 
@@ -162,5 +162,5 @@ def test_everybody_sees_the_same_plane_around(peers: int) -> None:
 
 def test_a_plane_refuses_what_cannot_be() -> None:
     for degree in (3, -2, 10):
-        with pytest.raises(ImpossibleGraph, match="even degree below 10"):
+        with pytest.raises(GraphError, match="even degree below 10"):
             Plane(10).near(degree)

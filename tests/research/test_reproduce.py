@@ -14,8 +14,8 @@ from lichen.research.reproduce.table import (
     EXACT,
     Effort,
     Figure,
-    Gate,
     Table,
+    Tolerance,
     at_least,
     at_most,
     between,
@@ -41,7 +41,7 @@ from lichen.research.reproduce.table import (
         (at_least(1), 0.0, 1.0, math.inf),
     ],
 )
-def test_gates(gate: Gate, reference: float, good: float, bad: float) -> None:
+def test_gates(gate: Tolerance, reference: float, good: float, bad: float) -> None:
     assert gate.passes(reference, good)
     assert not gate.passes(reference, bad)
     assert gate.words
@@ -173,8 +173,8 @@ def test_the_same_seed_gives_the_same_rows_and_another_seed_others() -> None:
 
 def test_a_wrong_rule_misses_the_gate() -> None:
     # Demers' table with a counter that is too high by one.
-    def patient(peers: int, k: int, runs: int, chance: gossip.Chance) -> gossip.Rumour:
-        return gossip.push_feedback(peers, k + 1, runs, chance)
+    def patient(peers: int, k: int, runs: int, rng: gossip.ArrayRng) -> gossip.Rumour:
+        return gossip.push_feedback(peers, k + 1, runs, rng)
 
     patient.__name__ = "patient"
     table = msgspec.structs.replace(

@@ -17,7 +17,7 @@ from sizes import sized
 
 from lichen.research import parallel
 from lichen.research.experiments.catalogue import FLOOD
-from lichen.research.experiments.experiment import Impossible, Run
+from lichen.research.experiments.experiment import ParameterError, Run
 from lichen.research.seeds import parse_seeds
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
@@ -40,7 +40,7 @@ def test_seeds_as_people_write_them() -> None:
 
 @pytest.mark.parametrize("text", ["", "a", "1-", "-3", "4-1", "1,,2", "1-9999999", "1.5"])
 def test_seeds_that_are_none(text: str) -> None:
-    with pytest.raises(Impossible, match="seeds"):
+    with pytest.raises(ParameterError, match="seeds"):
         parse_seeds(text)
 
 
@@ -52,7 +52,7 @@ def test_a_plan_has_every_run_once() -> None:
     }
     assert all(task.values["graph"] == "regular" for task in tasks)
     assert len(plan(FLOOD, [1], {"peers": [200, 200]})) == 1
-    with pytest.raises(Impossible, match="100001"):
+    with pytest.raises(ParameterError, match="100001"):
         plan(FLOOD, list(range(100_001)), {})
 
 
@@ -97,7 +97,7 @@ def test_a_line_cut_short_is_dropped_and_its_run_made_again(tmp_path: Path) -> N
 
 def test_a_file_that_is_no_result_is_refused(tmp_path: Path) -> None:
     (tmp_path / RESULTS).write_text('{"weather": "fine"}\n')
-    with pytest.raises(Impossible, match="line 1"):
+    with pytest.raises(ParameterError, match="line 1"):
         Results(tmp_path)
 
 

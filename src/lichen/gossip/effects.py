@@ -4,7 +4,7 @@
 effect             comes back as
 =================  ==========================================================================
 ``SendMessages``   ``MessagesSent``
-``AwaitRoom``      ``Drained``, at once if the pipe has room
+``AwaitDrain``     ``Drained``, at once if the send buffer has space
 ``ReadBlob``       ``BlobRead``
 ``FinishBlob``     ``BlobStored`` or ``BlobFailed``
 ``Dial``           ``Connected`` or ``DialFailed``; nothing once its address is dialled anew, or
@@ -52,7 +52,7 @@ class SendMessages(msgspec.Struct, frozen=True):
     form: MessageForm = MessageForm.VALUE
 
 
-class AwaitRoom(msgspec.Struct, frozen=True):
+class AwaitDrain(msgspec.Struct, frozen=True):
     """Report ``Drained`` as soon as the send buffer has space, which may be at once."""
 
     connection: ConnectionId
@@ -219,7 +219,7 @@ class SavePush(msgspec.Struct, frozen=True):
 Effect = (
     Send
     | SendMessages
-    | AwaitRoom
+    | AwaitDrain
     | Dial
     | Reached
     | CallOpened

@@ -7,7 +7,6 @@ import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
-from lichen.gossip.further.events import FurtherEvent
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
@@ -274,6 +273,40 @@ class MembersChanged(msgspec.Struct, frozen=True):
     feeds: tuple[FeedId, ...]
 
 
+class FeedsSought(msgspec.Struct, frozen=True):
+    """A holder's extra feeds, with byte quotas per feed and in total. Replaces its last event.
+
+    ``stopped`` feeds are not fetched any further, however near they are. With ``is_private`` the
+    feeds are hidden from strangers, like members of groups.
+    """
+
+    holder: str
+    quotas: Mapping[FeedId, float]
+    quota_bytes: float
+    stopped: tuple[FeedId, ...] = ()
+    is_private: bool = False
+
+
+class BlobsSought(msgspec.Struct, frozen=True):
+    """A holder's wanted blobs by feed, with quotas per feed and in total. Replaces its last event.
+
+    They do not count against the limit of the user's own wants.
+    """
+
+    holder: str
+    blobs: Mapping[BlobId, FeedId]
+    quotas: Mapping[FeedId, float]
+    quota_bytes: float
+
+
+class FeedWithheld(msgspec.Struct, frozen=True):
+    """A feed is withheld from a peer as if its author had blocked it, or is released again."""
+
+    feed: FeedId
+    peer: FeedId
+    is_withheld: bool
+
+
 class GuardLifted(msgspec.Struct, frozen=True):
     """The user explicitly allowed publishing, although too few peers were asked."""
 
@@ -412,7 +445,9 @@ Event = (
     | CallDropped
     | HopsChanged
     | MembersChanged
-    | FurtherEvent
+    | FeedsSought
+    | BlobsSought
+    | FeedWithheld
     | GuardLifted
     | ReceiptRecalled
     | ReceiptsWanted

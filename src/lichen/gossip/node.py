@@ -13,19 +13,17 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.gossip.calls.receipts import Exchange
 from lichen.gossip.calls.table import Calls
-from lichen.gossip.choices import Choices
 from lichen.gossip.connections.attendance import Room, RoomStatus
-from lichen.gossip.connections.doubts import Doubts
 from lichen.gossip.connections.guard import Guard
+from lichen.gossip.connections.ingest_results import IngestResults
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.neighbours import Neighbours
-from lichen.gossip.connections.verdicts import Verdicts
+from lichen.gossip.connections.pauses import Pauses
+from lichen.gossip.connections.probes import Probes
 from lichen.gossip.effects import Effect, WakeAt
-from lichen.gossip.events import ConnectionId, Event
+from lichen.gossip.events import ConnectionId, Event, FeedsSought, FeedWithheld
 from lichen.gossip.exchange.replication import Changes, FollowGraph
 from lichen.gossip.exchange.slots import EbtSession
-from lichen.gossip.further.events import FeedsKept, FeedWithheld
-from lichen.gossip.further.pauses import Pauses
 from lichen.gossip.limits import (
     DRAIN_S_MAX,
     HISTORY_KEPT_FRIEND_MAX,
@@ -33,9 +31,9 @@ from lichen.gossip.limits import (
     OTHER_CALLS_MAX,
     STALL_S,
 )
-from lichen.gossip.parts import Parse, Parts
 from lichen.gossip.ports import Blobs, Log, Random
-from lichen.gossip.status import NodeStatus
+from lichen.gossip.state import CoreState, Parse
+from lichen.gossip.status import Choices, NodeStatus
 
 
 class Node:
@@ -44,13 +42,13 @@ class Node:
     __slots__ = (
         "_armed_at",
         "_calls",
-        "_doubts",
         "_guard",
         "_handlers",
         "_lifecycle",
         "_neighbours",
-        "_parts",
         "_pauses",
+        "_probes",
+        "_state",
         "_timer_handlers",
     )
 
@@ -58,16 +56,16 @@ class Node:
         self, own: FeedId, log: Log, rng: Random, parse: Parse, blobs: Blobs | None = None
     ) -> None:
         """Without ``blobs`` the node stores none and offers no blob methods."""
-        self._parts = Parts(own, log, parse, blobs)
-        self._neighbours = neighbours = Neighbours(self._parts, rng)
-        self._calls = Calls(self._parts, neighbours.schedule)
-        self._lifecycle = Lifecycle(self._parts, self._calls, neighbours)
-        self._doubts = Doubts(self._parts, self._lifecycle, self._calls.whoami)
-        self._guard = Guard(self._parts, self._calls.history)
-        self._pauses = Pauses(self._parts, self._calls.history)
+        self._state = CoreState(own, log, parse, blobs)
+        self._neighbours = neighbours = Neighbours(self._state, rng)
+        self._calls = Calls(self._state, neighbours.schedule)
+        self._lifecycle = Lifecycle(self._state, self._calls, neighbours)
+        self._probes = Probes(self._state, self._lifecycle, self._calls.whoami)
+        self._guard = Guard(self._state, self._calls.history)
+        self._pauses = Pauses(self._state, self._calls.history)
         self._armed_at: float | None = None
         lifecycle = self._lifecycle
-        verdicts = Verdicts(self._parts, lifecycle, self._guard, self._calls)
+        results = IngestResults(self._state, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
             events.Started: self._on_started,
             events.Connected: lifecycle.on_connected,
@@ -75,24 +73,24 @@ class Node:
             events.FromPeer: self._on_from_peer,
             events.Drained: self._on_drained,
             events.MessagesSent: self._on_messages_sent,
-            events.Ingested: verdicts.on_ingested,
-            events.IngestFailed: verdicts.on_ingest_failed,
-            events.Audited: verdicts.on_audited,
-            events.AuditFailed: verdicts.on_audit_failed,
+            events.Ingested: results.on_ingested,
+            events.IngestFailed: results.on_ingest_failed,
+            events.Audited: results.on_audited,
+            events.AuditFailed: results.on_audit_failed,
             events.DialFailed: lifecycle.on_dial_failed,
             events.AddressAdded: lifecycle.on_address_added,
             events.AddressForgotten: lifecycle.on_address_forgotten,
             events.PeerDismissed: lifecycle.on_peer_dismissed,
-            events.PeerTrusted: verdicts.on_peer_trusted,
+            events.PeerTrusted: results.on_peer_trusted,
             events.PeerSeen: lifecycle.on_peer_seen,
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
-            FeedsKept: self._on_feeds_kept,
+            FeedsSought: self._on_feeds_kept,
             FeedWithheld: self._on_feed_withheld,
             events.GuardLifted: self._guard.on_lifted,
-            events.Resumed: self._doubts.on_resumed,
-            events.NetworkChanged: self._doubts.on_network_changed,
+            events.Resumed: self._probes.on_resumed,
+            events.NetworkChanged: self._probes.on_network_changed,
             events.AddressesOffered: neighbours.on_offered,
             events.ClockRecalled: neighbours.on_clock_recalled,
             events.LinksChanged: neighbours.on_links_changed,
@@ -107,28 +105,28 @@ class Node:
             "dial": lambda _, now: lifecycle.dial(now),
             "compare": lambda _, now: lifecycle.dial(now),
             "review": lambda _, now: neighbours.review(now),
-            "mass-failure": lambda _, now: self._doubts.test_all(now),
-            "silent": self._doubts.check_silent,
+            "mass-failure": lambda _, now: self._probes.test_all(now),
+            "silent": self._probes.check_silent,
             "nearby": lifecycle.check_nearby,
             "guard": lambda _, now: self._guard.open(now),
             "drain": lifecycle.check_drain,
             "idle": lifecycle.check_idle,
-            "test": self._doubts.check,
+            "test": self._probes.check,
             **self._calls.timers,
         }
 
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Handle an event; return the effects to perform, in order."""
-        parts = self._parts
+        state = self._state
         out: list[Effect] = []
-        parts.out = out
+        state.out = out
         self._handlers[type(event)](event, now)
-        timers = parts.timers
+        timers = state.timers
         if timers.earliest <= now:
-            self._do_what_is_due(now)
-        if parts.doomed or parts.blobs.must_choose or parts.blobs.unsaved:
-            self._tidy(now)
-        ebt = parts.ebt
+            self._fire_timers(now)
+        if state.closing or state.blobs.must_choose or state.blobs.unsaved:
+            self._finish_event(now)
+        ebt = state.ebt
         if ebt.dirty:
             self._flush(now)
         if ebt.sources.behind:
@@ -140,38 +138,38 @@ class Node:
             self._armed_at = next_at
         return out
 
-    def _do_what_is_due(self, now: float) -> None:
-        sessions, handlers = self._parts.sessions, self._timer_handlers
+    def _fire_timers(self, now: float) -> None:
+        sessions, handlers = self._state.sessions, self._timer_handlers
         for _ in range(2):  # a timer may make a dial due
-            for kind, connection in self._parts.timers.take_due(now):
+            for kind, connection in self._state.timers.take_due(now):
                 if not connection or connection in sessions:
                     handlers[kind](ConnectionId(connection), now)
 
-    def _tidy(self, now: float) -> None:
+    def _finish_event(self, now: float) -> None:
         """Close the connections marked for it, start downloads and save pushes."""
-        parts = self._parts
-        while parts.doomed:
-            connection, reason = parts.doomed.popitem()
-            if connection in parts.sessions:
-                self._lifecycle.close(parts.sessions[connection], reason, now)
-        if parts.blobs.must_choose:
+        state = self._state
+        while state.closing:
+            connection, reason = state.closing.popitem()
+            if connection in state.sessions:
+                self._lifecycle.close(state.sessions[connection], reason, now)
+        if state.blobs.must_choose:
             self._calls.downloads.start(now)
-        if parts.blobs.unsaved:
+        if state.blobs.unsaved:
             self._calls.blobs.save_pushes()
 
     def _flush(self, now: float) -> None:
         """Flush the dirty sessions, and arm their drain timers."""
-        parts, blobs = self._parts, self._calls.blobs
-        dirty, sessions = parts.ebt.dirty, parts.sessions
+        state, blobs = self._state, self._calls.blobs
+        dirty, sessions = state.ebt.dirty, state.sessions
         for connection in list(dirty):
             del dirty[connection]
             session = sessions.get(connection)
             if session is not None:
-                session.flush(parts.out, parts.ebt, parts.log, now)
+                session.flush(state.out, state.ebt, state.log, now)
                 blobs.flush(session, now)
                 if session.stuck_since is not None:
                     at = session.stuck_since + DRAIN_S_MAX
-                    parts.timers.set_if_unset("drain", at, connection)
+                    state.timers.set_if_unset("drain", at, connection)
 
     def may_connect(self, peer: FeedId) -> bool:
         """Return whether to accept an incoming peer: it is not blocked, and a slot is free."""
@@ -183,7 +181,7 @@ class Node:
 
     def room(self, room: FeedId) -> RoomStatus:
         """Return a room's status. It is not in ``snapshot``, because its list may be long."""
-        return (self._parts.rooms.get(room) or Room()).status()
+        return (self._state.rooms.get(room) or Room()).status()
 
     def limit_connections(self, connections_max: int) -> None:
         """Set the connection limit of a pub, which also dials all its saved addresses."""
@@ -197,27 +195,27 @@ class Node:
 
     def calls_max(self, peer: FeedId) -> int:
         """Return how many calls a peer may have open at once on its connection."""
-        is_friend = self._parts.replication.is_wanted(peer)
+        is_friend = self._state.replication.is_wanted(peer)
         kept = HISTORY_KEPT_FRIEND_MAX if is_friend else HISTORY_KEPT_STRANGER_MAX
         return kept + OTHER_CALLS_MAX
 
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is replicated as a member of a private group."""
-        return self._parts.replication.is_member(feed)
+        return self._state.replication.is_member(feed)
 
     @property
     def is_guarded(self) -> bool:
         """Whether publishing has to wait."""
-        return self._parts.own_feed.is_guarded
+        return self._state.own_feed.is_guarded
 
     @property
     def graph(self) -> FollowGraph:
         """The follows and blocks in the log."""
-        return self._parts.replication.graph
+        return self._state.replication.graph
 
     def wanted(self) -> list[FeedId]:
         """Return the feeds that are replicated, nearest first."""
-        return list(self._parts.replication.wanted)
+        return list(self._state.replication.wanted)
 
     def exchanges(self) -> list[Exchange]:
         """Return the progress of replication with each connected peer."""
@@ -225,11 +223,11 @@ class Node:
 
     def ebt_sessions(self) -> list[EbtSession]:
         """Return the EBT sessions, which must not be modified."""
-        return list(self._parts.ebt.sessions.values())
+        return list(self._state.ebt.sessions.values())
 
     def blob_wants(self) -> dict[BlobId, int]:
         """Return the wanted and pushed blobs, with negative hops as they are announced."""
-        blobs = self._parts.blobs
+        blobs = self._state.blobs
         wants = {blob: -want.hops for blob, want in blobs.wants.items()}
         return wants | dict.fromkeys(blobs.pushes, -1)
 
@@ -239,7 +237,7 @@ class Node:
 
     def hops(self) -> Mapping[FeedId, float]:
         """Return the distance of each known feed; negative if it is blocked or unfollowed."""
-        return self._parts.replication.hops
+        return self._state.replication.hops
 
     def choices(self, now: float) -> Choices:
         """Explain links and candidates. It is not in ``snapshot``, because it counts feeds."""
@@ -247,90 +245,90 @@ class Node:
 
     def snapshot(self) -> NodeStatus:
         """Return the status of the node."""
-        parts, sources = self._parts, self._parts.ebt.sources
+        state, sources = self._state, self._state.ebt.sources
         lacking = [count for count in map(sources.lacking, sources.behind) if count]
         return NodeStatus(
-            peers=tuple(session.status() for session in parts.sessions.values()),
+            peers=tuple(session.status() for session in state.sessions.values()),
             staged=self._lifecycle.staged(),
             addresses=self._lifecycle.addresses(),
-            hops_max=parts.replication.hops_max,
-            feeds_wanted=len(parts.replication.wanted),
+            hops_max=state.replication.hops_max,
+            feeds_wanted=len(state.replication.wanted),
             feeds_behind=len(lacking),
             messages_behind=sum(lacking),
             feeds_forked=len(sources.frozen.keys() - self._pauses.feeds),
-            is_guarded=parts.own_feed.is_guarded,
-            asked_peers=tuple(parts.own_feed.asked),
-            close_reasons=dict(parts.close_reasons),
-            distrusted=tuple(parts.distrusted),
-            blobs_wanted=len(parts.blobs.wants),
-            blobs_fetching=len(parts.blobs.downloads),
-            blob_faults=parts.blobs.fault_count,
+            is_guarded=state.own_feed.is_guarded,
+            asked_peers=tuple(state.own_feed.asked),
+            close_reasons=dict(state.close_reasons),
+            distrusted=tuple(state.distrusted),
+            blobs_wanted=len(state.blobs.wants),
+            blobs_fetching=len(state.blobs.downloads),
+            blob_faults=state.blobs.fault_count,
         )
 
     # Start, settings, time
 
     def _on_started(self, event: events.Started, now: float) -> None:
-        parts = self._parts
-        parts.clock_ms = event.clock_ms
-        parts.replication.set_hops_max(event.hops_max)
+        state = self._state
+        state.clock_ms = event.clock_ms
+        state.replication.set_hops_max(event.hops_max)
         for contact in event.contacts:
-            parts.replication.add(contact)
-        parts.replication.set_members(event.members)
-        parts.replication.update()
+            state.replication.add(contact)
+        state.replication.set_members(event.members)
+        state.replication.update()
         for feed in event.forked:
-            parts.ebt.freeze(feed)
-        parts.blobs.pushes = {blob: dict.fromkeys(peers) for blob, peers in event.pushes}
-        parts.blobs.limit = event.blob_limit
-        parts.distrusted = dict.fromkeys(event.distrusted)
-        parts.own_feed.start(event.is_guarded, event.asked_peers, now)
-        parts.tell_guard()
+            state.ebt.freeze(feed)
+        state.blobs.pushes = {blob: dict.fromkeys(peers) for blob, peers in event.pushes}
+        state.blobs.limit = event.blob_limit
+        state.distrusted = dict.fromkeys(event.distrusted)
+        state.own_feed.start(event.is_guarded, event.asked_peers, now)
+        state.sync_guard()
         self._lifecycle.start(event.addresses, now)
 
     def _on_hops_changed(self, event: events.HopsChanged, now: float) -> None:
-        self._parts.replication.set_hops_max(event.hops_max)
+        self._state.replication.set_hops_max(event.hops_max)
         self._update_replication(now)
 
     def _on_members_changed(self, event: events.MembersChanged, now: float) -> None:
-        self._parts.replication.set_members(event.feeds)
+        self._state.replication.set_members(event.feeds)
         self._update_replication(now)
 
     def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
         if event.tells_all is not None:
             self._lifecycle.confidants.includes_all = event.tells_all
         if event.offers_all is not None:
-            self._parts.blobs.disclosure.offers_all = event.offers_all
+            self._state.blobs.disclosure.offers_all = event.offers_all
         self._review_confidants(now)
 
-    def _on_feeds_kept(self, event: FeedsKept, now: float) -> None:
-        parts = self._parts
-        parts.quotas.grant(event, sum(each.pending_bytes for each in parts.sessions.values()))
-        if parts.replication.set_kept(parts.quotas.feeds()):
+    def _on_feeds_kept(self, event: FeedsSought, now: float) -> None:
+        state = self._state
+        state.quotas.grant(event, sum(each.pending_bytes for each in state.sessions.values()))
+        if state.replication.set_extra(state.quotas.feeds()):
             self._update_replication(now)
         else:
             self._pauses.review(now)
 
     def _on_feed_withheld(self, event: FeedWithheld, now: float) -> None:
-        self._parts.replication.withhold(event.feed, event.peer, event.is_withheld)
+        self._state.replication.withhold(event.feed, event.peer, event.is_withheld)
         self._update_replication(now)
 
     def _on_woke(self, _event: events.Woke, _now: float) -> None:
         self._armed_at = None
 
     def _update_replication(self, now: float) -> None:
-        parts = self._parts
-        parts.timers.cancel("graph")
-        changes = parts.replication.update()
+        state = self._state
+        state.timers.cancel("graph")
+        changes = state.replication.update()
         judged = self._judge_peers()  # first: no step below may name a hidden feed
         self._pauses.review(now)
         for feed in changes.removed:
-            parts.ebt.unfollow(feed)
+            state.ebt.unfollow(feed)
         for author, peer in changes.refused:
             self._refuse(author, peer, now)
         for feed in changes.added:
-            parts.ebt.follow(feed, now)
+            state.ebt.follow(feed, now)
         for author, peer in changes.allowed:
-            parts.ebt.allow(author, peer, now)
-            if author == parts.own:
+            state.ebt.allow(author, peer, now)
+            if author == state.own:
                 self._lifecycle.dial(now)
         self._act_on(judged, now)
         self._calls.rooms.follows_changed(now)
@@ -343,11 +341,11 @@ class Node:
 
     def _judge_peers(self) -> dict[FeedId, Changes]:
         judge = self._lifecycle.confidants.judge
-        return {session.peer: judge(session.peer) for session in self._parts.sessions.values()}
+        return {session.peer: judge(session.peer) for session in self._state.sessions.values()}
 
     def _act_on(self, judged: Mapping[FeedId, Changes], now: float) -> None:
         """Apply changes in what is withheld from each connected peer."""
-        parts = self._parts
+        state = self._state
         for peer, changes in judged.items():
             session = self._lifecycle.session_with(peer)
             if session is None:
@@ -355,53 +353,53 @@ class Node:
             for feed, _ in changes.refused:
                 self._refuse(feed, peer, now)
             for feed, _ in changes.allowed:
-                parts.ebt.allow(feed, peer, now)
+                state.ebt.allow(feed, peer, now)
                 self._calls.history.allow(session, feed, now)
-            parts.blobs.review(session.connection, is_helped=parts.fetches_for(peer))
+            state.blobs.review(session.connection, is_helped=state.fetches_for(peer))
 
     def _refuse(self, author: FeedId, peer: FeedId, now: float) -> None:
         """Apply a block: stop serving a feed to a peer, or disconnect it if the block is ours."""
-        parts = self._parts
-        if author == parts.own:
+        state = self._state
+        if author == state.own:
             self._lifecycle.unstage(peer)
         session = self._lifecycle.session_with(peer)
         if session is None:
             return
-        if author == parts.own:
+        if author == state.own:
             self._lifecycle.close(session, "blocked", now)
             return
-        parts.ebt.refuse(author, peer, now)
+        state.ebt.refuse(author, peer, now)
         self._calls.history.leave(session, author)
 
     def _check_stalls(self, now: float) -> None:
-        parts = self._parts
-        busy = {session.connection for session in parts.sessions.values() if session.pending}
-        sources = parts.ebt.sources
+        state = self._state
+        busy = {session.connection for session in state.sessions.values() if session.pending}
+        sources = state.ebt.sources
         sources.check_stalls(now, busy)
         self._guard.check_liars()
 
     # Traffic of peers
 
     def _on_from_peer(self, event: events.FromPeer, now: float) -> None:
-        session = self._parts.sessions.get(event.connection)
+        session = self._state.sessions.get(event.connection)
         if session is not None:
             self._calls.receive(session, event.event, now)
-            if self._parts.own_feed.is_guarded:
-                self._parts.tell_guard()
+            if self._state.own_feed.is_guarded:
+                self._state.sync_guard()
 
     def _on_drained(self, event: events.Drained, now: float) -> None:
-        session = self._parts.sessions.get(event.connection)
+        session = self._state.sessions.get(event.connection)
         if session is not None:
-            session.awaits_room = False
+            session.awaits_drain = False
             session.tested_at = now
-            session.report_room(event.queued_bytes, now)
-            self._parts.mark_dirty(session)
+            session.report_drained(event.queued_bytes, now)
+            self._state.mark_dirty(session)
 
     def _on_messages_sent(self, event: events.MessagesSent, now: float) -> None:
-        parts = self._parts
-        session = parts.sessions.get(event.connection)
+        state = self._state
+        session = state.sessions.get(event.connection)
         if session is not None:
-            session.confirm(parts.out, event, parts.ebt, now)
-            if event.feed == parts.own:
+            session.confirm(state.out, event, state.ebt, now)
+            if event.feed == state.own:
                 self._calls.receipts.expect(event.connection, now)
-            parts.mark_dirty(session)
+            state.mark_dirty(session)

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.gossip.events import FeedsSought
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
-from lichen.gossip.further.events import FeedsKept
 from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -174,7 +174,7 @@ class FeedLimit:
         service, before = self._service, self._stopped
         self._stopped = feeds
         if feeds or before:  # also if it is the same: a failed audit ends a pause
-            service.shell.deliver(FeedsKept(SETTING, {}, 0, stopped=tuple(feeds)))
+            service.shell.deliver(FeedsSought(SETTING, {}, 0, stopped=tuple(feeds)))
         if feeds != before:
             with saving():  # on a full disk, listing and removing feeds must not fail for this
                 service.store.local.set_setting(STOPPED, to_json(feeds) or None)

@@ -314,7 +314,7 @@ class Shell:
         match effect:
             case effects.Send():
                 self._sending.send(effect.connection, effect.command)
-            case effects.SendMessages() | effects.ReadBlob() | effects.AwaitRoom():
+            case effects.SendMessages() | effects.ReadBlob() | effects.AwaitDrain():
                 self._sending.send(effect.connection, effect)
             case effects.Ingest():
                 future = self.store.ingest(

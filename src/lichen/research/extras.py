@@ -3,8 +3,12 @@
 numba (extra ``lab-fast``) is used if it is installed, and numpy otherwise, with equal results.
 """
 
+import functools
 import importlib.util
 import os
+from collections.abc import Callable
+from enum import StrEnum
+from typing import Any
 
 NEEDED = ("numpy", "scipy", "matplotlib")
 """A peer runs without them: they come with the extra ``lab``."""
@@ -25,3 +29,24 @@ def one_thread_each() -> None:
     """
     for name in _THREADS:
         os.environ.setdefault(name, "1")
+
+
+class Engine(StrEnum):
+    """The library that computes a model. The results are the same."""
+
+    NUMPY = "numpy"
+    NUMBA = "numba"
+
+
+def best_engine() -> Engine:
+    """Return the fastest engine that is installed."""
+    return Engine.NUMBA if importlib.util.find_spec("numba") else Engine.NUMPY
+
+
+@functools.cache
+def compiled(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Compile a function of arrays and numbers with numba."""
+    import numba  # noqa: PLC0415 (optional)
+
+    made: Callable[..., Any] = numba.njit(cache=False)(function)
+    return made

@@ -25,11 +25,11 @@ WORKERS_S_MAX = 10
 """The time to wait for a cluster's first worker."""
 
 
-class ClusterFault(Exception):
+class ClusterError(Exception):
     """A cluster's scheduler or workers are unavailable or were lost."""
 
 
-class WorkerLost(Exception):
+class WorkerError(Exception):
     """A local worker process died during its task."""
 
 
@@ -46,7 +46,7 @@ def perform_here(
         for future in as_completed(futures):
             yield futures[future], future.result()
     except BrokenProcessPool as error:
-        raise WorkerLost(N_("A process of the lab ended in the middle of its work")) from error
+        raise WorkerError(N_("A process of the lab ended in the middle of its work")) from error
     except BaseException:
         pool.shutdown(wait=False, cancel_futures=True)
         for process in multiprocessing.active_children():
@@ -61,7 +61,7 @@ def perform_on_cluster(
 ) -> Iterator[tuple[int, Result]]:
     """Yield number and result of each task, computed by the workers of a Dask scheduler.
 
-    Raises ClusterFault.
+    Raises ``ClusterError``.
     """
     import distributed  # noqa: PLC0415 (a second to import, and only for clusters)
 
@@ -73,9 +73,9 @@ def perform_on_cluster(
         for future in distributed.as_completed(list(numbers), loop=client.loop):
             yield numbers[future], future.result()
     except distributed.scheduler.KilledWorker as error:
-        raise ClusterFault(N_("Workers of the cluster die in the middle of their work")) from error
+        raise ClusterError(N_("Workers of the cluster die in the middle of their work")) from error
     except (OSError, CancelledError) as error:
-        raise ClusterFault(N_("The scheduler at {address} went away", address=address)) from error
+        raise ClusterError(N_("The scheduler at {address} went away", address=address)) from error
     finally:
         client.close(timeout=CONNECT_S_MAX)
 
@@ -91,12 +91,12 @@ def _connect(address: str) -> Any:
         client = distributed.Client(address, timeout=CONNECT_S_MAX, set_as_default=False)
     except (OSError, TimeoutError, ValueError, AssertionError) as error:
         # It asserts that its own thread begins within ten seconds, which a busy machine may not do.
-        raise ClusterFault(N_("No scheduler answers at {address}", address=address)) from error
+        raise ClusterError(N_("No scheduler answers at {address}", address=address)) from error
     try:
         client.wait_for_workers(1, timeout=WORKERS_S_MAX)
     except TimeoutError as error:
         client.close(timeout=CONNECT_S_MAX)
-        raise ClusterFault(
+        raise ClusterError(
             N_("The scheduler at {address} has no workers", address=address)
         ) from error
     return client

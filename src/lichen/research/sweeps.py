@@ -15,7 +15,7 @@ import msgspec
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import (
     Experiment,
-    Impossible,
+    ParameterError,
     Run,
     Value,
     Values,
@@ -51,10 +51,10 @@ class Failed(msgspec.Struct, frozen=True):
 def plan(
     experiment: Experiment, seeds: Sequence[int], grid: Mapping[str, Sequence[Value]]
 ) -> list[Task]:
-    """Return every run of a sweep. Raises Impossible."""
+    """Return every run of a sweep. Raises ``ParameterError``."""
     count = math.prod(map(len, grid.values())) * len(seeds)
     if count > RUNS_MAX:
-        raise Impossible(f"that makes {count} runs; a sweep has at most {RUNS_MAX}")
+        raise ParameterError(f"that makes {count} runs; a sweep has at most {RUNS_MAX}")
     names = list(grid)
     tasks = [
         Task(experiment.name, seed, experiment.values(dict(zip(names, chosen, strict=True))))
@@ -68,7 +68,7 @@ def perform_task(task: Task) -> Run | Failed:
     """Perform one run. Invalid parameters give a ``Failed`` result."""
     try:
         return perform(EXPERIMENTS[task.experiment], task.seed, task.values)
-    except Impossible as error:
+    except ParameterError as error:
         return Failed(task, str(error))
 
 
@@ -118,7 +118,7 @@ class Results:
             try:
                 run = msgspec.json.decode(line, type=Run)
             except msgspec.DecodeError as error:
-                raise Impossible(
+                raise ParameterError(
                     f"line {number} of {self._path} is not a result: {error}"
                 ) from error
             self.runs[run.key] = run

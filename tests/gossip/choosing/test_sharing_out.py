@@ -1,9 +1,8 @@
 """A backlog over several slow links, and new messages in a mesh, in virtual time."""
 
 from lichen.feed.content import Contact
-from lichen.lab.gates.spreading import Mesh, sync_newcomer
-from lichen.lab.rivals.flood import Flood
-from lichen.lab.rivals.plumtree import Plumtree
+from lichen.lab.acceptance.dissemination import Mesh, sync_newcomer
+from lichen.lab.baselines.broadcast import Flood, Plumtree
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World

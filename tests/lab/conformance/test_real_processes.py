@@ -21,7 +21,7 @@ import pytest
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.network import Steady
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.world import World
 from lichen.node.client import open_client
 from lichen.node.home import Home, Settings, make_private_directory, write_secret

@@ -10,9 +10,9 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Event
 from lichen.lab.conformance.wired import WiredWorld
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 from lichen.wire.events import Command
 
@@ -61,18 +61,18 @@ def live(world: World) -> tuple[Trace, World]:
     """Let peers follow, write, push a blob, part, and meet again."""
     trace = Trace(world)
     world.watcher = trace
-    chance = Chance(3, "wired")
+    rng = Rng(3, "wired")
     peers = [world.add_peer() for _ in range(PEERS)]
     for peer in peers:
-        peer.follow(*(other for other in peers if other is not peer and chance.happens(0.5)))
-        for _ in range(chance.between(1, 9)):
+        peer.follow(*(other for other in peers if other is not peer and rng.happens(0.5)))
+        for _ in range(rng.between(1, 9)):
             peer.publish()
     for number, peer in enumerate(peers):
         world.connect(peer, peers[(number + 1) % PEERS])
-        world.connect(peer, peers[(number + 1 + chance.between(1, PEERS - 3)) % PEERS])
+        world.connect(peer, peers[(number + 1 + rng.between(1, PEERS - 3)) % PEERS])
     world.run(10)
-    blob = peers[0].add_blob(chance.octets(150_000))
-    world.tell(peers[1], events.BlobWanted(blob))
+    blob = peers[0].add_blob(rng.octets(150_000))
+    world.dispatch(peers[1], events.BlobWanted(blob))
     peers[2].speaks_ebt = False
     peers[2].block(peers[3])
     peers[4].crash()

@@ -11,10 +11,10 @@ import pytest
 
 from lichen.feed.message import ChainedMessage, Message, Rejected
 from lichen.gossip.calls.blob_downloads import BlobDownloads
-from lichen.gossip.connections import pipe
+from lichen.gossip.connections import flow_control
+from lichen.gossip.connections.ingest_results import IngestResults
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.session import Session
-from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.events import Audited, BlobStored
 from lichen.gossip.exchange import ebt
 from lichen.gossip.exchange.blobs import BlobExchange
@@ -26,7 +26,7 @@ from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.exchange.sources import Sources
 from lichen.gossip.node import Node
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.gossip.timers import Timers
 from lichen.lab.world.formats import SealedFormat
 from lichen.lab.world.memory import MemoryBlobs, MemoryLog
@@ -120,11 +120,11 @@ def what_is_received_is_served_as_history(patch: Patch) -> None:
 
 
 def what_was_audited_is_not_told(patch: Patch) -> None:
-    patch.setattr(Verdicts, "on_audited", _nothing)
+    patch.setattr(IngestResults, "on_audited", _nothing)
 
 
 def nobody_is_blamed_for_a_failed_audit(patch: Patch) -> None:
-    patch.setattr(Verdicts, "_distrust", _nothing)
+    patch.setattr(IngestResults, "_distrust", _nothing)
 
 
 def distrust_is_forgotten_with_the_run(patch: Patch) -> None:
@@ -132,7 +132,7 @@ def distrust_is_forgotten_with_the_run(patch: Patch) -> None:
 
     def on_started(self: Node, event: Any, now: float) -> None:
         started(self, event, now)
-        self._parts.distrusted = {}
+        self._state.distrusted = {}
 
     patch.setattr(Node, "_on_started", on_started)
 
@@ -142,7 +142,7 @@ def another_peer_is_not_asked_after_a_failed_audit(patch: Patch) -> None:
 
 
 def strangers_are_trusted(patch: Patch) -> None:
-    patch.setattr(Parts, "is_trusted", lambda self, peer: peer not in self.distrusted)
+    patch.setattr(CoreState, "is_trusted", lambda self, peer: peer not in self.distrusted)
 
 
 def an_audit_finds_nothing(patch: Patch) -> None:
@@ -322,13 +322,13 @@ def room_in_the_pipe_is_not_noticed(patch: Patch) -> None:
 
 
 def a_pipe_is_filled_without_end(patch: Patch) -> None:
-    patch.setattr(pipe, "QUEUED_BYTES_LOW", 2**40)
+    patch.setattr(flow_control, "QUEUED_BYTES_LOW", 2**40)
 
-    def report_room(self: Session, queued_bytes: int, now: float) -> None:
+    def report_drained(self: Session, queued_bytes: int, now: float) -> None:
         self.in_flight = self.stuck_since = None
-        self.awaits_room = False
+        self.awaits_drain = False
 
-    patch.setattr(Session, "report_room", report_room)
+    patch.setattr(Session, "report_drained", report_drained)
 
 
 def the_rest_of_a_long_feed_is_forgotten(patch: Patch) -> None:
@@ -348,7 +348,7 @@ def old_peers_are_not_told_of_news(patch: Patch) -> None:
 
 def a_failed_write_is_forgotten(patch: Patch) -> None:
     patch.setattr(
-        Verdicts, "on_ingest_failed", lambda self, event, _now: self._count_pending(event)
+        IngestResults, "on_ingest_failed", lambda self, event, _now: self._count_pending(event)
     )
 
 

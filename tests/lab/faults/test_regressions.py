@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from lichen.lab.faults.life import live
 from lichen.lab.faults.plan import PLAN_BYTES_MAX, read_plan, write_plan
+from lichen.lab.faults.run import run_plan
 
 FOLDER = Path(__file__).parent.parent / "regressions"
 FAULTS_MAX = 10
@@ -15,7 +15,7 @@ FAULTS_MAX = 10
 def test_a_life_that_failed_ends_well(path: Path) -> None:
     plan = read_plan(path)
     assert len(plan.faults) <= FAULTS_MAX
-    outcome = live(plan)
+    outcome = run_plan(plan)
     assert outcome.failure is None
 
 

@@ -13,10 +13,9 @@ import pytest
 from sizes import sliced
 
 from lichen.lab.checkers.tally import Tally
-from lichen.lab.faults.draw import draw_plan
-from lichen.lab.faults.life import live
-from lichen.lab.faults.plan import Fault, Plan
-from lichen.lab.faults.shrink import shrink
+from lichen.lab.faults.fuzz import shrink
+from lichen.lab.faults.plan import Fault, Plan, draw_plan
+from lichen.lab.faults.run import run_plan
 
 BUGS = runpy.run_path(str(Path(__file__).parent / "planted_bugs.py"))["BUGS"]
 SEEDS_QUICK = 60
@@ -58,13 +57,13 @@ LIKELY_SEEDS = {
 
 def lives_until_found(seeds: int) -> int | None:
     """Return how many plans it takes until one fails."""
-    return next((seed + 1 for seed in range(seeds) if live(draw_plan(seed)).failure), None)
+    return next((seed + 1 for seed in range(seeds) if run_plan(draw_plan(seed)).failure), None)
 
 
 def failing_plan(bug: str, seeds: int) -> Plan | None:
     """Return a plan that fails."""
     order = sorted(range(seeds), key=lambda seed: seed != LIKELY_SEEDS.get(bug))
-    return next((plan for plan in map(draw_plan, order) if live(plan).failure), None)
+    return next((plan for plan in map(draw_plan, order) if run_plan(plan).failure), None)
 
 
 def test_there_are_enough_bugs_to_say_something() -> None:
@@ -86,7 +85,7 @@ def test_nearly_all_planted_bugs_are_found_in_a_campaign() -> None:
             plant(patch)
             found[name] = lives_until_found(SEEDS)
         print(f"{name}: {found[name] or 'not found'}", flush=True)
-    missed = [name for name, lives in found.items() if lives is None]
+    missed = [name for name, runs in found.items() if runs is None]
     assert len(missed) <= (1 - FOUND_SHARE) * len(BUGS), missed
 
 
@@ -104,9 +103,9 @@ def test_a_claim_that_was_taken_back_and_is_still_believed_shows(
         posts=(5, 5, 5),
         faults=(Fault(8.0, "detour", 1, 2, 20),),
     )
-    assert live(plan).failure is None
+    assert run_plan(plan).failure is None
     BUGS["a_lower_claim_is_not_believed"](monkeypatch)
-    assert (live(plan).check or "").startswith("same")
+    assert (run_plan(plan).check or "").startswith("same")
 
 
 def test_a_failing_life_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -114,9 +113,9 @@ def test_a_failing_life_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
     plan = failing_plan("what_was_sent_counts_as_received", 200)
     assert plan is not None
     small = shrink(plan)
-    assert live(small).check == live(plan).check
+    assert run_plan(small).check == run_plan(plan).check
     assert len(small.faults) <= 10 < len(plan.faults)
 
 
 def test_planted_bugs_are_gone_afterwards() -> None:
-    assert live(draw_plan(1), Tally()).failure is None
+    assert run_plan(draw_plan(1), Tally()).failure is None

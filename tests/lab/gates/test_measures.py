@@ -11,11 +11,17 @@ import pytest
 from lichen.gossip.effects import Dial, Effect
 from lichen.gossip.events import Event
 from lichen.gossip.node import Node
-from lichen.lab.checkers.friends import FriendWatch
-from lichen.lab.gates import community, laptop
-from lichen.lab.gates.gate import Figure
-from lichen.lab.gates.stage import HANDSHAKE_BYTES, Meter, Rival, Scenario, populate
-from lichen.lab.rivals.dialling import RandomNeighbours, SsbConn
+from lichen.lab.acceptance import community, laptop
+from lichen.lab.acceptance.harness import (
+    HANDSHAKE_BYTES,
+    Baseline,
+    Figure,
+    FriendWatch,
+    Meter,
+    Scenario,
+    populate,
+)
+from lichen.lab.baselines.neighbours import RandomNeighbours, SsbConn
 from lichen.lab.world.peers import LabPeer
 
 BENCH = Path(__file__).parents[3] / "bench" / "network.py"
@@ -23,15 +29,15 @@ BENCH = Path(__file__).parents[3] / "bench" / "network.py"
 
 class NeverDials(Node):
     def __init__(self, peer: LabPeer) -> None:
-        super().__init__(peer.id, peer.log, peer.chance, peer.world.feed_format.parse)
+        super().__init__(peer.id, peer.log, peer.rng, peer.world.feed_format.parse)
 
     def handle(self, event: Event, now: float) -> list[Effect]:
         return [each for each in super().handle(event, now) if not isinstance(each, Dial)]
 
 
-def among(count: int, rival: Rival) -> list[LabPeer]:
+def among(count: int, baseline: Baseline) -> list[LabPeer]:
     """Return running peers. The first, not started, knows all and follows the second."""
-    first, *others = populate(1, {0: [1]}, [rival, *[None] * count]).peers
+    first, *others = populate(1, {0: [1]}, [baseline, *[None] * count]).peers
     first.offer(*others)
     for other in others:
         other.start()

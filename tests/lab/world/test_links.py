@@ -5,10 +5,10 @@ from collections.abc import Iterator
 import pytest
 
 from lichen.feed.identity import generate_identity
-from lichen.lab.world.chance import Chance
-from lichen.lab.world.links import ROOM_BYTES, End, frame_bytes
-from lichen.lab.world.network import Lognormal, Square, Steady
+from lichen.lab.world.latency import Lognormal, Square, Steady
+from lichen.lab.world.links import DRAINED_BYTES, End, frame_bytes
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
 from lichen.lab.world.world import World
 from lichen.wire.connection import Connection
 from lichen.wire.events import Answer, BodyType, CallKind, Command, EndCall, OpenCall, SendItems
@@ -110,13 +110,13 @@ def test_what_is_not_read_waits_and_room_is_told_afterwards() -> None:
     came: list[int] = []
     rooms: list[float] = []
     end.pipe._deliver = lambda _end, command, _size: came.append(command.call)
-    world.report_room = lambda _end: rooms.append(world.now)  # type: ignore[method-assign]
+    world.report_drained = lambda _end: rooms.append(world.now)  # type: ignore[method-assign]
     end.pipe.set_read(is_read=False)
     for call in range(1, 6):
         end.pipe.put(SendItems(call, BodyType.BINARY, (b"x" * 50_000,)))
     world.run(12.0)
     assert came == []
-    assert end.pipe.queued_bytes > 4 * 50_000 > ROOM_BYTES
+    assert end.pipe.queued_bytes > 4 * 50_000 > DRAINED_BYTES
     end.pipe.set_read(is_read=True)
     world.run(13.0)
     assert came == [1, 2, 3, 4, 5]
@@ -132,7 +132,7 @@ def test_a_stuck_pipe_loses_everything_and_its_queue_stays() -> None:
     end.pipe.put(SendItems(1, BodyType.BINARY, (b"x" * 200_000,)))
     world.run(30.0)
     assert came == []
-    assert end.pipe.queued_bytes > ROOM_BYTES
+    assert end.pipe.queued_bytes > DRAINED_BYTES
 
 
 def test_one_way_cuts_stop_one_direction_and_every_dial() -> None:
@@ -158,15 +158,15 @@ def test_one_way_cuts_stop_one_direction_and_every_dial() -> None:
 
 
 def test_latency_models_keep_their_shape() -> None:
-    chance = Chance(1, "latency")
+    rng = Rng(1, "latency")
     square = Square(1)
-    there, back = square.draw_s(chance, 1, 2), square.draw_s(chance, 2, 1)
+    there, back = square.draw_s(rng, 1, 2), square.draw_s(rng, 2, 1)
     assert there == back
     assert 0.005 <= there <= 0.005 + 0.1 * 2**0.5
     (x, y), (u, v) = square.place(1), square.place(2)
     assert there == pytest.approx(0.005 + 0.1 * ((x - u) ** 2 + (y - v) ** 2) ** 0.5, abs=1e-12)
-    assert square.draw_s(chance, 3, 3) == 0.005
-    drawn = sorted(Lognormal(0.08).draw_s(chance, 1, 2) for _ in range(5_000))
+    assert square.draw_s(rng, 3, 3) == 0.005
+    drawn = sorted(Lognormal(0.08).draw_s(rng, 1, 2) for _ in range(5_000))
     assert drawn[2_500] == pytest.approx(0.08, rel=0.05)
     assert drawn[-1] < 0.4
 

@@ -6,9 +6,14 @@ from unittest.mock import Mock, call
 
 import pytest
 
-from lichen.lab.world import pages
-from lichen.lab.world.garbage import no_collections, rare_collections
-from lichen.lab.world.pages import HUGE_BYTES, find_regions, use_huge_pages
+from lichen.lab.world import tuning
+from lichen.lab.world.tuning import (
+    HUGE_BYTES,
+    find_regions,
+    no_collections,
+    rare_collections,
+    use_huge_pages,
+)
 
 MAPS = """\
 00400000-00a00000 r-xp 00000000 fd:00 131 /usr/bin/python3.11
@@ -31,8 +36,8 @@ def test_only_what_the_system_moves_is_counted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     madvise = Mock(side_effect=[-1, 0])
-    monkeypatch.setattr(pages.ctypes, "CDLL", lambda _name: Mock(madvise=madvise))
-    monkeypatch.setattr(pages, "_MAPS", tmp_path / "maps")
+    monkeypatch.setattr(tuning.ctypes, "CDLL", lambda _name: Mock(madvise=madvise))
+    monkeypatch.setattr(tuning, "_MAPS", tmp_path / "maps")
     assert use_huge_pages() == 0, "a system without this file"
     (tmp_path / "maps").write_text(MAPS)
     assert use_huge_pages() == 2 * HUGE_BYTES

@@ -34,7 +34,7 @@ def test_news_come_soon_after_a_change_that_was_noticed(seed: int, event: events
         other.publish()
     world.run(world.now + 60.0)
     assert [roamer.has(other) for other in others] == [2, 2], "TCP says nothing"
-    world.tell(roamer, event)
+    world.dispatch(roamer, event)
     world.run(world.now + 10.0)
     assert [roamer.has(other) for other in others] == [3, 3]
 
@@ -43,11 +43,11 @@ def test_an_hour_without_network_costs_no_time_afterwards() -> None:
     world, (roamer, *others) = friends(1)
     for other in others:
         world.cut(roamer, other)
-    world.tell(roamer, events.NetworkChanged(is_online=False))
+    world.dispatch(roamer, events.NetworkChanged(is_online=False))
     world.run(world.now + 3600.0)
     others[0].publish()
     world.heal()
-    world.tell(roamer, events.NetworkChanged(is_online=True))
+    world.dispatch(roamer, events.NetworkChanged(is_online=True))
     world.run(world.now + 1.0)
     assert roamer.has(others[0]) == 3
 
@@ -56,6 +56,6 @@ def test_who_is_still_there_is_not_disturbed() -> None:
     world, peers = friends(2)
     before = [set(peer.ends) for peer in peers]
     for peer in peers:
-        world.tell(peer, events.Resumed())
+        world.dispatch(peer, events.Resumed())
     world.run(world.now + 30.0)
     assert [set(peer.ends) for peer in peers] == before

@@ -2,8 +2,8 @@
 
 import pytest
 
-from lichen.lab.gates.stage import time_until
-from lichen.lab.world.network import Steady
+from lichen.lab.acceptance.harness import time_until
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.peers import NOTICE_S, LabPeer
 from lichen.lab.world.world import SILENCE_S, World
 

@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from lichen.lab.faults.draw import draw_plan
-from lichen.lab.faults.life import live
+from lichen.lab.faults.plan import draw_plan
+from lichen.lab.faults.run import run_plan
 from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.world import TooLong, World
+from lichen.lab.world.world import StepLimitError, World
 
 
 def friends(world: World, count: int) -> list[LabPeer]:
@@ -35,7 +35,7 @@ def test_the_same_seed_gives_the_same_trace_and_another_one_another() -> None:
     assert play(1).trace_hash == play(1).trace_hash
     assert play(1).trace_hash != play(2).trace_hash
     for seed in (3, 4, 5):
-        assert live(draw_plan(seed)) == live(draw_plan(seed))
+        assert run_plan(draw_plan(seed)) == run_plan(draw_plan(seed))
 
 
 def test_real_signatures_change_nothing_but_themselves() -> None:
@@ -47,8 +47,8 @@ def test_real_signatures_change_nothing_but_themselves() -> None:
 @pytest.mark.parametrize("hash_seed", ["0", "4242"])
 def test_the_trace_does_not_depend_on_how_python_hashes(hash_seed: str) -> None:
     program = (
-        "from lichen.lab.faults.draw import draw_plan\n"
-        "from lichen.lab.faults.life import live\n"
+        "from lichen.lab.faults.plan import draw_plan\n"
+        "from lichen.lab.faults.run import live\n"
         "print(*(live(draw_plan(seed)).trace_hash for seed in (5, 6, 7)))\n"
     )
     done = subprocess.run(
@@ -58,7 +58,7 @@ def test_the_trace_does_not_depend_on_how_python_hashes(hash_seed: str) -> None:
         text=True,
         check=True,
     )
-    assert done.stdout.split() == [live(draw_plan(seed)).trace_hash for seed in (5, 6, 7)]
+    assert done.stdout.split() == [run_plan(draw_plan(seed)).trace_hash for seed in (5, 6, 7)]
 
 
 def test_a_crash_leaves_own_messages_and_a_beginning_of_the_rest() -> None:
@@ -115,5 +115,5 @@ def test_a_world_that_never_rests_is_stopped() -> None:
         world.after(0.0, again)
 
     again()
-    with pytest.raises(TooLong, match="1000 steps by second 0"):
+    with pytest.raises(StepLimitError, match="1000 steps by second 0"):
         world.run(10.0)

@@ -107,7 +107,7 @@ def test_what_was_sent_but_not_stored_is_no_replica(
         async with open_peer("me") as me, open_peer("a") as friend:
             await follow(friend, me)
             await me.publish([POST])
-            monkeypatch.setattr("lichen.gossip.parts.Parts.ingest", lambda *_arguments: None)
+            monkeypatch.setattr("lichen.gossip.state.CoreState.ingest", lambda *_arguments: None)
             know(me, friend)
             await until(lambda: any(each.sent for each in me.shell.core.exchanges()))
             report = await sync(me, timeout=0.5)

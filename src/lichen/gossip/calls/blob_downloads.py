@@ -15,7 +15,7 @@ from lichen.gossip.limits import (
     DOWNLOAD_S_MAX,
     DOWNLOAD_STALL_S,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import BodyType, CallEnded, CallKind, ItemsReceived, SendItems
 
 BLOBS_GET = ("blobs", "get")
@@ -26,23 +26,23 @@ class BlobDownloads(CallPart):
 
     __slots__ = ("_blobs", "_listener")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
-        self._blobs = parts.blobs
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
+        self._blobs = state.blobs
         self._listener = Listener(items=self.receive, end=self.receive_end)
-        self.timers = {"blob": self.check_stall, "blobs": lambda _, _now: parts.blobs.retry()}
+        self.timers = {"blob": self.check_stall, "blobs": lambda _, _now: state.blobs.retry()}
         self.events = {BlobStored: self._on_stored, BlobFailed: self._on_failed}
 
     def start(self, now: float) -> None:
         """Request the wanted blobs that a peer has."""
         for peer, blob, size in self._blobs.choose():
-            session = self._parts.sessions[peer.connection]
+            session = self._state.sessions[peer.connection]
             args = b'[{"key":"%s","max":%d}]' % (blob.encode(), self._blobs.limit)
             call = session.open_call(
-                self._parts.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
+                self._state.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
             )
             self._blobs.begin(peer, Download(blob, peer.connection, call, size, now))
-            self._parts.timers.set("blob", now + DOWNLOAD_STALL_S, peer.connection)
+            self._state.timers.set("blob", now + DOWNLOAD_STALL_S, peer.connection)
 
     def _find(self, session: Session) -> Download:
         download = self._blobs.peers[session.connection].download
@@ -59,7 +59,7 @@ class BlobDownloads(CallPart):
             self._give_up(session, download, "not the blob", now, is_lie=True)
             return
         items = tuple(event.items)
-        self._parts.out.append(WriteBlob(session.connection, download.call, download.blob, items))
+        self._state.out.append(WriteBlob(session.connection, download.call, download.blob, items))
 
     def receive_end(self, session: Session, event: CallEnded, now: float) -> None:
         """Finish a download whose stream has ended, or abandon it if it is incomplete."""
@@ -69,23 +69,23 @@ class BlobDownloads(CallPart):
             self._give_up(session, download, None, now, is_lie=event.error is None)
             return
         download.is_finishing = True
-        self._parts.out.append(FinishBlob(session.connection, download.call, download.blob))
+        self._state.out.append(FinishBlob(session.connection, download.call, download.blob))
 
     def _give_up(
         self, session: Session, download: Download, reason: str | None, now: float, *, is_lie: bool
     ) -> None:
         """Abandon a download. With a ``reason``, also end its call."""
-        parts = self._parts
+        state = self._state
         if reason is not None:
-            session.end_call(parts.out, download.call, reason)
+            session.end_call(state.out, download.call, reason)
         if download.received:
-            parts.out.append(DropBlob(session.connection, download.call))
+            state.out.append(DropBlob(session.connection, download.call))
         self._blobs.fail(download, is_lie=is_lie)
-        parts.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
+        state.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
 
     def check_stall(self, connection: ConnectionId, now: float) -> None:
         """Abandon a download that has stalled or is taking too long."""
-        session = self._parts.sessions[connection]
+        session = self._state.sessions[connection]
         peer = self._blobs.peers.get(connection)
         download = None if peer is None else peer.download
         if download is None or download.is_finishing:
@@ -97,35 +97,35 @@ class BlobDownloads(CallPart):
         if due_at <= now:
             self._give_up(session, download, "stalled", now, is_lie=False)
         else:
-            self._parts.timers.set("blob", due_at, connection)
+            self._state.timers.set("blob", due_at, connection)
 
     def _on_stored(self, event: BlobStored, now: float) -> None:
         """Notify interested peers and the user that a blob is stored."""
-        parts = self._parts
+        state = self._state
         download, is_wanted = self._blobs.stored(event.blob, event.size)
         if download is not None and not download.is_finishing:
-            session = parts.sessions[download.connection]
-            session.end_call(parts.out, download.call)
-            parts.out.append(DropBlob(download.connection, download.call))
+            session = state.sessions[download.connection]
+            session.end_call(state.out, download.call)
+            state.out.append(DropBlob(download.connection, download.call))
         for peer in self._blobs.peers.values():
             if peer.changes_call and peer.is_confidant:
                 item = SendItems(peer.changes_call, BodyType.TEXT, (event.blob.encode(),))
-                parts.sessions[peer.connection].send(parts.out, item)
+                state.sessions[peer.connection].send(state.out, item)
         if is_wanted:
-            parts.out.append(Notify("blob", detail=event.blob))
+            state.out.append(Notify("blob", detail=event.blob))
 
     def _on_failed(self, event: BlobFailed, now: float) -> None:
         """Try another peer, or wait for the disk."""
-        parts = self._parts
+        state = self._state
         download = self._blobs.find(event.blob, event.connection, event.call)
         if download is None:
             return
-        session = parts.sessions.get(event.connection)
+        session = state.sessions.get(event.connection)
         if session is not None and not download.is_finishing:
-            session.end_call(parts.out, event.call, "not now")
-            parts.out.append(DropBlob(event.connection, event.call))
+            session.end_call(state.out, event.call, "not now")
+            state.out.append(DropBlob(event.connection, event.call))
         if event.is_peers_fault:
             self._blobs.fail(download, is_lie=True)
         else:
             self._blobs.hold(download)
-        parts.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
+        state.timers.set_if_unset("blobs", now + BLOB_RETRY_S)

@@ -20,6 +20,7 @@ from lichen.gossip.events import (
     BlobRemoved,
     BlobsNamed,
     BlobsOffered,
+    BlobsSought,
     BlobWanted,
 )
 from lichen.gossip.exchange.blob_peer import BlobPeer, ServedBlob
@@ -32,7 +33,6 @@ from lichen.gossip.exchange.blob_requests import (
     parse_request,
     parse_wants,
 )
-from lichen.gossip.further.events import BlobsSought
 from lichen.gossip.limits import (
     BLOBS_PER_HAS_MAX,
     BLOBS_SERVED_FRIEND_MAX,
@@ -43,7 +43,7 @@ from lichen.gossip.limits import (
     WANTS_REMEMBERED_FRIEND_MAX,
     WANTS_REMEMBERED_STRANGER_MAX,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     AnswerReceived,
     BodyType,
@@ -74,21 +74,21 @@ class BlobCalls(CallPart):
         "_wants",
     )
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
-        self._blobs = parts.blobs
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
+        self._blobs = state.blobs
         self._wants = Listener(items=self._receive_wants, end=self._wants_ended)
-        self._changes = Listener(items=self._receive_changes, end=self._old_way_ended)
-        self._haves = Listener(answer=self._receive_haves, end=self._old_way_ended)
+        self._changes = Listener(items=self._receive_changes, end=self._legacy_ended)
+        self._haves = Listener(answer=self._receive_haves, end=self._legacy_ended)
         self._their_wants = Listener(end=self._their_wants_ended)
         self._their_changes = Listener(end=self._their_changes_ended)
         self._served = Listener(end=self._served_ended)
         self.events = {
             BlobRead: self._on_read,
-            BlobWanted: lambda event, _now: parts.blobs.want(event.blob),
-            BlobsSought: lambda event, _now: parts.blobs.seek(event),
-            BlobPushed: lambda event, _now: parts.blobs.push(event.blob),
-            BlobRemoved: lambda event, _now: parts.blobs.end_push(event.blob),
+            BlobWanted: lambda event, _now: state.blobs.want(event.blob),
+            BlobsSought: lambda event, _now: state.blobs.seek(event),
+            BlobPushed: lambda event, _now: state.blobs.push(event.blob),
+            BlobRemoved: lambda event, _now: state.blobs.end_push(event.blob),
             BlobsNamed: self._on_named,
             BlobsOffered: self._on_offered,
         }
@@ -108,27 +108,27 @@ class BlobCalls(CallPart):
         """Ask a connected peer what it wants and has."""
         if self._blobs.store is not None:
             peer = self._blobs.open(session.connection, session.peer)
-            peer.is_helped = self._parts.fetches_for(session.peer)
-            session.open_call(self._parts.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
+            peer.is_helped = self._state.fetches_for(session.peer)
+            session.open_call(self._state.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
 
     def disconnected(self, session: Session, now: float) -> None:
         """Forget a peer's wants and haves, and discard its partial download."""
         download = self._blobs.close(session.connection)
         if download is not None and download.received:
-            self._parts.out.append(DropBlob(download.connection, download.call))
+            self._state.out.append(DropBlob(download.connection, download.call))
 
     def _is_friend(self, session: Session) -> bool:
-        return self._parts.replication.is_friend(session.peer)
+        return self._state.replication.is_friend(session.peer)
 
     def _on_named(self, event: BlobsNamed, _now: float) -> None:
         self._blobs.disclosure.name(event)
-        self._tell_strangers((*event.public, *event.private))
+        self._notify_strangers((*event.public, *event.private))
 
     def _on_offered(self, event: BlobsOffered, _now: float) -> None:
         self._blobs.disclosure.offer(event)
-        self._tell_strangers(event.added)
+        self._notify_strangers(event.added)
 
-    def _tell_strangers(self, blobs: Collection[BlobId]) -> None:
+    def _notify_strangers(self, blobs: Collection[BlobId]) -> None:
         for peer in self._blobs.peers.values():
             if not peer.is_confidant:
                 self._blobs.repeat(peer, blobs)
@@ -139,13 +139,13 @@ class BlobCalls(CallPart):
         peer = self._blobs.peers[session.connection]
         peer.want_calls += 1
         if peer.want_calls > WANT_CALLS_MAX:
-            self._parts.doom(session, "wants-flood")
+            self._state.close(session, "wants-flood")
             return
         if peer.their_call:
-            session.end_call(self._parts.out, peer.their_call)
+            session.end_call(self._state.out, peer.their_call)
         peer.their_call = event.call
         session.calls[event.call] = self._their_wants
-        self._blobs.tell_all(peer)
+        self._blobs.resend_all(peer)
 
     def _their_wants_ended(self, session: Session, _event: CallEnded, _now: float) -> None:
         peer = self._blobs.peers[session.connection]
@@ -155,10 +155,10 @@ class BlobCalls(CallPart):
     def _serve_changes(self, session: Session, event: CallReceived, _now: float) -> None:
         peer = self._blobs.peers[session.connection]
         if not (peer.is_confidant and self._is_friend(session)):
-            session.end_call(self._parts.out, event.call, missing_method(event.name))
+            session.end_call(self._state.out, event.call, missing_method(event.name))
             return
         if peer.changes_call:
-            session.end_call(self._parts.out, peer.changes_call)
+            session.end_call(self._state.out, peer.changes_call)
         peer.changes_call = event.call
         session.calls[event.call] = self._their_changes
 
@@ -168,7 +168,7 @@ class BlobCalls(CallPart):
     def _answer_ids(self, session: Session, event: CallReceived, _now: float) -> None:
         asked = parse_ids(event.args)
         if isinstance(asked, str):
-            session.end_call(self._parts.out, event.call, asked)
+            session.end_call(self._state.out, event.call, asked)
             return
         ids, is_list = asked
         peer = self._blobs.peers[session.connection]
@@ -178,12 +178,12 @@ class BlobCalls(CallPart):
             answers = [size is not None for size in sizes]
             for blob, size in zip(ids, sizes, strict=True):
                 if size is None:
-                    self._hear_want(session, peer, blob, 1)
+                    self._receive_want(session, peer, blob, 1)
         body = orjson.dumps(answers if is_list else answers[0])
-        session.answer(self._parts.out, event.call, body)
+        session.answer(self._state.out, event.call, body)
 
     def _serve_blob(self, session: Session, event: CallReceived, _now: float) -> None:
-        out, call = self._parts.out, event.call
+        out, call = self._state.out, event.call
         peer = self._blobs.peers[session.connection]
         request = parse_request(event.args, is_slice=event.name == _GET_SLICE)
         if isinstance(request, str):
@@ -192,7 +192,7 @@ class BlobCalls(CallPart):
         size = self._blobs.size_for(peer, request.blob)
         if size is None:
             session.end_call(out, call, NOT_HERE)
-            self._hear_want(session, peer, request.blob, 1)
+            self._receive_want(session, peer, request.blob, 1)
             return
         is_friend = self._is_friend(session)
         served_max = BLOBS_SERVED_FRIEND_MAX if is_friend else BLOBS_SERVED_STRANGER_MAX
@@ -205,23 +205,23 @@ class BlobCalls(CallPart):
             return
         peer.served[call] = ServedBlob(call, request.blob, request.start, end)
         session.calls[call] = self._served
-        self._parts.mark_dirty(session)
+        self._state.mark_dirty(session)
 
     def _served_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         del self._blobs.peers[session.connection].served[event.call]
-        self._parts.mark_dirty(session)
+        self._state.mark_dirty(session)
 
     # Wants and haves
 
-    def _hear_want(self, session: Session, peer: BlobPeer, blob: BlobId, hops: int) -> None:
+    def _receive_want(self, session: Session, peer: BlobPeer, blob: BlobId, hops: int) -> None:
         size = self._blobs.size_for(peer, blob)
         if size is not None:
             if size:
-                self._blobs.tell(peer, blob, size)
+                self._blobs.queue_notice(peer, blob, size)
             return
         is_friend = self._is_friend(session)
-        room = WANTS_REMEMBERED_FRIEND_MAX if is_friend else WANTS_REMEMBERED_STRANGER_MAX
-        if len(peer.wants) < room or blob in peer.wants:
+        wants_max = WANTS_REMEMBERED_FRIEND_MAX if is_friend else WANTS_REMEMBERED_STRANGER_MAX
+        if len(peer.wants) < wants_max or blob in peer.wants:
             peer.wants[blob] = hops
         if peer.is_helped:
             self._blobs.ask(peer, blob, hops)
@@ -236,14 +236,16 @@ class BlobCalls(CallPart):
                 continue
             for blob, number in wants.items():
                 if number < 0:
-                    self._hear_want(session, peer, blob, -number)
+                    self._receive_want(session, peer, blob, -number)
                 else:
                     # Its want is retained: the peer may be pushing the blob and counting holders.
-                    self._hear_claim(session, peer, blob, number)
+                    self._receive_claim(session, peer, blob, number)
         if session.malformed_count > MALFORMED_MAX:
-            self._parts.doom(session, "malformed-items")
+            self._state.close(session, "malformed-items")
 
-    def _hear_claim(self, session: Session, peer: BlobPeer, blob: BlobId, size: int | None) -> None:
+    def _receive_claim(
+        self, session: Session, peer: BlobPeer, blob: BlobId, size: int | None
+    ) -> None:
         self._blobs.claim(peer, blob, size, is_friend=self._is_friend(session))
 
     def _wants_ended(self, session: Session, event: CallEnded, _now: float) -> None:
@@ -252,25 +254,25 @@ class BlobCalls(CallPart):
         if event.error is None or peer.has_heard:
             return
         peer.is_legacy = True
-        session.open_call(self._parts.out, _CHANGES, b"[]", CallKind.SOURCE, self._changes)
+        session.open_call(self._state.out, _CHANGES, b"[]", CallKind.SOURCE, self._changes)
         for blob, want in self._blobs.wants.items():
-            self._blobs.tell(peer, blob, -want.hops)
+            self._blobs.queue_notice(peer, blob, -want.hops)
 
     def _receive_changes(self, session: Session, event: ItemsReceived, _now: float) -> None:
         peer = self._blobs.peers[session.connection]
         for item in event.items:
             blob = parse_change(item)
             if blob is not None:
-                self._hear_claim(session, peer, blob, None)
+                self._receive_claim(session, peer, blob, None)
 
     def _receive_haves(self, session: Session, event: AnswerReceived, _now: float) -> None:
         peer = self._blobs.peers[session.connection]
         asked = peer.has_calls.pop(event.call)
         for blob, has_it in zip(asked, parse_haves(event.body, len(asked)), strict=False):
             if has_it:
-                self._hear_claim(session, peer, blob, None)
+                self._receive_claim(session, peer, blob, None)
 
-    def _old_way_ended(self, session: Session, event: CallEnded, _now: float) -> None:
+    def _legacy_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         """Stop asking a peer that refuses the legacy calls too."""
         peer = self._blobs.peers[session.connection]
         peer.has_calls.pop(event.call, None)
@@ -280,53 +282,53 @@ class BlobCalls(CallPart):
 
     def _on_read(self, event: BlobRead, now: float) -> None:
         """Continue with the blob being served, or with the next one."""
-        session = self._parts.sessions.get(event.connection)
+        session = self._state.sessions.get(event.connection)
         peer = self._blobs.peers.get(event.connection)
         if session is None or peer is None:
             return
         run, peer.in_flight = peer.in_flight, None
-        session.report_room(event.queued_bytes, now)
-        session.keep_room(self._parts.out, now)
-        self._parts.mark_dirty(session)
+        session.report_drained(event.queued_bytes, now)
+        session.throttle(self._state.out, now)
+        self._state.mark_dirty(session)
         served = peer.served.get(event.call)
         if served is None or run is None:
             return
         served.at = event.end
         if event.end < run.end:
             del peer.served[event.call]
-            session.end_call(self._parts.out, event.call, NOT_HERE)
+            session.end_call(self._state.out, event.call, NOT_HERE)
         elif served.at >= served.end:
             del peer.served[event.call]
-            session.end_call(self._parts.out, event.call)
+            session.end_call(self._state.out, event.call)
 
     def flush(self, session: Session, now: float) -> None:
         """Send pending wants, haves and blob data while the buffer has space."""
         peer = self._blobs.peers.get(session.connection)
         if peer is None:
             return
-        while (peer.news or peer.must_tell) and not session.awaits_room:
+        while (peer.news or peer.must_send) and not session.awaits_drain:
             some = dict(list(peer.news.items())[:WANTS_PER_FRAME_MAX])
             for blob in some:
                 del peer.news[blob]
-            self._tell(session, peer, some)
-            session.keep_room(self._parts.out, now)
-        if peer.served and not session.awaits_room:
+            self._send_notices(session, peer, some)
+            session.throttle(self._state.out, now)
+        if peer.served and not session.awaits_drain:
             run = peer.take_run()
             if run is not None:
-                self._parts.out.append(run)
+                self._state.out.append(run)
 
-    def _tell(self, session: Session, peer: BlobPeer, some: dict[BlobId, int]) -> None:
-        peer.must_tell = False
+    def _send_notices(self, session: Session, peer: BlobPeer, some: dict[BlobId, int]) -> None:
+        peer.must_send = False
         if peer.their_call:
             item = SendItems(peer.their_call, BodyType.JSON, (encode_wants(some),))
-            session.send(self._parts.out, item)
+            session.send(self._state.out, item)
         wanted = tuple(blob for blob, number in some.items() if number < 0)
         if not peer.is_legacy:
             return
         for start in range(0, len(wanted), BLOBS_PER_HAS_MAX):
             asked = wanted[start : start + BLOBS_PER_HAS_MAX]
             args = orjson.dumps([asked])
-            call = session.open_call(self._parts.out, _HAS, args, CallKind.ASYNC, self._haves)
+            call = session.open_call(self._state.out, _HAS, args, CallKind.ASYNC, self._haves)
             peer.has_calls[call] = asked
 
     def save_pushes(self) -> None:
@@ -336,4 +338,4 @@ class BlobCalls(CallPart):
             blob, _ = unsaved.popitem()
             holders = self._blobs.pushes.get(blob)
             peers = None if holders is None else tuple(holders)
-            self._parts.out.append(SavePush(blob, peers))
+            self._state.out.append(SavePush(blob, peers))

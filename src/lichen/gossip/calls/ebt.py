@@ -16,11 +16,11 @@ from lichen.gossip.calls.part import CallPart, Method, first_option
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.exchange.choosing.mute import WAIT_S, MutePeers, asks_for_all, is_of_go_ssb
-from lichen.gossip.exchange.choosing.sharing import SHARE_S, STORE_BUSY_MESSAGES, Sharing
-from lichen.gossip.exchange.choosing.spares import GATHER_S
 from lichen.gossip.exchange.ebt import Verdict
 from lichen.gossip.exchange.notes import looks_like_notes, parse_notes
+from lichen.gossip.exchange.selection.backlog import SHARE_S, STORE_BUSY_MESSAGES, BacklogBalancer
+from lichen.gossip.exchange.selection.mute import WAIT_S, MutePeers, asks_for_all, is_of_go_ssb
+from lichen.gossip.exchange.selection.spares import GATHER_S
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import (
     EBT_ANSWER_S_MAX,
@@ -32,7 +32,7 @@ from lichen.gossip.limits import (
     MALFORMED_MAX,
     SAVE_CLOCK_S,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     BodyType,
     CallEnded,
@@ -53,13 +53,13 @@ _RECONNECTED = "reconnected to peer"
 class EbtCalls(CallPart):
     """Runs one EBT session on each connection."""
 
-    __slots__ = ("_history", "_listener", "_mute", "_sharing")
+    __slots__ = ("_balancer", "_history", "_listener", "_mute")
 
-    def __init__(self, parts: Parts, history: HistoryCalls) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState, history: HistoryCalls) -> None:
+        super().__init__(state)
         self._history = history
-        self._sharing = Sharing(parts.ebt.sources, parts.ebt.sessions)
-        self._mute = MutePeers(parts.own, parts.log, parts.replication, parts.ebt.sources)
+        self._balancer = BacklogBalancer(state.ebt.sources, state.ebt.sessions)
+        self._mute = MutePeers(state.own, state.log, state.replication, state.ebt.sources)
         self._listener = Listener(items=self._receive, end=self._ended)
         replicate = Method(CallKind.DUPLEX, self._serve)
         self.methods = {
@@ -71,18 +71,18 @@ class EbtCalls(CallPart):
             "ebt": self._check,
             "clocks": self._save_clocks,
             "first-word": self._check_news,
-            "share": self._share,
+            "share": self._rebalance,
             "mute-test": self._test_mute,
             "mute-wait": self._wait_for_source,
             "mute": self._ask_mute,
-            "spares": lambda _connection, now: parts.ebt.spares.ask(now),
+            "spares": lambda _connection, now: state.ebt.spares.ask(now),
         }
 
     # Sessions
 
     def connected(self, session: Session, now: float) -> None:
         """Call a peer that we dialled, or wait for the call of one that dialled us."""
-        if session.peer in self._parts.rooms and not self._parts.replication.is_wanted(
+        if session.peer in self._state.rooms and not self._state.replication.is_wanted(
             session.peer
         ):
             session.refuses_history = True  # a room stores no feeds
@@ -93,19 +93,19 @@ class EbtCalls(CallPart):
 
     def _open(self, session: Session, now: float) -> None:
         call = session.open_call(
-            self._parts.out, EBT_REPLICATE, _ARGS, CallKind.DUPLEX, self._listener
+            self._state.out, EBT_REPLICATE, _ARGS, CallKind.DUPLEX, self._listener
         )
         self._begin(session, call, is_client=True, now=now)
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
-        out = self._parts.out
+        out = self._state.out
         refusal = _check_args(event.args)
         if refusal is not None:
             session.end_call(out, event.call, refusal)
             return
         session.ebt_sessions += 1
         if session.ebt_sessions > EBT_SESSIONS_MAX:
-            self._parts.doom(session, "ebt-flood")
+            self._state.close(session, "ebt-flood")
             return
         if session.ebt is not None:
             session.end_call(out, session.ebt.call, _RECONNECTED)
@@ -114,7 +114,7 @@ class EbtCalls(CallPart):
         self._begin(session, event.call, is_client=False, now=now)
 
     def _begin(self, session: Session, call: int, *, is_client: bool, now: float) -> None:
-        session.ebt = self._parts.ebt.open(
+        session.ebt = self._state.ebt.open(
             session.connection,
             session.peer,
             call,
@@ -128,22 +128,22 @@ class EbtCalls(CallPart):
         """Allow a peer time to send its first notes, and to receive ours if they go first."""
         sending_s = 0.0 if session.ebt is None else len(session.ebt.notes) * EBT_NOTE_S
         wait_s = min(max(EBT_ANSWER_S_MAX, sending_s), EBT_NOTES_S_MAX)
-        self._parts.timers.set("ebt", now + wait_s, session.connection)
+        self._state.timers.set("ebt", now + wait_s, session.connection)
 
-    def hear_arriving(self, session: Session, event: FrameArriving, now: float) -> None:
+    def on_frame_arriving(self, session: Session, event: FrameArriving, now: float) -> None:
         """Record the arrival of bytes that may be part of an item."""
         if session.ebt is not None and event.call in (0, session.ebt.call):
             session.ebt.arriving_at = now
 
     def _check(self, connection: ConnectionId, now: float) -> None:
         """Retry an ebt.replicate call that has ended, or fall back to history streams."""
-        session = self._parts.sessions[connection]
+        session = self._state.sessions[connection]
         if (ebt := session.ebt) is not None:
             if ebt.has_heard:
                 return
             due_at = min(ebt.arriving_at + EBT_ANSWER_S_MAX, ebt.begun_at + EBT_NOTES_S_MAX)
             if now < due_at:
-                self._parts.timers.set("ebt", due_at, connection)
+                self._state.timers.set("ebt", due_at, connection)
                 return
         if session.is_client and session.ebt is None and session.ebt_retries < EBT_RETRIES_MAX:
             session.ebt_retries += 1
@@ -155,43 +155,43 @@ class EbtCalls(CallPart):
         has_heard = session.ebt is not None and session.ebt.has_heard
         self.disconnected(session, now)
         if event.call > 0 and (not has_heard or session.ebt_retries >= EBT_RETRIES_MAX):
-            self._parts.timers.cancel("ebt", session.connection)
+            self._state.timers.cancel("ebt", session.connection)
             self._history.start(session, now)
         else:
-            self._parts.timers.set("ebt", now + EBT_RETRY_S, session.connection)
+            self._state.timers.set("ebt", now + EBT_RETRY_S, session.connection)
 
     def disconnected(self, session: Session, now: float) -> None:
         """End the connection's EBT session, if any, and save the peer's clock."""
         if session.ebt is not None:
             ended, session.ebt = session.ebt, None
             self._cancel_mute(session.connection)
-            session.saved_clock = self._parts.ebt.close(session.connection, now)
-            self._parts.out.append(SaveClock(session.peer, session.saved_clock))
-            if self._parts.ebt.spares.count_loss(ended, now):
-                self._parts.timers.set_if_unset("spares", now + GATHER_S)
+            session.saved_clock = self._state.ebt.close(session.connection, now)
+            self._state.out.append(SaveClock(session.peer, session.saved_clock))
+            if self._state.ebt.spares.count_loss(ended, now):
+                self._state.timers.set_if_unset("spares", now + GATHER_S)
 
     # Sources
 
     def _check_news(self, _connection: ConnectionId, now: float) -> None:
-        parts = self._parts
-        busy = {session.connection for session in parts.sessions.values() if session.pending}
-        parts.ebt.first_word.check(now, busy)
-        parts.ebt.first_word.arm(parts.timers)
+        state = self._state
+        busy = {session.connection for session in state.sessions.values() if session.pending}
+        state.ebt.fastest.check(now, busy)
+        state.ebt.fastest.arm(state.timers)
 
-    def _share(self, _connection: ConnectionId, now: float) -> None:
-        parts = self._parts
-        if sum(session.pending for session in parts.sessions.values()) <= STORE_BUSY_MESSAGES:
-            self._sharing.share_out(now)
+    def _rebalance(self, _connection: ConnectionId, now: float) -> None:
+        state = self._state
+        if sum(session.pending for session in state.sessions.values()) <= STORE_BUSY_MESSAGES:
+            self._balancer.rebalance(now)
 
     def _await_store(self, ebt: EbtSession, batch: list[RawMessage], now: float) -> None:
         """Record messages that await the store, so that no other peer is asked for them."""
-        parts, sources = self._parts, self._parts.ebt.sources
+        state, sources = self._state, self._state.ebt.sources
         arrived = {raw.author: raw.sequence for raw in batch}
         sources.unstored.update(arrived)
         sources.behind.update(dict.fromkeys(arrived))
-        if ebt.backlog_at == now and len(parts.ebt.sessions) > 1:
+        if ebt.backlog_at == now and len(state.ebt.sessions) > 1:
             ebt.recent_count += len(batch)
-            parts.timers.set_if_unset("share", now + SHARE_S)
+            state.timers.set_if_unset("share", now + SHARE_S)
 
     # Mute peers
 
@@ -203,17 +203,17 @@ class EbtCalls(CallPart):
             ebt.announces, ebt.is_mute = True, False
             self._cancel_mute(ebt.connection)
         elif is_of_go_ssb(item):
-            self._parts.timers.set("mute", now, ebt.connection)
+            self._state.timers.set("mute", now, ebt.connection)
         else:
-            self._parts.timers.set("mute-test", now + WAIT_S + ebt.lag_s, ebt.connection)
+            self._state.timers.set("mute-test", now + WAIT_S + ebt.lag_s, ebt.connection)
 
     def _test_mute(self, connection: ConnectionId, now: float) -> None:
-        ebt = self._parts.ebt.sessions[connection]
+        ebt = self._state.ebt.sessions[connection]
         if self._mute.test(ebt):
-            self._parts.timers.set("mute", now + WAIT_S + ebt.lag_s, connection)
+            self._state.timers.set("mute", now + WAIT_S + ebt.lag_s, connection)
 
     def _ask_mute(self, connection: ConnectionId, now: float) -> None:
-        ebt, timers = self._parts.ebt.sessions[connection], self._parts.timers
+        ebt, timers = self._state.ebt.sessions[connection], self._state.timers
         if not ebt.is_mute:
             self._mute.adopt(ebt)
             ebt.on_unasked = lambda: timers.set("mute-wait", 0.0, connection)
@@ -222,50 +222,50 @@ class EbtCalls(CallPart):
             self._wait_for_source(connection, now)
 
     def _wait_for_source(self, connection: ConnectionId, now: float) -> None:
-        self._parts.timers.set_if_unset("mute", now + WAIT_S, connection)
+        self._state.timers.set_if_unset("mute", now + WAIT_S, connection)
 
     def _cancel_mute(self, connection: ConnectionId) -> None:
         for kind in ("mute", "mute-test", "mute-wait"):
-            self._parts.timers.cancel(kind, connection)
+            self._state.timers.cancel(kind, connection)
 
     # Clocks
 
     def _save_clocks(self, _connection: ConnectionId, _now: float) -> None:
         """Save all clocks that have changed, with one timer for all peers."""
-        parts = self._parts
-        for session in parts.sessions.values():
+        state = self._state
+        for session in state.sessions.values():
             ebt = session.ebt
             if ebt is not None and ebt.heard_count != session.saved_count:
                 session.saved_count = ebt.heard_count
-                parts.out.append(SaveClock(session.peer, parts.ebt.clock_of(ebt)))
+                state.out.append(SaveClock(session.peer, state.ebt.clock_of(ebt)))
 
     def _answer_clock(self, session: Session, event: CallReceived, now: float) -> None:
-        parts = self._parts
+        state = self._state
         refusal = _check_format(first_option(event.args))
-        if session.awaits_room:
+        if session.awaits_drain:
             refusal = "read the answers before"
         if refusal is not None:
-            session.end_call(parts.out, event.call, refusal)
+            session.end_call(state.out, event.call, refusal)
             return
         clock = {
             feed: audited
-            for feed in parts.replication.wanted
-            if (audited := parts.log.audited(feed))
-            and parts.replication.is_shared(feed, session.peer)
+            for feed in state.replication.wanted
+            if (audited := state.log.audited(feed))
+            and state.replication.is_shared(feed, session.peer)
         }
-        session.answer(parts.out, event.call, orjson.dumps(clock))
-        session.keep_room(parts.out, now)
+        session.answer(state.out, event.call, orjson.dumps(clock))
+        session.throttle(state.out, now)
 
     # Items
 
     def _receive(self, session: Session, event: ItemsReceived, now: float) -> None:
-        parts, ebt = self._parts, session.ebt
+        state, ebt = self._state, session.ebt
         assert ebt is not None, "the call is that of the session"
         batch: list[RawMessage] = []
         for item in event.items:
-            raw = None if looks_like_notes(item) else parts.parse(item)
+            raw = None if looks_like_notes(item) else state.parse(item)
             if isinstance(raw, RawMessage):
-                verdict = parts.ebt.receive_message(ebt, raw.author, raw.sequence, now)
+                verdict = state.ebt.receive_message(ebt, raw.author, raw.sequence, now)
                 if verdict is Verdict.TAKE:
                     batch.append(raw)
                 elif verdict is Verdict.DUPLICATE:
@@ -275,17 +275,17 @@ class EbtCalls(CallPart):
             else:
                 self._receive_notes(session, ebt, item, event.body_type, now)
         if batch:
-            parts.ingest(session, batch)
+            state.ingest(session, batch)
             self._await_store(ebt, batch, now)
-        parts.ebt.first_word.arm(parts.timers)
-        parts.timers.set_if_unset("clocks", now + SAVE_CLOCK_S)
+        state.ebt.fastest.arm(state.timers)
+        state.timers.set_if_unset("clocks", now + SAVE_CLOCK_S)
         if session.malformed_count > MALFORMED_MAX:
-            parts.doom(session, "malformed-items")
+            state.close(session, "malformed-items")
 
     def _receive_notes(
         self, session: Session, ebt: EbtSession, item: bytes, body_type: BodyType, now: float
     ) -> None:
-        parts = self._parts
+        state = self._state
         members = parse_notes(item) if body_type is BodyType.JSON else None
         if members is None:
             session.malformed_count += 1
@@ -293,11 +293,11 @@ class EbtCalls(CallPart):
         if not ebt.has_heard and ebt.arriving_at >= ebt.begun_at:
             ebt.lag_s = min(now - ebt.begun_at, EBT_NOTES_S_MAX)
         self._watch(ebt, item, members, now)
-        parts.ebt.receive_notes(ebt, members, now)
+        state.ebt.receive_notes(ebt, members, now)
         if session.caller is not None:
             self._history.stop(session)
-        if parts.own in members and parts.own in ebt.slots:
-            parts.hear_own_feed(session, ebt.claims.get(parts.own, -1), now)
+        if state.own in members and state.own in ebt.slots:
+            state.record_own_claim(session, ebt.claims.get(state.own, -1), now)
 
 
 def _check_args(args: bytes) -> str | None:

@@ -17,7 +17,7 @@ from lichen.gossip.exchange.history import (
 )
 from lichen.gossip.exchange.notes import encode_note
 from lichen.gossip.exchange.replication import Changes
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallEnded, CallKind, CallReceived, ItemsReceived
 from lichen.wire.packets import missing_method
 
@@ -29,44 +29,44 @@ class HistoryCalls(CallPart):
 
     __slots__ = ("_asked", "_asking_back", "_served")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self._asked = Listener(items=self._receive, end=self._ended)
         self._served = Listener(end=self._served_ended)
         self._asking_back: set[ConnectionId] = set()
         self.methods = {_HISTORY: Method(CallKind.SOURCE, self._serve)}
         self.timers = {
-            "history": lambda connection, now: self._pump(parts.sessions[connection], now)
+            "history": lambda connection, now: self._pump(state.sessions[connection], now)
         }
 
     # Incoming calls
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
-        parts = self._parts
+        state = self._state
         if session.ebt is None:
             self.start(session, now)
         request = parse_request(event.args)
         if isinstance(request, str):
-            session.end_call(parts.out, event.call, request)
+            session.end_call(state.out, event.call, request)
             return
         feed = request.feed
-        if feed == parts.own and request.is_live and request.with_old:
+        if feed == state.own and request.is_live and request.with_old:
             session.own_claim = request.first - 1
-        blockers = parts.replication.blocked_by.get(session.peer, {})
-        if feed != parts.own and (not parts.replication.is_wanted(feed) or feed in blockers):
-            session.end_call(parts.out, event.call)
+        blockers = state.replication.blocked_by.get(session.peer, {})
+        if feed != state.own and (not state.replication.is_wanted(feed) or feed in blockers):
+            session.end_call(state.out, event.call)
             return
         if request.is_live and self._leave_to_ebt(session, request, now):
-            session.end_call(parts.out, event.call)
+            session.end_call(state.out, event.call)
             return
         if session.caller is not None and session.caller.hint(feed):
             self._pump(session, now)
-        session.server.set_friend(is_friend=parts.replication.is_wanted(session.peer))
-        if session.server.add(ServedStream(event.call, request, parts.log.audited(feed))):
+        session.server.set_friend(is_friend=state.replication.is_wanted(session.peer))
+        if session.server.add(ServedStream(event.call, request, state.log.audited(feed))):
             session.calls[event.call] = self._served
-            parts.mark_dirty(session)
+            state.mark_dirty(session)
         else:
-            session.end_call(parts.out, event.call, "too many streams")
+            session.end_call(state.out, event.call, "too many streams")
 
     def _leave_to_ebt(self, session: Session, request: HistoryRequest, now: float) -> bool:
         """Serve a feed by EBT only, if the peer would take it twice; return whether it would.
@@ -82,7 +82,7 @@ class HistoryCalls(CallPart):
             self._asking_back.add(session.connection)
         elif session.connection in self._asking_back:
             note = encode_note(request.first - 1, receives=False)
-            self._parts.ebt.receive_notes(ebt, {request.feed: note}, now)
+            self._state.ebt.receive_notes(ebt, {request.feed: note}, now)
         return session.connection in self._asking_back
 
     def disconnected(self, session: Session, _now: float) -> None:
@@ -91,7 +91,7 @@ class HistoryCalls(CallPart):
 
     def _served_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         session.server.remove(event.call)
-        self._parts.mark_dirty(session)
+        self._state.mark_dirty(session)
 
     # Outgoing calls
 
@@ -99,7 +99,7 @@ class HistoryCalls(CallPart):
         """Request each feed separately from a peer without EBT."""
         if session.caller is not None or session.refuses_history:
             return
-        replication = self._parts.replication
+        replication = self._state.replication
         session.caller = HistoryCaller()
         for feed in replication.wanted:
             if replication.is_shared(feed, session.peer):
@@ -110,9 +110,9 @@ class HistoryCalls(CallPart):
         """Stop the per-feed requests, because EBT has started or the peer refuses them."""
         if session.caller is not None:
             for call in session.caller.by_call:
-                session.end_call(self._parts.out, call)
+                session.end_call(self._state.out, call)
             session.caller = None
-            self._parts.timers.cancel("history", session.connection)
+            self._state.timers.cancel("history", session.connection)
 
     def ask_again(self, session: Session, feeds: Iterable[FeedId], at: float, now: float) -> None:
         """Restart the open streams of these feeds."""
@@ -133,81 +133,81 @@ class HistoryCalls(CallPart):
     def leave(self, session: Session, feed: FeedId) -> None:
         """Stop exchanging a feed with a peer, in both directions."""
         for call in session.server.streams_of(feed):
-            session.end_history(self._parts.out, call)
+            session.end_history(self._state.out, call)
         if session.caller is not None:
             self._end(session, session.caller.drop(feed))
 
     def allow(self, session: Session, feed: FeedId, now: float) -> None:
         """Ask a peer for a feed that was withheld from it."""
-        if session.caller is not None and self._parts.replication.is_shared(feed, session.peer):
+        if session.caller is not None and self._state.replication.is_shared(feed, session.peer):
             session.caller.want(feed)
             self._pump(session, now)
 
     def update(self, changes: Changes, now: float) -> None:
         """Apply changes of the replication set."""
-        for session in self._parts.sessions.values():
+        for session in self._state.sessions.values():
             if session.server.streams or session.caller is not None:
                 for feed in changes.removed:
                     self.leave(session, feed)
             if session.caller is not None:
                 for feed in changes.added:
-                    if self._parts.replication.is_shared(feed, session.peer):
+                    if self._state.replication.is_shared(feed, session.peer):
                         session.caller.want(feed)
                 self._pump(session, now)
 
     def _end(self, session: Session, call: int | None) -> None:
         if call is not None:
-            session.end_call(self._parts.out, call)
+            session.end_call(self._state.out, call)
 
     def _pump(self, session: Session, now: float) -> None:
         """Open as many calls as are due."""
-        parts, caller = self._parts, session.caller
+        state, caller = self._state, session.caller
         if caller is None:
             return
         while (taken := caller.take_next(now)) is not None:
             feed, is_live = taken
-            if feed in parts.ebt.sources.frozen:
+            if feed in state.ebt.sources.frozen:
                 continue
-            if feed == parts.own and parts.own_feed.is_guarded:
+            if feed == state.own and state.own_feed.is_guarded:
                 is_live = False  # the end of the stream is the answer that the guard waits for
             args = b'[{"id":"%s","seq":%d,"live":%s,"keys":false}]' % (
                 feed.encode(),
-                parts.log.received(feed) + 1,
+                state.log.received(feed) + 1,
                 b"true" if is_live else b"false",
             )
-            call = session.open_call(parts.out, _HISTORY, args, CallKind.SOURCE, self._asked)
+            call = session.open_call(state.out, _HISTORY, args, CallKind.SOURCE, self._asked)
             caller.opened(feed, call, is_live=is_live)
         at = caller.next_at()
         if at is not None:
-            parts.timers.set("history", at, session.connection)
+            state.timers.set("history", at, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        parts, caller = self._parts, session.caller
+        state, caller = self._state, session.caller
         assert caller is not None, "the call is one of the caller's"
         feed = caller.by_call[event.call]
-        received = parts.log.received(feed)
+        received = state.log.received(feed)
         batch = []
         for item in event.items:
-            raw = parts.parse(item)
+            raw = state.parse(item)
             if not isinstance(raw, RawMessage):
                 session.malformed_count += 1
-            elif raw.author != feed or feed in parts.ebt.sources.frozen:
+            elif raw.author != feed or feed in state.ebt.sources.frozen:
                 session.ignored_count += 1
             elif raw.sequence <= received:
                 session.duplicate_count += 1
             else:
                 batch.append(raw)
         caller.heard(feed)
-        parts.ingest(session, batch)
+        state.ingest(session, batch)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
-        parts, caller = self._parts, session.caller
+        state, caller = self._state, session.caller
         assert caller is not None, "the call is one of the caller's"
         feed = caller.ended(event.call, now)
         if event.error == missing_method(_HISTORY):
             session.refuses_history = True
             self.stop(session)
             return
-        if feed == parts.own and event.error is None:
-            parts.hear_own_feed(session, 0, now)
+        if feed == state.own and event.error is None:
+            state.record_own_claim(session, 0, now)
         self._pump(session, now)

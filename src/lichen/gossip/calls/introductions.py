@@ -18,7 +18,7 @@ from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import Notify
 from lichen.gossip.events import ConnectionId, IntroductionWanted
 from lichen.gossip.exchange.notes import decode_note
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived
 
 MESSAGES_MAX = 1_000
@@ -52,7 +52,7 @@ class _Message(msgspec.Struct):
 _decode = msgspec.json.Decoder(_Message).decode
 
 
-class _Asking(msgspec.Struct):
+class _Request(msgspec.Struct):
     """The state of the request to one stranger."""
 
     fields: dict[str, str] = {}
@@ -65,90 +65,90 @@ class _Asking(msgspec.Struct):
 class Introductions(CallPart):
     """Fetches the profiles of strangers, on ``IntroductionWanted``."""
 
-    __slots__ = ("_asking", "_listener", "known")
+    __slots__ = ("_listener", "_requests", "known")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self.known: Mapping[FeedId, Mapping[str, str]] = {}
         """``name`` and ``image`` by stranger. Never mutated, so any thread may read it."""
-        self._asking: dict[ConnectionId, _Asking] = {}
+        self._requests: dict[ConnectionId, _Request] = {}
         self._listener = Listener(items=self._receive, end=self._ended, expects_error=True)
-        self.timers = {"introduction": self._look}
+        self.timers = {"introduction": self._check}
         self.events = {IntroductionWanted: self._on_wanted}
 
     def _on_wanted(self, event: IntroductionWanted, now: float) -> None:
-        parts = self._parts
-        if not parts.is_stranger(event.peer) or (event.peer in self.known and not event.is_anew):
+        state = self._state
+        if not state.is_stranger(event.peer) or (event.peer in self.known and not event.is_anew):
             return
-        for connection, session in parts.sessions.items():
-            if session.peer == event.peer and connection not in self._asking:
-                self._asking[connection] = _Asking()
-                parts.timers.set("introduction", now + WAIT_S, connection)
+        for connection, session in state.sessions.items():
+            if session.peer == event.peer and connection not in self._requests:
+                self._requests[connection] = _Request()
+                state.timers.set("introduction", now + WAIT_S, connection)
 
     def disconnected(self, session: Session, _now: float) -> None:
         """Retain the fields received so far."""
-        asking = self._asking.pop(session.connection, None)
-        if asking is not None and asking.size:
-            self._remember(session.peer, asking.fields)
+        request = self._requests.pop(session.connection, None)
+        if request is not None and request.size:
+            self._remember(session.peer, request.fields)
 
-    def _look(self, connection: ConnectionId, now: float) -> None:
-        parts = self._parts
-        session = parts.sessions[connection]
-        if self._asking[connection].call:
+    def _check(self, connection: ConnectionId, now: float) -> None:
+        state = self._state
+        session = state.sessions[connection]
+        if self._requests[connection].call:
             self._finish(session)
-        elif not parts.is_stranger(session.peer):
-            del self._asking[connection]
+        elif not state.is_stranger(session.peer):
+            del self._requests[connection]
         elif session.ebt and not session.ebt.has_heard and now < session.since + WAIT_S_MAX:
-            parts.timers.set("introduction", now + WAIT_S, connection)
+            state.timers.set("introduction", now + WAIT_S, connection)
         else:
             self._ask(session, 1)
-            parts.timers.set("introduction", now + ANSWER_S_MAX, connection)
+            state.timers.set("introduction", now + ANSWER_S_MAX, connection)
 
     def _ask(self, session: Session, first: int) -> None:
-        asking = self._asking[session.connection]
-        asking.first, asking.count = first, 0
+        request = self._requests[session.connection]
+        request.first, request.count = first, 0
         session.is_asked_for_receipt = True  # ssb-replicate answers both calls by asking back
         options = {"id": session.peer, "seq": first, "limit": MESSAGES_MAX, "keys": False}
         args = msgspec.json.encode([options])
-        asking.call = session.open_call(
-            self._parts.out, ("createHistoryStream",), args, CallKind.SOURCE, self._listener
+        request.call = session.open_call(
+            self._state.out, ("createHistoryStream",), args, CallKind.SOURCE, self._listener
         )
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        asking = self._asking[session.connection]
+        request = self._requests[session.connection]
         for item in event.items:
-            asking.count += 1
-            asking.size += len(item)
-            if asking.count > MESSAGES_MAX or asking.size > BYTES_MAX:
+            request.count += 1
+            request.size += len(item)
+            if request.count > MESSAGES_MAX or request.size > BYTES_MAX:
                 self._finish(session)
                 return
-            asking.fields |= _said_of_itself(session.peer, item)
+            request.fields |= _parse_profile(session.peer, item)
 
     def _ended(self, session: Session, _event: CallEnded, _now: float) -> None:
-        asking = self._asking[session.connection]
-        if asking.first == 1 and asking.count == MESSAGES_MAX:
+        request = self._requests[session.connection]
+        if request.first == 1 and request.count == MESSAGES_MAX:
             note = session.ebt.declined.get(session.peer, -1) if session.ebt else -1
             self._ask(session, max(MESSAGES_MAX, decode_note(note).sequence - MESSAGES_MAX) + 1)
         else:
             self._finish(session)
 
     def _finish(self, session: Session) -> None:
-        parts, asking = self._parts, self._asking.pop(session.connection)
-        parts.timers.cancel("introduction", session.connection)
-        if asking.call in session.calls:
-            session.end_call(parts.out, asking.call)
-        self._remember(session.peer, asking.fields)
-        image = asking.fields.get("image")
-        if is_blob_id(image) and parts.blobs.store is not None:
-            parts.blobs.want(image)
+        state, request = self._state, self._requests.pop(session.connection)
+        state.timers.cancel("introduction", session.connection)
+        if request.call in session.calls:
+            session.end_call(state.out, request.call)
+        self._remember(session.peer, request.fields)
+        image = request.fields.get("image")
+        if is_blob_id(image) and state.blobs.store is not None:
+            state.blobs.want(image)
 
     def _remember(self, peer: FeedId, fields: Mapping[str, str]) -> None:
         self.known = dict([*self.known.items(), (peer, fields)][-STRANGERS_MAX:])
         if fields:
-            self._parts.out.append(Notify("introduced", peer=peer))
+            self._state.out.append(Notify("introduced", peer=peer))
 
 
-def _said_of_itself(peer: FeedId, item: bytes) -> dict[str, str]:
+def _parse_profile(peer: FeedId, item: bytes) -> dict[str, str]:
     """Return the name and picture that a message sets for its author; "" removes one."""
     try:
         message = _decode(item)
@@ -157,15 +157,15 @@ def _said_of_itself(peer: FeedId, item: bytes) -> dict[str, str]:
     about = message.content
     if (message.author, about.type, _link(about.about)) != (peer, "about", peer):
         return {}
-    said = {}
+    profile = {}
     if isinstance(about.name, str) and about.name.strip():
-        said["name"] = about.name[:TEXT_CHARACTERS_MAX]
+        profile["name"] = about.name[:TEXT_CHARACTERS_MAX]
     if is_blob_id(image := _link(about.image)):
-        said["image"] = image
+        profile["image"] = image
     for field, value in (("name", about.name), ("image", about.image)):
         if isinstance(value, dict) and value.get("remove"):
-            said[field] = ""
-    return said
+            profile[field] = ""
+    return profile
 
 
 def _link(value: object) -> object:

@@ -11,7 +11,7 @@ import orjson
 
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallKind, CallReceived
 
 CallName = tuple[str, ...]
@@ -29,10 +29,10 @@ class Method(NamedTuple):
 class CallPart:
     """One part of the protocol."""
 
-    __slots__ = ("_parts", "events", "methods", "timers")
+    __slots__ = ("_state", "events", "methods", "timers")
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState) -> None:
+        self._state = state
         self.methods: Mapping[CallName, Method] = {}
         self.timers: Mapping[str, Callable[[ConnectionId, float], None]] = {}
         """Handlers by timer name. A connection's timers are cancelled when it closes."""

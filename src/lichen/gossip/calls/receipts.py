@@ -24,8 +24,8 @@ from lichen.gossip.events import (
     ReceiptRecalled,
     ReceiptsWanted,
 )
-from lichen.gossip.exchange.slots import UNTOLD
-from lichen.gossip.parts import Parts
+from lichen.gossip.exchange.slots import NOT_NOTED
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived
 
 ASK_S_MIN = 0.3
@@ -85,96 +85,96 @@ class Receipts(CallPart):
 
     __slots__ = ("_listener", "_receipts")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self._receipts: dict[ConnectionId, _Receipt] = {}
         self._listener = Listener(items=self._receive, end=self._ended, expects_error=True)
-        self.timers = {"receipt": self._look, "receipt-answer": self._give_up}
+        self.timers = {"receipt": self._check, "receipt-answer": self._give_up}
         self.events = {ReceiptRecalled: self._on_recalled, ReceiptsWanted: self._on_wanted}
 
     def _on_recalled(self, event: ReceiptRecalled, now: float) -> None:
-        if event.connection in self._parts.sessions:
+        if event.connection in self._state.sessions:
             self._receipts[event.connection] = _Receipt(event.sequence)
-            self._parts.timers.set("receipt", now + ASK_S_MIN, event.connection)
+            self._state.timers.set("receipt", now + ASK_S_MIN, event.connection)
 
     def _on_wanted(self, event: ReceiptsWanted, now: float) -> None:
         for connection in self._receipts:
             self.expect(connection, now)
-            session = self._parts.sessions[connection]
+            session = self._state.sessions[connection]
             if event.is_urgent and _has_begun(session):
-                self._ask(session, self._parts.log.received(self._parts.own), now)
+                self._ask(session, self._state.log.received(self._state.own), now)
 
     def expect(self, connection: ConnectionId, now: float) -> None:
         """Check a peer soon, because it is about to have more of the own feed."""
         receipt = self._receipts.get(connection)
         if receipt is not None:
             if receipt.wait_s > ASK_S_MIN:
-                self._parts.timers.cancel("receipt", connection)
+                self._state.timers.cancel("receipt", connection)
             receipt.wait_s = ASK_S_MIN
-            self._parts.timers.set_if_unset("receipt", now + ASK_S_MIN, connection)
+            self._state.timers.set_if_unset("receipt", now + ASK_S_MIN, connection)
 
     def disconnected(self, session: Session, _now: float) -> None:
         """Forget a connection."""
         self._receipts.pop(session.connection, None)
 
-    def _look(self, connection: ConnectionId, now: float) -> None:
+    def _check(self, connection: ConnectionId, now: float) -> None:
         """Apply a peer's claim, and request a receipt if one is still missing."""
-        parts, receipt = self._parts, self._receipts[connection]
-        session, newest = parts.sessions[connection], parts.log.received(parts.own)
+        state, receipt = self._state, self._receipts[connection]
+        session, newest = state.sessions[connection], state.log.received(state.own)
         claim = self._claim(session)
         if claim is not None and claim <= receipt.saved:
             self._confirm(session, claim)
         if receipt.saved >= newest and (_has_begun(session) or not newest):
             return
-        is_returning = parts.own_feed.is_guarded and (claim or 0) > newest
+        is_returning = state.own_feed.is_guarded and (claim or 0) > newest
         if self._wants_own(session) and session.in_flight is None and not is_returning:
             self._ask(session, newest, now)
         receipt.wait_s = min(receipt.wait_s * 1.5, ASK_S_MAX)
-        parts.timers.set("receipt", now + receipt.wait_s, connection)
+        state.timers.set("receipt", now + receipt.wait_s, connection)
 
     def _claim(self, session: Session) -> int | None:
         """Return how much of the own feed a peer has claimed on this connection, if anything."""
-        own, ebt = self._parts.own, session.ebt
-        if ebt is None or own not in ebt.slots or ebt.slots[own].sent == UNTOLD:
+        own, ebt = self._state.own, session.ebt
+        if ebt is None or own not in ebt.slots or ebt.slots[own].sent == NOT_NOTED:
             return session.own_claim
         return ebt.claims.get(own)
 
     def _wants_own(self, session: Session) -> bool:
-        own, ebt = self._parts.own, session.ebt
+        own, ebt = self._state.own, session.ebt
         if ebt is not None and ebt.has_heard:
             return ebt.claims.get(own, -1) >= 0
         return own in session.server.live
 
     def _ask(self, session: Session, sequence: int, now: float) -> None:
-        parts, receipt = self._parts, self._receipts[session.connection]
+        state, receipt = self._state, self._receipts[session.connection]
         if receipt.call or receipt.answered or receipt.is_refuted:
             return
         session.is_asked_for_receipt = True
         receipt.asked = max(1, sequence)
         receipt.claimed = min(self._claim(session) or 0, sequence)
         args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
-            parts.own.encode(),
+            state.own.encode(),
             receipt.asked,
         )
-        receipt.call = session.open_call(parts.out, _HISTORY, args, CallKind.SOURCE, self._listener)
-        parts.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
+        receipt.call = session.open_call(state.out, _HISTORY, args, CallKind.SOURCE, self._listener)
+        state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
         """Pass the answer to the store, which only compares it: its sequence is taken."""
-        parts, receipt = self._parts, self._receipts[session.connection]
-        raw = parts.parse(event.items[0]) if event.items and receipt.asked else None
+        state, receipt = self._state, self._receipts[session.connection]
+        raw = state.parse(event.items[0]) if event.items and receipt.asked else None
         if (
             isinstance(raw, RawMessage)
-            and raw.author == parts.own
-            and 0 < raw.sequence <= parts.log.received(parts.own)
+            and raw.author == state.own
+            and 0 < raw.sequence <= state.log.received(state.own)
         ):
             receipt.asked, receipt.answered = 0, raw.sequence
-            session.ingest(parts.out, [raw], session.peer, verifies_all=True)
+            session.ingest(state.out, [raw], session.peer, verifies_all=True)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
         receipt = self._receipts[session.connection]
         receipt.call = 0
-        self._parts.timers.cancel("receipt-answer", session.connection)
+        self._state.timers.cancel("receipt-answer", session.connection)
         if not receipt.asked:
             return
         if event.error is None and receipt.compared < receipt.claimed < receipt.asked:
@@ -183,8 +183,8 @@ class Receipts(CallPart):
             self._count_claim(session)  # 0 if it has lost what it once had
 
     def _give_up(self, connection: ConnectionId, _now: float) -> None:
-        session, receipt = self._parts.sessions[connection], self._receipts[connection]
-        session.end_call(self._parts.out, receipt.call)
+        session, receipt = self._state.sessions[connection], self._receipts[connection]
+        session.end_call(self._state.out, receipt.call)
         receipt.call = 0
         if receipt.asked and receipt.claimed > 0:
             self._count_claim(session)
@@ -196,7 +196,7 @@ class Receipts(CallPart):
 
     def ingested(self, session: Session, event: Ingested | IngestFailed) -> None:
         """Handle the store's result for own messages from a peer, requested or not."""
-        own, receipt = self._parts.own, self._receipts.get(session.connection)
+        own, receipt = self._state.own, self._receipts.get(session.connection)
         if receipt is None:
             return
         if isinstance(event, IngestFailed):
@@ -221,24 +221,24 @@ class Receipts(CallPart):
 
     def _confirm(self, session: Session, sequence: int) -> None:
         """Save what a peer has; it replaces what was known from earlier connections."""
-        parts, receipt = self._parts, self._receipts[session.connection]
+        state, receipt = self._state, self._receipts[session.connection]
         if not receipt.is_refuted:
-            receipt.confirmed = min(max(receipt.confirmed, sequence), parts.log.received(parts.own))
+            receipt.confirmed = min(max(receipt.confirmed, sequence), state.log.received(state.own))
         if receipt.confirmed != receipt.saved:
             receipt.saved = receipt.confirmed
-            parts.out.append(SaveReceipt(session.peer, receipt.saved))
+            state.out.append(SaveReceipt(session.peer, receipt.saved))
 
     def exchanges(self) -> list[Exchange]:
         """Return the progress of replication with each connected peer."""
-        return [self._exchange(self._parts.sessions[each]) for each in self._receipts]
+        return [self._exchange(self._state.sessions[each]) for each in self._receipts]
 
     def _exchange(self, session: Session) -> Exchange:
         receipt = self._receipts[session.connection]
-        blobs = self._parts.blobs.peers.get(session.connection)
+        blobs = self._state.blobs.peers.get(session.connection)
         has_noted = session.ebt is not None and session.ebt.has_heard
         has_streamed = session.server.streams or session.received_count or session.sent_count
         is_storing = session.pending > bool(receipt.answered)
-        is_moving = bool(is_storing or session.in_flight or session.awaits_room)
+        is_moving = bool(is_storing or session.in_flight or session.awaits_drain)
         moves_blobs = blobs is not None and bool(blobs.served or blobs.download)
         return Exchange(
             connection=session.connection,
@@ -259,7 +259,7 @@ class Receipts(CallPart):
         if session.caller is not None:
             return 0.0 in session.caller.queue.values()
         claims = {} if session.ebt is None else session.ebt.claims
-        sources, received = self._parts.ebt.sources, self._parts.log.received
+        sources, received = self._state.ebt.sources, self._state.log.received
         return any(
             claims.get(feed, 0) > received(feed) and sources.is_behind(feed)
             for feed in sources.behind

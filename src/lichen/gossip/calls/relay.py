@@ -9,7 +9,7 @@ from lichen.gossip.calls.part import CallPart, Method, first_option
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import CallOpened, Relay
 from lichen.gossip.events import CallDropped, CallRequested
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallKind, CallReceived, MuxrpcEvent
 
 TUNNEL_CONNECT = ("tunnel", "connect")
@@ -21,8 +21,8 @@ class RelayedCalls(CallPart):
 
     __slots__ = ("_listener",)
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self._listener = Listener(self._relay, self._relay, self._relay, expects_error=True)
         self.methods = {
             TUNNEL_CONNECT: Method(CallKind.DUPLEX, self._serve_tunnel),
@@ -31,32 +31,32 @@ class RelayedCalls(CallPart):
         self.events = {CallRequested: self._on_requested, CallDropped: self._on_dropped}
 
     def _relay(self, session: Session, event: MuxrpcEvent, _now: float) -> None:
-        self._parts.out.append(Relay(session.connection, event))
+        self._state.out.append(Relay(session.connection, event))
 
     def _on_requested(self, event: CallRequested, _now: float) -> None:
-        out = self._parts.out
-        for session in self._parts.sessions.values():
+        out = self._state.out
+        for session in self._state.sessions.values():
             if session.peer == event.peer:
                 call = session.open_call(out, event.name, event.args, event.kind, self._listener)
                 out.append(CallOpened(session.connection, call))
 
     def _on_dropped(self, event: CallDropped, _now: float) -> None:
-        session = self._parts.sessions.get(event.connection)
+        session = self._state.sessions.get(event.connection)
         if session is not None and event.call in session.calls:
-            session.end_call(self._parts.out, event.call)
+            session.end_call(self._state.out, event.call)
 
     def _serve_tunnel(self, session: Session, event: CallReceived, now: float) -> None:
-        parts, options = self._parts, first_option(event.args)
+        state, options = self._state, first_option(event.args)
         origin = options.get("origin")
-        is_for_us = session.peer in parts.rooms and options.get("target") == parts.own
-        if is_for_us and is_feed_id(origin) and not parts.replication.is_blocked(origin):
+        is_for_us = session.peer in state.rooms and options.get("target") == state.own
+        if is_for_us and is_feed_id(origin) and not state.replication.is_blocked(origin):
             session.calls[event.call] = self._listener
             self._relay(session, event, now)
         else:
-            session.end_call(parts.out, event.call, f"could not connect to {parts.own}")
+            session.end_call(state.out, event.call, f"could not connect to {state.own}")
 
     def _serve_sign_in(self, session: Session, event: CallReceived, now: float) -> None:
-        if session.peer in self._parts.rooms:
+        if session.peer in self._state.rooms:
             self._relay(session, event, now)
         else:
-            session.end_call(self._parts.out, event.call, "no sign-in was started")
+            session.end_call(self._state.out, event.call, "no sign-in was started")

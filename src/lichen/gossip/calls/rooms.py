@@ -28,7 +28,7 @@ from lichen.gossip.limits import (
     REFUSED_TUNNELS_MAX,
     ROOM_QUIET_S_MAX,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived
 
 METADATA = ("room", "metadata")
@@ -55,8 +55,8 @@ class RoomCalls(CallPart):
 
     __slots__ = ("_schedule", "_steps", "_whoami")
 
-    def __init__(self, parts: Parts, schedule: Schedule, whoami: Whoami) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState, schedule: Schedule, whoami: Whoami) -> None:
+        super().__init__(state)
         self._schedule = schedule
         self._whoami = whoami
         self._steps: dict[CallName, Listener] = {
@@ -69,46 +69,46 @@ class RoomCalls(CallPart):
         self.timers = {"room": self._keep_alive, "attendance": self._report}
 
     def _on_rooms_changed(self, event: RoomsChanged, now: float) -> None:
-        parts = self._parts
-        for session in parts.sessions.values():
+        state = self._state
+        for session in state.sessions.values():
             if session.peer not in event.rooms:
                 self.disconnected(session, now)
-        parts.rooms = {peer: parts.rooms.get(peer) or Room() for peer in event.rooms}
-        for peer, room in parts.rooms.items():
+        state.rooms = {peer: state.rooms.get(peer) or Room() for peer in event.rooms}
+        for peer, room in state.rooms.items():
             room.has_alias = peer in event.with_alias
-        for session in parts.sessions.values():
+        for session in state.sessions.values():
             self.connected(session, now)
-        parts.timers.set("dial", now)
+        state.timers.set("dial", now)
 
     def connected(self, session: Session, now: float) -> None:
         """Enter a room."""
-        room = self._parts.rooms.get(session.peer)
+        room = self._state.rooms.get(session.peer)
         if room is not None and room.presence is Presence.AWAY:
             room.presence = Presence.ENTERING
             self._ask(session, METADATA, CallKind.ASYNC)
-            self._parts.timers.set("room", now + ROOM_QUIET_S_MAX, session.connection)
+            self._state.timers.set("room", now + ROOM_QUIET_S_MAX, session.connection)
 
     def disconnected(self, session: Session, now: float) -> None:
         """Forget who is in a room."""
-        room = self._parts.rooms.get(session.peer)
+        room = self._state.rooms.get(session.peer)
         if room is not None:
             session.calls.pop(room.call, None)
-            self._parts.timers.cancel("room", session.connection)
+            self._state.timers.cancel("room", session.connection)
             self._replace(session.peer, (), now)
             room.presence, room.call = Presence.AWAY, 0
 
     def _keep_alive(self, connection: ConnectionId, now: float) -> None:
         """Probe a quiet room, and request its list again if that stream has ended."""
-        session = self._parts.sessions[connection]
+        session = self._state.sessions[connection]
         if now - session.received_at >= ROOM_QUIET_S_MAX / 2:
             self._whoami.test(session, now)
-        if not self._parts.rooms[session.peer].call:
+        if not self._state.rooms[session.peer].call:
             self._ask(session, METADATA, CallKind.ASYNC)
-        self._parts.timers.set("room", now + ROOM_QUIET_S_MAX, connection)
+        self._state.timers.set("room", now + ROOM_QUIET_S_MAX, connection)
 
     def _ask(self, session: Session, name: CallName, kind: CallKind) -> None:
-        call = session.open_call(self._parts.out, name, b"[]", kind, self._steps[name])
-        self._parts.rooms[session.peer].call = call
+        call = session.open_call(self._state.out, name, b"[]", kind, self._steps[name])
+        self._state.rooms[session.peer].call = call
 
     def _ask_is_room(self, session: Session, _event: object, _now: float) -> None:
         self._ask(session, IS_ROOM, CallKind.ASYNC)
@@ -121,7 +121,7 @@ class RoomCalls(CallPart):
         if metadata is None:
             self._ask_is_room(session, event, now)
         else:
-            self._parts.rooms[session.peer].metadata = metadata
+            self._state.rooms[session.peer].metadata = metadata
             self._ask(session, _ATTENDANTS, CallKind.SOURCE)
 
     def _confirmed(self, session: Session, event: AnswerReceived, now: float) -> None:
@@ -129,31 +129,31 @@ class RoomCalls(CallPart):
         if metadata is None:
             self._denied(session, event, now)
         else:
-            self._parts.rooms[session.peer].metadata = Metadata(metadata.name, True, _VERSION_1)
+            self._state.rooms[session.peer].metadata = Metadata(metadata.name, True, _VERSION_1)
             self._ask_endpoints(session, event, now)
 
     def _denied(self, session: Session, _event: object, now: float) -> None:
-        self._parts.rooms[session.peer].call = 0
+        self._state.rooms[session.peer].call = 0
         self._settle(session.peer, Presence.NO_ROOM, now)
 
     def _unlisted(self, session: Session, _event: CallEnded, now: float) -> None:
         """Continue without a list: a room may hide it from guests and still open their tunnels."""
-        self._parts.rooms[session.peer].call = 0
+        self._state.rooms[session.peer].call = 0
         self._replace(session.peer, (), now)
         self._settle(session.peer, Presence.PRESENT, now)
 
     def _settle(self, peer: FeedId, presence: Presence, now: float) -> None:
-        room = self._parts.rooms[peer]
+        room = self._state.rooms[peer]
         if room.presence is not presence:
             room.presence = presence
-            self._parts.out.append(Notify("room", peer=peer, detail=presence.value))
+            self._state.out.append(Notify("room", peer=peer, detail=presence.value))
             self._schedule.hurry_through(peer, now)
-            self._parts.timers.set("dial", now)
+            self._state.timers.set("dial", now)
 
     def _listed(self, session: Session, event: ItemsReceived, now: float) -> None:
         for item in event.items:
             if not session.count_call(now, 1 + len(item) // NOTICE_BYTES_PER_CALL):
-                self._parts.doom(session, "room-flood")
+                self._state.close(session, "room-flood")
                 return
             try:
                 notice = _decode_notice(item)
@@ -166,64 +166,64 @@ class RoomCalls(CallPart):
                     self._remove(session.peer, peer, now)
                 case _Change("state", _, ids) | (list() as ids):
                     self._replace(session.peer, (ids or [])[:ATTENDANTS_MAX], now)
-        self._parts.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
+        self._state.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
         self._settle(session.peer, Presence.PRESENT, now)
 
     def _replace(self, room: FeedId, peers: Iterable[FeedId], now: float) -> None:
         listed = dict.fromkeys(peers)
-        for peer in [each for each in self._parts.rooms[room].attendants if each not in listed]:
+        for peer in [each for each in self._state.rooms[room].attendants if each not in listed]:
             self._remove(room, peer, now)
         for peer in listed:
             self._add(room, peer, now)
 
     def _add(self, room: FeedId, peer: FeedId, now: float) -> None:
-        attendants = self._parts.rooms[room].attendants
+        attendants = self._state.rooms[room].attendants
         if peer in attendants or len(attendants) >= ATTENDANTS_MAX:
             return
-        if is_feed_id(peer) and peer not in (room, self._parts.own):
+        if is_feed_id(peer) and peer not in (room, self._state.own):
             attendants[peer] = None
             self._consider(room, peer, now)
 
     def _remove(self, room: FeedId, peer: FeedId, now: float) -> None:
-        self._parts.rooms[room].attendants.pop(peer, None)
+        self._state.rooms[room].attendants.pop(peer, None)
         self._consider(room, peer, now)
 
     def _consider(self, room_id: FeedId, peer: FeedId, now: float) -> None:
         """Dial a peer while it is in a room and is followed or requested."""
-        room, address = self._parts.rooms[room_id], tunnel_address(room_id, peer)
+        room, address = self._state.rooms[room_id], tunnel_address(room_id, peer)
         if peer in room.attendants and self._is_welcome(peer):
             room.dialled[peer] = None
             if self._schedule.appeared(Address(address, peer, False, FROM_ROOM), now):
-                self._parts.timers.set("dial", now)
+                self._state.timers.set("dial", now)
         elif peer in room.dialled:
             del room.dialled[peer]
             self._schedule.left(address)
 
     def follows_changed(self, now: float) -> None:
         """Start or stop dialling attendants after the follows have changed."""
-        parts = self._parts
-        for room in parts.rooms:
-            for peer in parts.replication.graph.edges(parts.own):
+        state = self._state
+        for room in state.rooms:
+            for peer in state.replication.graph.edges(state.own):
                 self._consider(room, peer, now)
 
     def _is_welcome(self, peer: FeedId) -> bool:
-        return self._parts.replication.is_followed(peer) or self._schedule.is_requested(peer)
+        return self._state.replication.is_followed(peer) or self._schedule.is_requested(peer)
 
     def may_tunnel(self, room_id: FeedId, peer: FeedId) -> bool:
         """Return whether a peer may connect through a room."""
-        room = self._parts.rooms.get(room_id)
+        room = self._state.rooms.get(room_id)
         return room is not None and (room.has_alias or self._is_welcome(peer))
 
     def _on_refused(self, event: TunnelRefused, now: float) -> None:
-        room = self._parts.rooms.get(event.room)
+        room = self._state.rooms.get(event.room)
         if room is not None:
             room.refused[event.peer] = None
             if len(room.refused) > REFUSED_TUNNELS_MAX:
                 del room.refused[next(iter(room.refused))]
-            self._parts.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
+            self._state.timers.set_if_unset("attendance", now + ATTENDANCE_REPORT_S)
 
     def _report(self, _connection: ConnectionId, _now: float) -> None:
-        self._parts.out.append(Notify("room"))
+        self._state.out.append(Notify("room"))
 
 
 def _parse_metadata(body: bytes) -> Metadata | None:

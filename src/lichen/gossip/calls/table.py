@@ -23,7 +23,7 @@ from lichen.gossip.calls.whoami import Whoami
 from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     AnswerReceived,
     CallEnded,
@@ -43,7 +43,7 @@ class Calls:
 
     __slots__ = (
         "_ebt",
-        "_parts",
+        "_state",
         "_table",
         "blobs",
         "downloads",
@@ -57,27 +57,27 @@ class Calls:
         "whoami",
     )
 
-    def __init__(self, parts: Parts, schedule: Schedule) -> None:
-        self._parts = parts
-        self.history = HistoryCalls(parts)
-        self._ebt = EbtCalls(parts, self.history)
-        self.receipts = Receipts(parts)
-        self.introductions = Introductions(parts)
-        self.blobs = BlobCalls(parts)
-        self.downloads = BlobDownloads(parts)
-        self.whoami = Whoami(parts)
-        self.rooms = RoomCalls(parts, schedule, self.whoami)
+    def __init__(self, state: CoreState, schedule: Schedule) -> None:
+        self._state = state
+        self.history = HistoryCalls(state)
+        self._ebt = EbtCalls(state, self.history)
+        self.receipts = Receipts(state)
+        self.introductions = Introductions(state)
+        self.blobs = BlobCalls(state)
+        self.downloads = BlobDownloads(state)
+        self.whoami = Whoami(state)
+        self.rooms = RoomCalls(state, schedule, self.whoami)
         self._table: tuple[CallPart, ...] = (
             self._ebt,
             self.history,
             self.receipts,
             self.introductions,
-            Pings(parts),
+            Pings(state),
             self.blobs,
             self.downloads,
             self.whoami,
             self.rooms,
-            RelayedCalls(parts),
+            RelayedCalls(state),
         )
         self.methods: dict[CallName, Method] = {
             ("manifest",): Method(CallKind.ASYNC, self._answer_manifest, is_sync=True)
@@ -99,7 +99,7 @@ class Calls:
         for part in self._table:
             part.disconnected(session, now)
         for kind in self.timers:
-            self._parts.timers.cancel(kind, session.connection)
+            self._state.timers.cancel(kind, session.connection)
 
     def receive(self, session: Session, event: MuxrpcEvent, now: float) -> None:
         """Dispatch one muxrpc event of a session."""
@@ -114,7 +114,7 @@ class Calls:
                 session.last_error = event.error[:200]
             listener.end(session, event, now)
         elif isinstance(event, FrameArriving):
-            self._ebt.hear_arriving(session, event, now)
+            self._ebt.on_frame_arriving(session, event, now)
         else:
             assert isinstance(event, AnswerReceived), "there are no other events"
             session.calls.pop(event.call, _NOBODY).answer(session, event, now)
@@ -122,17 +122,17 @@ class Calls:
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         method = self.methods.get(event.name)
         if not session.count_call(now):
-            self._parts.doom(session, "call-flood")
+            self._state.close(session, "call-flood")
         elif method is None:
-            session.end_call(self._parts.out, event.call, missing_method(event.name))
+            session.end_call(self._state.out, event.call, missing_method(event.name))
         elif event.kind is not method.kind:
             refusal = f"no {event.kind.value}:{','.join(event.name)}"
-            session.end_call(self._parts.out, event.call, refusal)
+            session.end_call(self._state.out, event.call, refusal)
         else:
             method.serve(session, event, now)
 
     def _answer_manifest(self, session: Session, event: CallReceived, _now: float) -> None:
-        session.answer(self._parts.out, event.call, encode_manifest(self.methods))
+        session.answer(self._state.out, event.call, encode_manifest(self.methods))
 
 
 def encode_manifest(methods: Mapping[CallName, Method]) -> bytes:

@@ -10,7 +10,7 @@ from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import Reached
 from lichen.gossip.limits import TEST_S_MAX
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallKind, CallReceived
 
 _WHOAMI = ("whoami",)
@@ -21,25 +21,25 @@ class Whoami(CallPart):
 
     __slots__ = ("_listener",)
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self._listener = Listener(answer=self._pass, end=self._pass, expects_error=True)
         self.methods = {_WHOAMI: Method(CallKind.ASYNC, self._serve, is_sync=True)}
 
     def _serve(self, session: Session, event: CallReceived, _now: float) -> None:
-        session.answer(self._parts.out, event.call, orjson.dumps({"id": self._parts.own}))
+        session.answer(self._state.out, event.call, orjson.dumps({"id": self._state.own}))
 
     def test(self, session: Session, now: float) -> None:
         """Probe a peer, unless a probe is outstanding."""
         if session.test_call:
             return
         session.test_call = session.open_call(
-            self._parts.out, _WHOAMI, b"[]", CallKind.ASYNC, self._listener
+            self._state.out, _WHOAMI, b"[]", CallKind.ASYNC, self._listener
         )
         session.tested_at = now
-        self._parts.timers.set("test", now + TEST_S_MAX, session.connection)
+        self._state.timers.set("test", now + TEST_S_MAX, session.connection)
 
     def _pass(self, session: Session, _event: object, _now: float) -> None:
         session.test_call, session.is_silent = 0, False
-        self._parts.timers.cancel("test", session.connection)
-        self._parts.out.append(Reached(session.peer))
+        self._state.timers.cancel("test", session.connection)
+        self._state.out.append(Reached(session.peer))

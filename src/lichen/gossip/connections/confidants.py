@@ -10,18 +10,18 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.events import FROM_IMPORT
 from lichen.gossip.exchange.replication import Changes
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 
 
 class Confidants:
     """Keeps ``Disclosure.confidants`` and the withheld feeds in line with who is connected."""
 
-    __slots__ = ("_parts", "_peers", "_schedule", "includes_all")
+    __slots__ = ("_peers", "_schedule", "_state", "includes_all")
 
-    def __init__(self, parts: Parts, schedule: Schedule) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState, schedule: Schedule) -> None:
+        self._state = state
         self._schedule = schedule
-        self._peers = parts.blobs.disclosure.confidants
+        self._peers = state.blobs.disclosure.confidants
         self.includes_all = False
         """The user has chosen to treat every peer as a confidant."""
 
@@ -32,18 +32,18 @@ class Confidants:
             self._peers.add(peer)
         else:
             self._peers.discard(peer)
-        return self._parts.replication.hide_members(peer, hides=not is_confidant)
+        return self._state.replication.hide_members(peer, hides=not is_confidant)
 
     def forget(self, peer: FeedId) -> None:
         """Forget a disconnected peer."""
         self._peers.discard(peer)
-        self._parts.replication.hide_members(peer, hides=False)
+        self._state.replication.hide_members(peer, hides=False)
 
     def _is_chosen(self, peer: FeedId) -> bool:
-        replication = self._parts.replication
+        replication = self._state.replication
         if replication.is_followed(peer) or replication.is_member(peer):
             return True
-        return peer not in self._parts.rooms and any(
+        return peer not in self._state.rooms and any(
             entry.is_pinned or (entry.autoconnect and entry.source != FROM_IMPORT)
             for entry in self._schedule.of(peer)
         )

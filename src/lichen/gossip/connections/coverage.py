@@ -13,7 +13,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.session import Session
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.limits import CLOCKS_KEPT_MAX, ESTIMATE_FEEDS_MAX
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 
 
 class Cover(NamedTuple):
@@ -41,12 +41,12 @@ class Cover(NamedTuple):
 class Coverage:
     """Tracks the feeds that other peers carry. Sets are built on first use."""
 
-    __slots__ = ("_bits", "_estimates", "_follows", "_parts", "_told", "_wanted", "_wanted_of")
+    __slots__ = ("_bits", "_estimates", "_follows", "_reported", "_state", "_wanted", "_wanted_of")
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState) -> None:
+        self._state = state
         self._bits: dict[FeedId, int] = {}
-        self._told: dict[FeedId, int] = {}
+        self._reported: dict[FeedId, int] = {}
         self._estimates: dict[FeedId, int] = {}
         self._follows: dict[FeedId, int] = {}
         self._wanted = 0
@@ -70,10 +70,10 @@ class Coverage:
 
     def remember(self, peer: FeedId, feeds: int) -> None:
         """Record the feeds that a peer has reported."""
-        self._told.pop(peer, None)
-        self._told[peer] = feeds
-        if len(self._told) > CLOCKS_KEPT_MAX:
-            del self._told[next(iter(self._told))]
+        self._reported.pop(peer, None)
+        self._reported[peer] = feeds
+        if len(self._reported) > CLOCKS_KEPT_MAX:
+            del self._reported[next(iter(self._reported))]
 
     def of_link(self, session: Session) -> int:
         """Return the wanted feeds that a connected peer carries."""
@@ -88,7 +88,7 @@ class Coverage:
 
     def is_met(self, peer: FeedId) -> bool:
         """Return whether a peer reported its feeds on an earlier connection."""
-        return peer in self._told
+        return peer in self._reported
 
     def forget_estimates(self) -> None:
         """Discard the estimates, after the follow graph has changed."""
@@ -97,7 +97,7 @@ class Coverage:
 
     def of(self, peer: FeedId) -> int:
         """Return the wanted feeds that a peer is expected to carry."""
-        feeds = self._told.get(peer, self._estimates.get(peer))
+        feeds = self._reported.get(peer, self._estimates.get(peer))
         if feeds is None:
             feeds = self._estimate(peer)
             if feeds:  # do not cache strangers, who come and go
@@ -105,13 +105,13 @@ class Coverage:
         return self._believed(peer, feeds)
 
     def _believed(self, peer: FeedId, feeds: int) -> int:
-        wanted = self._parts.replication.wanted
+        wanted = self._state.replication.wanted
         if wanted is not self._wanted_of:
             self._wanted_of, self._wanted = wanted, self._set_of(wanted)
-        return 0 if peer in self._parts.distrusted else feeds & self._wanted
+        return 0 if peer in self._state.distrusted else feeds & self._wanted
 
     def _estimate(self, peer: FeedId) -> int:
-        replication = self._parts.replication
+        replication = self._state.replication
         if peer not in replication.wanted:
             return 0
         is_small = len(replication.wanted) <= ESTIMATE_FEEDS_MAX
@@ -127,6 +127,6 @@ class Coverage:
         return self._follows[peer]
 
     def _followed_by(self, peer: FeedId) -> list[FeedId]:
-        replication = self._parts.replication
+        replication = self._state.replication
         edges = replication.graph.edges(peer).items()
         return [feed for feed, value in edges if value == FOLLOW and feed in replication.wanted]

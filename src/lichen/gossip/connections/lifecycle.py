@@ -11,7 +11,6 @@ A peer that the user dismissed is not dialled until the user asks for it.
 
 from lichen.feed.message import FeedId
 from lichen.gossip.calls.table import Calls
-from lichen.gossip.choices import Choices, explain
 from lichen.gossip.connections.confidants import Confidants
 from lichen.gossip.connections.neighbours import NOT_NEEDED, Neighbours
 from lichen.gossip.connections.schedule import AddressStatus, Entry
@@ -39,7 +38,8 @@ from lichen.gossip.limits import (
     SIMULTANEOUS_S,
     STAGED_S_MAX,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
+from lichen.gossip.status import Choices, explain
 
 
 class Lifecycle:
@@ -51,15 +51,15 @@ class Lifecycle:
         "_dismissed",
         "_is_open",
         "_neighbours",
-        "_parts",
         "_schedule",
         "_staging",
+        "_state",
         "confidants",
         "connections_max",
     )
 
-    def __init__(self, parts: Parts, calls: Calls, neighbours: Neighbours) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState, calls: Calls, neighbours: Neighbours) -> None:
+        self._state = state
         self._calls = calls
         self._neighbours = neighbours
         self._schedule = neighbours.schedule
@@ -68,13 +68,13 @@ class Lifecycle:
         self._dismissed: dict[FeedId, None] = {}
         self._is_open = False
         self.connections_max = CONNECTIONS_MAX
-        self.confidants = Confidants(parts, self._schedule)
+        self.confidants = Confidants(state, self._schedule)
 
     def start(self, addresses: tuple[Address, ...], now: float) -> None:
         """Start dialling and accepting."""
         self._is_open = True
         for address in addresses:
-            if address.peer != self._parts.own and address.autoconnect:
+            if address.peer != self._state.own and address.autoconnect:
                 self._schedule.add(address, now)
         self.dial(now)
 
@@ -84,40 +84,40 @@ class Lifecycle:
 
     def may_connect(self, peer: FeedId) -> bool:
         """Return whether to accept an incoming peer: it is not blocked, and a slot is free."""
-        parts = self._parts
-        if not self._is_open or parts.replication.is_blocked(peer) or peer == parts.own:
+        state = self._state
+        if not self._is_open or state.replication.is_blocked(peer) or peer == state.own:
             return False
-        if peer in self._by_peer or len(parts.sessions) < self.connections_max:
+        if peer in self._by_peer or len(state.sessions) < self.connections_max:
             return True
         return self._giving_way_to(peer) is not None
 
     def _giving_way_to(self, peer: FeedId) -> Session | None:
         """Return whom to evict: a stranger for a replicated peer, any caller for a first friend."""
-        parts, is_friend = self._parts, self._neighbours.is_friend
-        if parts.is_stranger(peer):
+        state, is_friend = self._state, self._neighbours.is_friend
+        if state.is_stranger(peer):
             return None
         found = next(
-            (each for each in parts.sessions.values() if parts.is_stranger(each.peer)), None
+            (each for each in state.sessions.values() if state.is_stranger(each.peer)), None
         )
         if found is None and is_friend(peer) and not any(map(is_friend, self._by_peer)):
-            return next((each for each in parts.sessions.values() if not each.is_client), None)
+            return next((each for each in state.sessions.values() if not each.is_client), None)
         return found
 
     # Open and close
 
     def on_connected(self, event: Connected, now: float) -> None:
         """Accept or refuse a new connection."""
-        parts = self._parts
+        state = self._state
         if event.is_client:
             self._reached(event, now)
         session = Session(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
-            parts.out.append(Close(event.connection, reason))
-            parts.count_close(reason)
+            state.out.append(Close(event.connection, reason))
+            state.count_close(reason)
             return
-        if len(parts.sessions) >= self.connections_max and event.peer not in self._by_peer:
+        if len(state.sessions) >= self.connections_max and event.peer not in self._by_peer:
             stranger = self._giving_way_to(event.peer)
             assert stranger is not None, "there is no objection only if somebody gives way"
             self.close(stranger, "gave-way", now)
@@ -125,12 +125,12 @@ class Lifecycle:
         if old is not None:
             self.close(old, "replaced", now)
             session.saved_clock = old.saved_clock
-        parts.sessions[event.connection] = session
+        state.sessions[event.connection] = session
         self._by_peer[event.peer] = session
-        parts.out.append(Notify("connected", peer=event.peer, detail=event.address))
+        state.out.append(Notify("connected", peer=event.peer, detail=event.address))
         self.confidants.judge(event.peer)
         self._calls.connected(session, now)
-        parts.timers.set("idle", now + IDLE_S_MAX, event.connection)
+        state.timers.set("idle", now + IDLE_S_MAX, event.connection)
 
     def _find_place(self, session: Session, now: float) -> str | None:
         """Refuse a dialled peer for which no slot is left, before any notes are sent."""
@@ -143,12 +143,12 @@ class Lifecycle:
         return NOT_NEEDED
 
     def _find_objection(self, event: Connected, now: float) -> str | None:
-        parts = self._parts
+        state = self._state
         if not self._is_open:
             return "not-started"
-        if event.peer == parts.own:
+        if event.peer == state.own:
             return "own-identity"
-        if parts.replication.is_blocked(event.peer):
+        if state.replication.is_blocked(event.peer):
             return "blocked"
         if event.is_client and event.peer in self._dismissed:
             return "dismissed"
@@ -157,35 +157,35 @@ class Lifecycle:
             return None if self.may_connect(event.peer) else "too-many-connections"
         if old.is_silent or old.is_client == event.is_client or now - old.since > SIMULTANEOUS_S:
             return None
-        we_dial = parts.own > event.peer
+        we_dial = state.own > event.peer
         return "duplicate-connection" if old.is_client == we_dial else None
 
     def on_disconnected(self, event: Disconnected, now: float) -> None:
         """Forget a connection that has ended."""
-        session = self._parts.sessions.get(event.connection)
+        session = self._state.sessions.get(event.connection)
         if session is not None:  # else we closed it, and it is already forgotten
             self._forget(session, event.reason, now)
 
     def close(self, session: Session, reason: str, now: float) -> None:
         """Close a connection and forget it."""
-        if session.connection in self._parts.sessions:
-            self._parts.out.append(Close(session.connection, reason))
+        if session.connection in self._state.sessions:
+            self._state.out.append(Close(session.connection, reason))
             self._forget(session, reason, now)
 
     def _forget(self, session: Session, reason: str, now: float) -> None:
-        parts = self._parts
-        del parts.sessions[session.connection]
+        state = self._state
+        del state.sessions[session.connection]
         self._lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
         self.confidants.forget(session.peer)
-        if parts.own_feed.is_guarded:
-            parts.own_feed.left(session.peer, now)
-            parts.tell_guard()
-        parts.count_close(reason)
+        if state.own_feed.is_guarded:
+            state.own_feed.left(session.peer, now)
+            state.sync_guard()
+        state.count_close(reason)
         for kind in ("drain", "idle", "silent", "test"):
-            parts.timers.cancel(kind, session.connection)
-        parts.ebt.dirty.pop(session.connection, None)
-        parts.out.append(Notify("disconnected", peer=session.peer, detail=reason))
+            state.timers.cancel(kind, session.connection)
+        state.ebt.dirty.pop(session.connection, None)
+        state.out.append(Notify("disconnected", peer=session.peer, detail=reason))
 
     def _lost(self, session: Session, reason: str, now: float) -> None:
         del self._by_peer[session.peer]
@@ -197,7 +197,7 @@ class Lifecycle:
     def on_address_added(self, event: AddressAdded, now: float) -> None:
         """Dial an address now, and again later if it has ``autoconnect``."""
         address = event.address
-        if address.peer == self._parts.own:
+        if address.peer == self._state.own:
             return
         self._dismissed.pop(address.peer, None)
         places = self._staging.addresses(address.peer)
@@ -213,15 +213,15 @@ class Lifecycle:
         if session is not None:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
-            self._parts.timers.set("confidants", now)
+            self._state.timers.set("confidants", now)
         self.dial(now)
 
     def on_address_forgotten(self, event: AddressForgotten, now: float) -> None:
         """Stop dialling an address and delete it."""
         self._schedule.forget(event.address)
         self._neighbours.offers.forget(event.address)
-        self._parts.out.append(ForgetAddress(event.address))
-        self._parts.timers.set("confidants", now)
+        self._state.out.append(ForgetAddress(event.address))
+        self._state.timers.set("confidants", now)
         self.arm_dial(now)
 
     def on_peer_dismissed(self, event: PeerDismissed, now: float) -> None:
@@ -239,7 +239,7 @@ class Lifecycle:
         entry = self._schedule.failed(event.address, event.reason, now)
         if entry is not None and not entry.is_offered:
             self._save(entry, failures=entry.failures)
-            self._parts.out.append(
+            self._state.out.append(
                 Notify("dial-failed", peer=entry.peer, detail=f"{event.address}: {event.reason}")
             )
         self.dial(now)
@@ -252,17 +252,17 @@ class Lifecycle:
 
     def _save(self, entry: Entry | None, *, failures: int) -> None:
         if entry is not None and entry.autoconnect:
-            self._parts.out.append(
+            self._state.out.append(
                 SaveAddress(entry.address, entry.peer, entry.autoconnect, failures, entry.source)
             )
 
     def dial(self, now: float) -> None:
         """Close surplus links, and dial the addresses that are due and needed."""
-        neighbours, timers = self._neighbours, self._parts.timers
+        neighbours, timers = self._neighbours, self._state.timers
         while (surplus := neighbours.surplus(now)) is not None:
             self.close(surplus, NOT_NEEDED, now)
         for entry in self._schedule.take_due(now, self._may_dial, neighbours.choose):
-            self._parts.out.append(Dial(entry.address, entry.peer))
+            self._state.out.append(Dial(entry.address, entry.peer))
             if entry.is_offered and neighbours.offers.unlisted:
                 neighbours.review_soon(now)
         at = self._schedule.next_at(self._may_dial, now)
@@ -273,7 +273,7 @@ class Lifecycle:
 
     def arm_dial(self, now: float) -> None:
         """Schedule ``dial`` for the end of this event."""
-        self._parts.timers.set("dial", now)
+        self._state.timers.set("dial", now)
 
     def set_online(self, *, is_online: bool) -> None:
         """Record whether this machine has a network."""
@@ -282,7 +282,7 @@ class Lifecycle:
     def hurry(self, now: float, peer: FeedId | None = None) -> None:
         """Dial all unconnected peers, or one, right now. Dials in progress are restarted."""
         for entry in self._schedule.hurry(now, peer):
-            self._parts.out.append(Dial(entry.address, entry.peer))
+            self._state.out.append(Dial(entry.address, entry.peer))
         self.dial(now)
 
     def do_without(self, session: Session, now: float) -> None:
@@ -295,7 +295,7 @@ class Lifecycle:
         session = self._by_peer.get(peer)
         if (session is not None and not session.is_silent) or peer in self._dismissed:
             return False
-        return not self._parts.replication.is_blocked(peer)
+        return not self._state.replication.is_blocked(peer)
 
     def addresses(self) -> tuple[AddressStatus, ...]:
         """Return the status of the known addresses."""
@@ -304,17 +304,17 @@ class Lifecycle:
 
     def choices(self, now: float) -> Choices:
         """Explain links and candidates."""
-        return explain(self._parts, self._neighbours, self._dismissed, now)
+        return explain(self._state, self._neighbours, self._dismissed, now)
 
     # Nearby peers
 
     def on_peer_seen(self, event: PeerSeen, now: float) -> None:
         """List a peer as nearby, and make it a candidate if we know it."""
-        parts, peer = self._parts, event.peer
-        if not self._is_open or peer == parts.own or parts.replication.is_blocked(peer):
+        state, peer = self._state, event.peer
+        if not self._is_open or peer == state.own or state.replication.is_blocked(peer):
             return
-        is_met = parts.replication.is_wanted(peer) and self._neighbours.coverage.is_met(peer)
-        is_known = is_met or parts.replication.is_followed(peer)
+        is_met = state.replication.is_wanted(peer) and self._neighbours.coverage.is_met(peer)
+        is_known = is_met or state.replication.is_followed(peer)
         has_come = False
         for part in split_address(event.address):
             address = local_address(part, peer)
@@ -328,7 +328,7 @@ class Lifecycle:
             self.dial(now)
 
     def _stage(self, peer: FeedId, address: str, is_verified: bool, now: float) -> bool:
-        staging, replication = self._staging, self._parts.replication
+        staging, replication = self._staging, self._state.replication
         is_new = peer not in staging
         if is_new and staging.is_full():
             stranger = staging.find(lambda other: not replication.is_followed(other))
@@ -339,9 +339,9 @@ class Lifecycle:
             return False
         for dropped in staging.drop_worst(peer):
             self._schedule.left(dropped)
-        self._parts.timers.set_if_unset("nearby", now + STAGED_S_MAX)
+        self._state.timers.set_if_unset("nearby", now + STAGED_S_MAX)
         if is_new and peer not in self._by_peer:
-            self._parts.out.append(Notify("nearby", peer=peer, detail=address))
+            self._state.out.append(Notify("nearby", peer=peer, detail=address))
         return True
 
     def unstage(self, peer: FeedId) -> None:
@@ -349,17 +349,17 @@ class Lifecycle:
         if peer in self._staging:
             for address in self._staging.drop(peer):
                 self._schedule.left(address)
-            self._parts.out.append(Notify("nearby-gone", peer=peer))
+            self._state.out.append(Notify("nearby-gone", peer=peer))
 
     def check_nearby(self, _connection: ConnectionId, now: float) -> None:
         """Drop peers that have not been seen for a while."""
         peers, addresses = self._staging.take_gone(now)
         for address in addresses:
             self._schedule.left(address)
-        self._parts.out += [Notify("nearby-gone", peer=peer) for peer in peers]
+        self._state.out += [Notify("nearby-gone", peer=peer) for peer in peers]
         at = self._staging.next_at()
         if at is not None:
-            self._parts.timers.set("nearby", at)
+            self._state.timers.set("nearby", at)
 
     def staged(self) -> tuple[StagedPeer, ...]:
         """Return the peers that are nearby and not connected."""
@@ -369,7 +369,7 @@ class Lifecycle:
 
     def check_drain(self, connection: ConnectionId, now: float) -> None:
         """Close a connection whose peer does not read."""
-        session = self._parts.sessions[connection]
+        session = self._state.sessions[connection]
         if session.stuck_since is None:
             return
         # Use the timer's own expression: with different rounding it could fire forever.
@@ -377,13 +377,13 @@ class Lifecycle:
         if now >= ends_at:
             self.close(session, "peer-does-not-read", now)
         else:
-            self._parts.timers.set("drain", ends_at, connection)
+            self._state.timers.set("drain", ends_at, connection)
 
     def check_idle(self, connection: ConnectionId, now: float) -> None:
         """Close a connection that has been idle for too long."""
-        session = self._parts.sessions[connection]
+        session = self._state.sessions[connection]
         ends_at = session.heard_at(now) + IDLE_S_MAX
         if now >= ends_at:
             self.close(session, "idle", now)
         else:
-            self._parts.timers.set("idle", ends_at, connection)
+            self._state.timers.set("idle", ends_at, connection)

@@ -1,11 +1,11 @@
 """Neighbour selection: which of the due peers to dial, and which link to drop for them.
 
-1. Joined rooms and whom a person asked for are always dialled.
-2. Without a link to a friend (a followed peer), friends are dialled, whatever the limit says.
-3. A free place goes to whoever carries most of the wanted feeds that fewer than two neighbours do.
-4. Without a free place, a better peer that we know replaces the weakest link. An unknown one does
-   so once a day, because its first notes name every feed.
-5. Friends and saved addresses without a place take turns: they may have what no neighbour gets.
+1. Joined rooms and peers that the user asked for are always dialled.
+2. Without a link to a friend (a followed peer), friends are dialled regardless of the limit.
+3. A free slot goes to the peer that carries most of the wanted feeds with fewer than two carriers.
+4. Without a free slot, a better known peer replaces the weakest link. An unknown peer does so only
+   once a day, because its first notes name every feed.
+5. Friends and saved addresses without a slot take turns, as they may have what no neighbour gets.
 
 A link is dropped only once its replacement has answered. The feeds claimed by a stranger who
 dialled us do not count, so strangers cannot make our own links look redundant.
@@ -22,8 +22,8 @@ from lichen.gossip.connections.offers import Offers
 from lichen.gossip.connections.schedule import Entry, Lost, Schedule
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import FROM_LAN, AddressesOffered, ClockRecalled, LinksChanged
-from lichen.gossip.parts import Parts
 from lichen.gossip.ports import Random
+from lichen.gossip.state import CoreState
 
 NOT_NEEDED = "not-needed"
 """The close reason of a link whose slot went to a better peer."""
@@ -49,9 +49,9 @@ class Neighbours:
         "_hurried_at",
         "_losses",
         "_new_at",
-        "_parts",
         "_rng",
         "_searched_at",
+        "_state",
         "_turn_at",
         "coverage",
         "dials_all",
@@ -61,12 +61,12 @@ class Neighbours:
         "schedule",
     )
 
-    def __init__(self, parts: Parts, rng: Random) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState, rng: Random) -> None:
+        self._state = state
         self._rng = rng
         self.schedule = Schedule(rng, self._is_close)
-        self.coverage = Coverage(parts)
-        self.offers = Offers(parts.replication, self.schedule)
+        self.coverage = Coverage(state)
+        self.offers = Offers(state.replication, self.schedule)
         self.is_metered = self.is_server = False
         self.dials_all = 0
         """How many callers have asked for all saved addresses and nearby friends to be dialled."""
@@ -83,7 +83,7 @@ class Neighbours:
             self.review_soon(now)  # one sort for many batches
         else:
             self.offers.sort(self.coverage.is_met)
-            self._parts.timers.set("dial", now)
+            self._state.timers.set("dial", now)
 
     def on_clock_recalled(self, event: ClockRecalled, now: float) -> None:
         """Record the feeds that a peer carried, unless it has reported them in this run."""
@@ -97,18 +97,18 @@ class Neighbours:
             self.is_metered = event.is_metered
         if event.dials_all is not None:
             self.dials_all = max(0, self.dials_all + (1 if event.dials_all else -1))
-        self._parts.timers.set("dial", now)
+        self._state.timers.set("dial", now)
 
     def review_soon(self, now: float) -> None:
         """Schedule ``review``, after what we know of the candidates has changed."""
-        self._parts.timers.set_if_unset("review", now + limits.REVIEW_S)
+        self._state.timers.set_if_unset("review", now + limits.REVIEW_S)
 
     def review(self, now: float) -> None:
         """Rank the candidates by the current follow graph."""
         self.coverage.forget_estimates()
         self.offers.sort(self.coverage.is_met)
         self.schedule.shorten_waits(now)
-        self._parts.timers.set("dial", now)
+        self._state.timers.set("dial", now)
 
     @property
     def dialled_max(self) -> int:
@@ -117,33 +117,33 @@ class Neighbours:
 
     def is_friend(self, peer: FeedId) -> bool:
         """Return whether a peer is followed and is not a room."""
-        return self._parts.replication.is_followed(peer) and peer not in self._parts.rooms
+        return self._state.replication.is_followed(peer) and peer not in self._state.rooms
 
-    def is_duty(self, peer: FeedId) -> bool:
+    def is_required(self, peer: FeedId) -> bool:
         """Return whether a peer is dialled regardless of the feeds that it carries."""
         takes_all = self.is_server or self.dials_all
         for entry in self.schedule.of(peer):
             if entry.is_pinned or (takes_all and not entry.is_offered):
                 return True
-        return peer in self._parts.rooms
+        return peer in self._state.rooms
 
     def _is_close(self, peer: FeedId) -> bool:
-        return self.is_friend(peer) or self.is_duty(peer)
+        return self.is_friend(peer) or self.is_required(peer)
 
     def counts(self, session: Session) -> bool:
         """Return whether a connection is a neighbour that we rely on for feeds."""
-        return self.takes_place(session) or self._parts.replication.is_wanted(session.peer)
+        return self.takes_place(session) or self._state.replication.is_wanted(session.peer)
 
     def takes_place(self, session: Session) -> bool:
         """Return whether a connection counts against the limit."""
-        return session.is_client and session.peer not in self._parts.rooms
+        return session.is_client and session.peer not in self._state.rooms
 
     def links(self) -> list[Session]:
         """Return the neighbours."""
-        return [each for each in self._parts.sessions.values() if self.counts(each)]
+        return [each for each in self._state.sessions.values() if self.counts(each)]
 
     def _is_loose(self, link: Session) -> bool:
-        return self.takes_place(link) and not link.is_pinned and not self.is_duty(link.peer)
+        return self.takes_place(link) and not link.is_pinned and not self.is_required(link.peer)
 
     def _free(self, links: list[Session]) -> int:
         """Return how many more links may be dialled; negative if there are too many."""
@@ -155,7 +155,9 @@ class Neighbours:
         links = self.links()
         if self._free(links) > 0:
             return lambda _: True
-        return self.is_duty if any(self.is_friend(each.peer) for each in links) else self._is_close
+        return (
+            self.is_required if any(self.is_friend(each.peer) for each in links) else self._is_close
+        )
 
     def cover(self, links: list[Session]) -> Cover:
         """Return the feeds that these neighbours carry."""
@@ -175,13 +177,13 @@ class Neighbours:
     def rank(self, entry: Entry, cover: Cover) -> tuple[int, Worth, int, bool, float]:
         """Return a candidate's sort key. Dead addresses come last, or they would use all dials."""
         is_met = self.coverage.is_met(entry.peer)
-        return -entry.unanswered, self.worth(entry, cover), -entry.misses, is_met, entry.lot
+        return -entry.unanswered, self.worth(entry, cover), -entry.misses, is_met, entry.tiebreak
 
     def choose(self, due: list[Entry], now: float) -> Iterator[Entry]:
         """Yield the entries to dial. The schedule starts each dial before it takes the next."""
         candidates = []
         for entry in due:
-            if self.is_duty(entry.peer):
+            if self.is_required(entry.peer):
                 yield entry
             else:
                 candidates.append(entry)
@@ -191,12 +193,12 @@ class Neighbours:
     def _fill(self, candidates: list[Entry], now: float) -> Iterator[Entry]:
         schedule = self.schedule
         links = [each for each in self.links() if not each.is_silent]
-        awaited = [peer for peer in schedule.awaited(now) if peer not in self._parts.rooms]
+        awaited = [peer for peer in schedule.awaited(now) if peer not in self._state.rooms]
         self._held = {peer: at for peer, at in self._held.items() if at > now}
         held = 0 if schedule.is_searching(now) else len(self._held)
         free = self._free(links) - len(awaited) - held
         if held:
-            self._parts.timers.set("compare", min(self._held.values()))
+            self._state.timers.set("compare", min(self._held.values()))
         friends = sum(map(self.is_friend, (*(each.peer for each in links), *awaited)))
         friends_min = self.dialled_max // 2 if schedule.is_searching(now) else 1
         if free > 0 or not friends:
@@ -204,7 +206,7 @@ class Neighbours:
             for peer in awaited:
                 cover = cover.plus(self.coverage.of(peer))
             while free > 0 or not friends:
-                pool = [each for each in candidates if schedule.has_room(each, now)]
+                pool = [each for each in candidates if schedule.has_free_dial(each, now)]
                 if friends < friends_min:
                     others = pool if free > 0 else []
                     pool = [each for each in pool if self.is_friend(each.peer)] or others
@@ -224,7 +226,7 @@ class Neighbours:
 
     def _improve(self, due: list[Entry], links: list[Session], now: float) -> Iterator[Entry]:
         """Yield a replacement for the weakest link, if there is one."""
-        timers = self._parts.timers
+        timers = self._state.timers
         if self._new_at is None:
             # At a random time, so that restarts make it neither more frequent nor impossible.
             self._new_at = now + limits.NEW_NEIGHBOUR_S * self._rng.random()
@@ -247,7 +249,7 @@ class Neighbours:
         others = cover.minus(carried)
         least = self.worth(weakest, others)
         others = others._replace(once=cover.once)  # the current links already carry these friends
-        pool = [each for each in due if self.schedule.has_room(each, now)]
+        pool = [each for each in due if self.schedule.has_free_dial(each, now)]
         known = [each for each in pool if not carried or not self._is_unknown(each.peer)]
         worths = {each: self.worth(each, others) for each in known}
         better = [each for each in known if self._beats(worths[each], least)]
@@ -278,7 +280,7 @@ class Neighbours:
     def _beats(self, new: Worth, old: Worth) -> bool:
         if new.is_first != old.is_first or new.is_local > old.is_local:
             return new > old
-        return new.scarce - old.scarce > len(self._parts.replication.wanted) * limits.GAIN_SHARE_MIN
+        return new.scarce - old.scarce > len(self._state.replication.wanted) * limits.GAIN_SHARE_MIN
 
     def _weakest(self, links: list[Session], cover: Cover, now: float) -> Session | None:
         """Return the least valuable of the links that may be dropped."""
@@ -317,8 +319,8 @@ class Neighbours:
                 self._new_at = now + limits.NEW_NEIGHBOUR_S
 
     def _turn_pause_s(self) -> float:
-        parts = self._parts
-        empty = sum(not parts.log.received(feed) for feed in parts.replication.wanted)
+        state = self._state
+        empty = sum(not state.log.received(feed) for feed in state.replication.wanted)
         return min(max(limits.TURN_S, empty * limits.TURN_S_PER_EMPTY_FEED), limits.BACKOFF_S_MAX)
 
     def lost(self, session: Session, reason: str, now: float) -> None:
@@ -332,7 +334,7 @@ class Neighbours:
         links = self.links()
         was_steady = lasted_s >= limits.STEADY_S and reason not in _OUR_CHOICE
         was_last = self.is_friend(peer) and not any(self.is_friend(each.peer) for each in links)
-        is_missed = was_steady and (was_last or self.is_duty(peer))
+        is_missed = was_steady and (was_last or self.is_required(peer))
         lost = Lost(peer, session.address, reason, lasted_s, session.brought, is_missed)
         self.schedule.disconnected(lost, now)
         for entry in self.schedule.of(peer):
@@ -340,7 +342,7 @@ class Neighbours:
             entry.is_owed = has_broken and session.brought > 0
             if has_broken and not entry.misses and not entry.is_dialling:
                 self._held[peer] = entry.next_at
-        self._parts.timers.set("dial", now)
+        self._state.timers.set("dial", now)
         if not was_steady or not self.counts(session):
             return
         if was_last:
@@ -360,7 +362,7 @@ class Neighbours:
         if is_mass and now >= self._searched_at + limits.FRIEND_WAIT_S_MAX:
             self._searched_at = now
             self.schedule.search(now)
-            self._parts.timers.set("mass-failure", now)
+            self._state.timers.set("mass-failure", now)
 
 
 def _has_turn(link: Session, now: float) -> bool:

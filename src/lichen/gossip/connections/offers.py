@@ -56,7 +56,7 @@ class Offers:
         def rank(entry: Entry) -> tuple[float, ...]:
             peer, tries = entry.peer, max(entry.misses, entry.unanswered)
             hops = replication.hops.get(peer, inf)
-            return hops < 0, hops != 1, tries, not is_met(peer), hops, entry.lot
+            return hops < 0, hops != 1, tries, not is_met(peer), hops, entry.tiebreak
 
         found = [entry for entries in self._by_peer.values() for entry in entries.values()]
         found.sort(key=rank)

@@ -11,14 +11,14 @@ from typing import NamedTuple
 import msgspec
 
 from lichen.feed.message import FeedId
-from lichen.gossip.addresses import Trial
-from lichen.gossip.connections.pipe import Pipe
+from lichen.gossip.connections.flow_control import FlowControl
+from lichen.gossip.connections.schedule import Trial
 from lichen.gossip.effects import Effect, SendMessages
 from lichen.gossip.events import CALLED_US, Connected, MessagesSent
 from lichen.gossip.exchange.ebt import Ebt
 from lichen.gossip.exchange.history import HistoryCaller, HistoryServer, ServedStream
 from lichen.gossip.exchange.notes import encode_notes
-from lichen.gossip.exchange.ping import PingBall
+from lichen.gossip.exchange.ping import PingCall
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import CALLS_BURST_MAX, CALLS_PER_S_MAX, NOTES_PER_FRAME_MAX
 from lichen.gossip.ports import Log
@@ -70,7 +70,7 @@ class Listener(NamedTuple):
     """An error is a normal answer and is not shown to the user."""
 
 
-class Session(Pipe):
+class Session(FlowControl):
     """The state of one connection."""
 
     __slots__ = (
@@ -133,7 +133,7 @@ class Session(Pipe):
         self.own_claim: int | None = None
         """The own sequence after which the peer requested a live history stream."""
         self.server = HistoryServer()
-        self.pings: dict[int, PingBall] = {}
+        self.pings: dict[int, PingCall] = {}
         self.faults = self.malformed_count = 0
         self.received_count = self.duplicate_count = self.ignored_count = self.sent_count = 0
         self.saved_count = 0
@@ -191,12 +191,12 @@ class Session(Pipe):
         """Send pending notes and messages while the buffer has space."""
         session = self.ebt
         while session is not None and (session.notes or session.must_note):
-            if self.awaits_room:
+            if self.awaits_drain:
                 return
             self._send_notes(out, session, now)
         if not self.server.ready and (session is None or not session.is_ready):
             return
-        while self.in_flight is None and not self.awaits_room:
+        while self.in_flight is None and not self.awaits_drain:
             run = self._take_run(out, ebt, log)
             if run is None:
                 return
@@ -214,7 +214,7 @@ class Session(Pipe):
             notes = {feed: notes[feed] for feed in feeds[:NOTES_PER_FRAME_MAX]}
             session.notes = {feed: session.notes[feed] for feed in feeds[NOTES_PER_FRAME_MAX:]}
         self.send(out, SendItems(session.call, BodyType.JSON, (encode_notes(notes),)))
-        self.keep_room(out, now)
+        self.throttle(out, now)
 
     def _take_run(self, out: list[Effect], ebt: Ebt, log: Log) -> SendMessages | None:
         session = self.ebt
@@ -248,8 +248,8 @@ class Session(Pipe):
         is_receipt = stream is not None and stream.feed == self.peer and stream.left == 0
         if not is_receipt:
             self.sent_count += event.last - event.first + 1
-        self.report_room(event.queued_bytes, now)
-        self.keep_room(out, now)
+        self.report_drained(event.queued_bytes, now)
+        self.throttle(out, now)
         if run is None or run.call != event.call:
             return
         if self.ebt is not None and run.call == self.ebt.call:

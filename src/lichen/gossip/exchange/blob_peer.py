@@ -61,7 +61,7 @@ class BlobPeer:
         "is_helped",
         "is_legacy",
         "lies",
-        "must_tell",
+        "must_send",
         "news",
         "peer",
         "served",
@@ -84,7 +84,7 @@ class BlobPeer:
         self.want_calls = 0
         self.news: dict[BlobId, int] = {}
         """Wants and sizes to send, merged while the buffer is full."""
-        self.must_tell = False
+        self.must_send = False
         """The first object goes out even if it is empty."""
         self.wants: dict[BlobId, int] = {}
         """The peer's wants that we could not serve, with their hops; answered once we can."""

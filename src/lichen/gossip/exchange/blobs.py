@@ -14,11 +14,10 @@ it nor asked for it.
 from collections.abc import Iterable, Iterator
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import ConnectionId
+from lichen.gossip.events import BlobsSought, ConnectionId
 from lichen.gossip.exchange.blob_peer import BlobPeer, Download
 from lichen.gossip.exchange.disclosure import Disclosure
-from lichen.gossip.further.events import BlobsSought
-from lichen.gossip.further.sought import Sought
+from lichen.gossip.exchange.quotas import BlobQuota
 from lichen.gossip.limits import (
     BLOB_BYTES_MAX,
     BLOB_LIES_MAX,
@@ -89,7 +88,7 @@ class BlobExchange:
         self.fault_count = 0
         """The number of blobs received with wrong bytes in this run."""
         self._own: dict[BlobId, None] = {}
-        self._sought: dict[str, Sought] = {}
+        self._sought: dict[str, BlobQuota] = {}
         self._ready: dict[BlobId, None] = {}
         """Wanted blobs that a peer has and that are not being downloaded."""
         self.must_choose = False
@@ -137,11 +136,11 @@ class BlobExchange:
         self._free(download.blob)
         return download
 
-    def tell_all(self, peer: BlobPeer) -> None:
+    def resend_all(self, peer: BlobPeer) -> None:
         """Queue all our wants and pushes for a peer, and the answers to its wants."""
         peer.news = {}
         self.repeat(peer, [*self.wants, *self.pushes, *peer.wants])
-        peer.must_tell = True
+        peer.must_send = True
         self._dirty[peer.connection] = None
 
     def repeat(self, peer: BlobPeer, blobs: Iterable[BlobId]) -> None:
@@ -151,13 +150,13 @@ class BlobExchange:
                 continue  # a have for the blob is already queued
             if peer.their_call and blob in peer.wants and (size := self.size_for(peer, blob)):
                 del peer.wants[blob]
-                self.tell(peer, blob, size)
+                self.queue_notice(peer, blob, size)
             elif blob in self.pushes:
-                self.tell(peer, blob, -1)
+                self.queue_notice(peer, blob, -1)
             elif blob in self.wants:
-                self.tell(peer, blob, -self.wants[blob].hops)
+                self.queue_notice(peer, blob, -self.wants[blob].hops)
 
-    def tell(self, peer: BlobPeer, blob: BlobId, number: int) -> None:
+    def queue_notice(self, peer: BlobPeer, blob: BlobId, number: int) -> None:
         """Queue a want or have. A peer that is not listening yet gets them all once it is."""
         if number < 0 and not self._may_seek_at(peer, blob):
             return
@@ -167,7 +166,7 @@ class BlobExchange:
 
     def _announce(self, blob: BlobId, hops: int) -> None:
         for peer in self.peers.values():
-            self.tell(peer, blob, -hops)
+            self.queue_notice(peer, blob, -hops)
 
     # Wants
 
@@ -188,7 +187,7 @@ class BlobExchange:
     def seek(self, event: BlobsSought) -> None:
         """Replace the blobs that a holder wants. Downloads in progress continue."""
         before = self._sought[event.holder].blobs if event.holder in self._sought else {}
-        sought = self._sought[event.holder] = Sought(event, self.limit)
+        sought = self._sought[event.holder] = BlobQuota(event, self.limit)
         sought.blobs |= {blob: before[blob] for blob in self.downloads if blob in before}
         self.must_choose = True
         for blob in before:
@@ -316,11 +315,11 @@ class BlobExchange:
                 return
             for connection, size in self.wants[blob].claims.items():
                 peer = self.peers[connection]
-                if peer.download is None and self._has_room(blob, size):
+                if peer.download is None and self._fits_quota(blob, size):
                     yield peer, blob, size
                     break
 
-    def _has_room(self, blob: BlobId, size: int | None) -> bool:
+    def _fits_quota(self, blob: BlobId, size: int | None) -> bool:
         if blob in self._own or self.wants[blob].askers:
             return True
         return any(each.fits(blob, size, self.downloads) for each in self._sought.values())
@@ -379,7 +378,7 @@ class BlobExchange:
         for peer in self.peers.values():
             failed, peer.failed = peer.failed, {}
             for blob in failed.keys() & self.wants.keys():
-                self.tell(peer, blob, -self.wants[blob].hops)
+                self.queue_notice(peer, blob, -self.wants[blob].hops)
 
     def _free(self, blob: BlobId) -> None:
         """Make a blob available for another download, if it is still wanted."""
@@ -411,7 +410,7 @@ class BlobExchange:
             peer.failed.pop(blob, None)
             if blob in peer.wants and peer.their_call and self.disclosure.may_give(blob, peer.peer):
                 del peer.wants[blob]
-                self.tell(peer, blob, size)
+                self.queue_notice(peer, blob, size)
         download = self.downloads.pop(blob, None)
         if download is not None:
             peer_of = self.peers.get(download.connection)

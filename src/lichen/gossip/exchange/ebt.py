@@ -16,12 +16,12 @@ from enum import Enum
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.exchange.choosing.first_word import FirstWord
-from lichen.gossip.exchange.choosing.mute import unasked_feeds
-from lichen.gossip.exchange.choosing.spares import Spares
 from lichen.gossip.exchange.notes import Note, decode_note, encode_note
 from lichen.gossip.exchange.replication import Replication
-from lichen.gossip.exchange.slots import UNTOLD, EbtSession, Slot, merge_claim
+from lichen.gossip.exchange.selection.fastest import FastestSource
+from lichen.gossip.exchange.selection.mute import unasked_feeds
+from lichen.gossip.exchange.selection.spares import Spares
+from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession, Slot, merge_claim
 from lichen.gossip.exchange.sources import Sources
 from lichen.gossip.limits import MESSAGES_RUN_MAX, RESYNC_S_MIN, UNKNOWN_FEEDS_MAX
 from lichen.gossip.ports import Log
@@ -43,7 +43,7 @@ class Ebt:
         "_own",
         "_replication",
         "dirty",
-        "first_word",
+        "fastest",
         "mentions_own",
         "sessions",
         "sources",
@@ -58,7 +58,7 @@ class Ebt:
         self.dirty: dict[ConnectionId, None] = {}
         """Sessions with notes or messages to send."""
         self.sources = Sources(log, replication, self.sessions)
-        self.first_word = FirstWord(log, self.sources)
+        self.fastest = FastestSource(log, self.sources)
         self.spares = Spares(log, self.sources, self.sessions)
         self.mentions_own = False
         """Note the own feed to every peer, even those believed to be up to date."""
@@ -183,14 +183,14 @@ class Ebt:
         elif slot.is_refused:
             return
         elif not slot.is_asked:
-            if claim > before and slot.sent != UNTOLD:
+            if claim > before and slot.sent != NOT_NOTED:
                 slot.heard_at = now
             if claim > own:
                 self.sources.offer(session, feed, claim, now)
         if claim > own:
             self.sources.behind[feed] = None
             if not slot.is_asked:
-                self.first_word.hear(session, feed, now)
+                self.fastest.on_announced(session, feed, now)
         slot.wants = note.receives
         slot.sent = sequence
         if claim < own and audited < own and slot.is_asked:
@@ -206,7 +206,7 @@ class Ebt:
     def _receive_refusal(self, session: EbtSession, feed: FeedId, now: float) -> None:
         slot = session.slots.setdefault(feed, Slot())
         slot.wants = False
-        slot.sent = UNTOLD
+        slot.sent = NOT_NOTED
         if self.sources.release(session, feed):
             self.sources.hand_over(feed, session.connection, now)
 
@@ -255,7 +255,7 @@ class Ebt:
                     session.make_fresh(feed)
                 else:
                     session.make_ready(feed)
-            elif slot.sent != UNTOLD and not (slot.is_asked and self._log.received(feed) > last):
+            elif slot.sent != NOT_NOTED and not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 
     def take_run(self, session: EbtSession, feed: FeedId) -> tuple[int, int] | None:

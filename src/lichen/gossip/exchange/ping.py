@@ -5,7 +5,7 @@ from enum import Enum
 from lichen.gossip.limits import PING_ANSWER_S_MIN, PING_S, PING_S_MAX, PING_S_MIN
 
 
-class Stroke(Enum):
+class PingAction(Enum):
     """How to respond to a received ping."""
 
     VOLLEY = "send it straight back, and serve after the interval"
@@ -13,7 +13,7 @@ class Stroke(Enum):
     IGNORE = "it came too soon"
 
 
-class PingBall:
+class PingCall:
     """A gossip.ping call. The receiver of a ping replies, waits and sends the next."""
 
     __slots__ = ("call", "has_served", "interval_s", "volleyed_at")
@@ -31,12 +31,12 @@ class PingBall:
         """Record that we sent a ping and expect a reply."""
         self.has_served = True
 
-    def receive(self, now: float) -> Stroke:
+    def receive(self, now: float) -> PingAction:
         """Handle a received ping or reply; return how to respond."""
         if self.has_served:
             self.has_served = False
-            return Stroke.WAIT
+            return PingAction.WAIT
         if now - self.volleyed_at < PING_ANSWER_S_MIN:
-            return Stroke.IGNORE
+            return PingAction.IGNORE
         self.volleyed_at = now
-        return Stroke.VOLLEY
+        return PingAction.VOLLEY

@@ -113,14 +113,14 @@ class Replication:
     __slots__ = (
         "_allowed",
         "_blockers",
+        "_extra_feeds",
         "_hidden",
         "_is_stale",
-        "_kept",
         "_members",
         "_nearer",
         "_refused",
         "blocked_by",
-        "further",
+        "extra",
         "graph",
         "hops",
         "hops_max",
@@ -144,9 +144,9 @@ class Replication:
         """The distance of each known feed; negative if it is blocked or unfollowed."""
         self._is_stale = True
         self._members: dict[FeedId, None] = {}
-        self._kept: dict[FeedId, bool] = {}
+        self._extra_feeds: dict[FeedId, bool] = {}
         """The extra feeds, and whether strangers may know of each."""
-        self.further: dict[FeedId, FeedId] = {}
+        self.extra: dict[FeedId, FeedId] = {}
         """The feeds that are wanted only because of ``set_extra``."""
         self._nearer: dict[FeedId, None] = {}
         self._refused: dict[tuple[FeedId, FeedId], None] = {}
@@ -162,11 +162,11 @@ class Replication:
         self._members = dict.fromkeys(feeds[:MEMBERS_MAX])
         self._is_stale = True
 
-    def set_kept(self, feeds: dict[FeedId, bool]) -> bool:
+    def set_extra(self, feeds: dict[FeedId, bool]) -> bool:
         """Set the extra feeds; return whether ``update`` is needed."""
-        if feeds == self._kept:
+        if feeds == self._extra_feeds:
             return False
-        self._kept, self._is_stale = feeds, True
+        self._extra_feeds, self._is_stale = feeds, True
         return True
 
     def add(self, contact: Contact) -> bool:
@@ -176,7 +176,7 @@ class Replication:
         if not self.graph.add(contact):
             return False
         self._note_block(source, target, contact.value == BLOCK, was_block=old == BLOCK)
-        if source == self.own and target in self._kept:
+        if source == self.own and target in self._extra_feeds:
             self._is_stale = True
         distance = self.hops.get(source)
         if not self._is_stale and distance is not None and 0 <= distance < self.hops_max:
@@ -257,16 +257,18 @@ class Replication:
         wanted.setdefault(self.own, self.own)
         members = [feed for feed in self._members if feed not in wanted and self.is_member(feed)]
         wanted |= {feed: feed for feed in members}
-        self.further = {
-            feed: feed for feed in self._kept if feed not in wanted and not self.is_blocked(feed)
+        self.extra = {
+            feed: feed
+            for feed in self._extra_feeds
+            if feed not in wanted and not self.is_blocked(feed)
         }
-        self._hidden = {f: None for f in (*members, *self.further) if not self._kept.get(f)}
-        wanted |= self.further
+        self._hidden = {f: None for f in (*members, *self.extra) if not self._extra_feeds.get(f)}
+        wanted |= self.extra
         return wanted
 
     def is_friend(self, peer: FeedId) -> bool:
         """Return whether a peer's feed is replicated, and not only as an extra feed."""
-        return peer in self.wanted and peer not in self.further
+        return peer in self.wanted and peer not in self.extra
 
     def is_wanted(self, feed: FeedId) -> bool:
         """Return whether a feed is replicated."""

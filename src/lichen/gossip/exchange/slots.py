@@ -14,7 +14,7 @@ from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.notes import encode_note
 from lichen.gossip.limits import BROKEN_PROMISES_MAX
 
-UNTOLD = -1
+NOT_NOTED = -1
 """``Slot.sent`` before the peer's first note for the feed."""
 
 
@@ -23,7 +23,7 @@ class Slot(msgspec.Struct, gc=False):
 
     wants: bool = False
     """The peer's last note was even: send what follows ``sent``."""
-    sent: int = UNTOLD
+    sent: int = NOT_NOTED
     is_asked: bool = False
     """Our last note was even: this peer is the feed's source."""
     is_refused: bool = False
@@ -193,9 +193,9 @@ class EbtSession:
         if not self._was_fresh and self.going is not None:
             feed, self.going = self.going, None
             return feed
-        row = self.fresh if self._was_fresh else self.ready
-        feed = next(iter(row))
-        del row[feed]
+        queue = self.fresh if self._was_fresh else self.ready
+        feed = next(iter(queue))
+        del queue[feed]
         return feed
 
     def drop_ready(self, feed: FeedId) -> None:
@@ -212,7 +212,7 @@ class EbtSession:
     def decline(self, feed: FeedId) -> None:
         """Decline a feed with a -1 note, and retain what the peer had noted."""
         slot = self.slots.pop(feed, None)
-        claim = self.claims.pop(feed, UNTOLD)
+        claim = self.claims.pop(feed, NOT_NOTED)
         self.drop_ready(feed)
         self.unsaved.pop(feed, None)
         wants = slot is not None and slot.wants

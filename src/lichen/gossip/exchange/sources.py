@@ -225,12 +225,12 @@ class Sources:
             slot = session.slots[feed]
             return session.is_doubted, slot.broken, slot.heard_at or inf
 
-        tellers = (
+        announcers = (
             session
             for session in self._sessions.values()
             if session.can_send(feed, sequence) and not session.slots[feed].is_asked
         )
-        return min(tellers, key=rank, default=None)
+        return min(announcers, key=rank, default=None)
 
     def _rotation(self, after: ConnectionId) -> Iterator[EbtSession]:
         sessions = list(self._sessions.values())

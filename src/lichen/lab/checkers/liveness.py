@@ -14,7 +14,7 @@ from lichen.lab.checkers.tally import Tally
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 
-CALM_S: Final = 120.0
+SETTLE_S: Final = 120.0
 """The time allowed for recovery after the last fault."""
 
 CHECKS: Final = (
@@ -27,65 +27,65 @@ CHECKS: Final = (
     "truth: what is held is what its author wrote",
     "healed: a feed that had failed an audit is whole again",
 )
-_NAMES = {words.partition(":")[0]: words for words in CHECKS}
+_NAMES = {message.partition(":")[0]: message for message in CHECKS}
 
 
 class Liveness:
     """Checks a world that has settled."""
 
-    def __init__(self, ledger: Ledger, tally: Tally, crooks: frozenset[int]) -> None:
+    def __init__(self, ledger: Ledger, tally: Tally, faulty: frozenset[int]) -> None:
         self._ledger = ledger
         self._tally = tally
-        self._crooks = crooks
+        self._faulty = faulty
 
-    def _hold(self, check: str, claim: bool, words: str) -> None:
-        self._tally.hold(_NAMES[check], claim, words)
+    def _hold(self, check: str, claim: bool, message: str) -> None:
+        self._tally.hold(_NAMES[check], claim, message)
 
     def _honest_ends(self, peer: LabPeer) -> list[End]:
         return [
             end
             for end in peer.ends.values()
-            if end.other.owner.number not in self._crooks and end.is_open and end.other.is_open
+            if end.other.owner.number not in self._faulty and end.is_open and end.other.is_open
         ]
 
-    def look_at_logs(self, peer: LabPeer) -> None:
+    def check_logs(self, peer: LabPeer) -> None:
         """Compare a peer's log with those of its neighbours."""
-        near = peer.node._parts.replication
+        near = peer.node._state.replication
         for end in self._honest_ends(peer):
             other = end.other.owner
-            far = other.node._parts.replication
+            far = other.node._state.replication
             for feed in near.wanted:
                 if self._ledger.is_forked(feed):
                     continue
                 if near.is_shared(feed, other.id) and far.is_shared(feed, peer.id):
                     held = peer.log.received(feed), other.log.received(feed)
-                    words = f"{feed[:6]} at {peer.name} and {other.name}: {held[0]}, {held[1]}"
-                    self._hold("same", held[0] == held[1], words)
-                    saved = peer.node._parts.sessions[end.connection].saved_clock
+                    message = f"{feed[:6]} at {peer.name} and {other.name}: {held[0]}, {held[1]}"
+                    self._hold("same", held[0] == held[1], message)
+                    saved = peer.node._state.sessions[end.connection].saved_clock
                     if feed in saved:
-                        self._hold("skipping", held[0] == held[1], words)
+                        self._hold("skipping", held[0] == held[1], message)
 
-    def look_at_truth(self, peer: LabPeer, cuts: Collection[FeedId]) -> None:
+    def check_truth(self, peer: LabPeer, cuts: Collection[FeedId]) -> None:
         """Check that everything is audited and that truncated feeds are restored."""
         left = peer.log.unaudited_count
         self._hold("audited", not left, f"{peer.name} has not audited {left} messages")
         for feed, held in peer.log.feeds.items():
-            words = f"{peer.name} holds another {feed[:6]}"
-            self._hold("truth", self._ledger.is_prefix(feed, held), words)
-        near = peer.node._parts.replication
+            message = f"{peer.name} holds another {feed[:6]}"
+            self._hold("truth", self._ledger.is_prefix(feed, held), message)
+        near = peer.node._state.replication
         for feed in cuts:
             for end in self._honest_ends(peer):
                 other = end.other.owner
                 if self._ledger.is_forked(feed) or not near.is_shared(feed, other.id):
                     continue
-                if other.node._parts.replication.is_shared(feed, peer.id):
-                    words = f"{peer.name} has not got back {feed[:6]}"
+                if other.node._state.replication.is_shared(feed, peer.id):
+                    message = f"{peer.name} has not got back {feed[:6]}"
                     is_whole = peer.log.received(feed) >= other.log.received(feed)
-                    self._hold("healed", is_whole, words)
+                    self._hold("healed", is_whole, message)
 
-    def look_at_link(self, first: LabPeer, second: LabPeer) -> None:
+    def check_link(self, first: LabPeer, second: LabPeer) -> None:
         """Check that two peers are linked unless one blocks the other."""
-        if first.number in self._crooks or second.number in self._crooks:
+        if first.number in self._faulty or second.number in self._faulty:
             return
         pairs = ((first, second), (second, first))
         graphs = [(peer.node.graph, peer.id, other.id) for peer, other in pairs]
@@ -93,7 +93,7 @@ class Liveness:
         joined = any(end.other.owner is second for end in first.ends.values())
         self._hold("joined", joined == may, f"{first.name} and {second.name}: {joined}, not {may}")
 
-    def look_at_guard(self, peer: LabPeer) -> None:
+    def check_guard(self, peer: LabPeer) -> None:
         """Check that a restored peer's guard was lifted; three friends are enough.
 
         Only faulty peers may hold it, by claiming messages that they do not send.
@@ -101,24 +101,24 @@ class Liveness:
         friends = [
             end
             for end in self._honest_ends(peer)
-            if end.other.owner.node._parts.replication.is_shared(peer.id, peer.id)
+            if end.other.owner.node._state.replication.is_shared(peer.id, peer.id)
             and end.other.owner.speaks_ebt
         ]
-        honest = [end for end in peer.ends.values() if end.other.owner.number not in self._crooks]
+        honest = [end for end in peer.ends.values() if end.other.owner.number not in self._faulty]
         if len(friends) >= 3 and len(friends) == len(honest):
-            unmet = peer.node._parts.own_feed.unmet
-            liars = {other.id for other in peer.world.peers if other.number in self._crooks}
+            unmet = peer.node._state.own_feed.unmet
+            liars = {other.id for other in peer.world.peers if other.number in self._faulty}
             is_held = bool(unmet) and liars.issuperset(unmet)
             is_well = not peer.node.is_guarded or is_held
             self._hold("guard", is_well, f"{peer.name} may still not write")
 
-    def look_at_blob(self, peer: LabPeer, blob: BlobId) -> None:
+    def check_blob(self, peer: LabPeer, blob: BlobId) -> None:
         """Check that a blob has arrived if a linked peer has it, may be asked and may serve it."""
         others = (end.other.owner for end in self._honest_ends(peer))
         if any(
             blob in other.blobs.held
-            and peer.node._parts.blobs.disclosure.may_mention(blob, other.id)
-            and other.node._parts.blobs.disclosure.may_give(blob, peer.id)
+            and peer.node._state.blobs.disclosure.may_mention(blob, other.id)
+            and other.node._state.blobs.disclosure.may_give(blob, peer.id)
             for other in others
         ):
             self._hold("blob", blob in peer.blobs.held, f"{peer.name} lacks {blob[:6]}")

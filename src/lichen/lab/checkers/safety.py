@@ -32,7 +32,7 @@ from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.wire.events import BodyType, Command, SendItems
 
-DEAR_EVENTS: Final = 25
+FULL_CHECK_EVENTS: Final = 25
 PENDING_MAX: Final = PENDING_MESSAGES_HIGH + INGEST_BATCH_MAX
 """Messages that may wait for the disk: the limit, plus one frame in transit."""
 QUEUED_BYTES_MAX: Final = 768 * 1024
@@ -59,29 +59,29 @@ CHECKS: Final = (
     "hash: a blob is what its name says",
     "recovery: nobody may write right after a restore",
 )
-_NAMES = {words.partition(":")[0]: words for words in CHECKS}
+_NAMES = {message.partition(":")[0]: message for message in CHECKS}
 
 
 class Safety:
     """A watcher that checks the invariants."""
 
-    def __init__(self, ledger: Ledger, *, crooks: frozenset[int] = frozenset()) -> None:
+    def __init__(self, ledger: Ledger, *, faulty: frozenset[int] = frozenset()) -> None:
         self.ledger = ledger
         self.tally = Tally()
-        self._crooks = crooks
+        self._faulty = faulty
         self._blamed: dict[tuple[int, str], None] = {}
         """(peer, other) pairs where a message from the other failed the peer's audit."""
         self.cuts: dict[int, dict[FeedId, None]] = {}
         """Peer to the feeds that have failed an audit there."""
         self._events = 0
-        self._looks: dict[type, Callable[[LabPeer, Effect], None]] = {
-            effects.Ingest: self._look_at_ingest,
-            effects.SendMessages: self._look_at_run,
-            effects.Send: self._look_at_send,
+        self._effect_checks: dict[type, Callable[[LabPeer, Effect], None]] = {
+            effects.Ingest: self._check_ingest,
+            effects.SendMessages: self._check_run,
+            effects.Send: self._check_send,
         }
 
-    def _hold(self, check: str, claim: bool, words: str) -> None:
-        self.tally.hold(_NAMES[check], claim, words)
+    def _hold(self, check: str, claim: bool, message: str) -> None:
+        self.tally.hold(_NAMES[check], claim, message)
 
     # Reports of the world
 
@@ -100,19 +100,19 @@ class Safety:
                 continue
             raw = parse(item)
             author = end.owner.world.by_id.get(str(raw.author))
-            if author is not None and author.number not in self._crooks:
+            if author is not None and author.number not in self._faulty:
                 written = self.ledger.length(author.id)
-                words = f"{end.owner.name} was sent {author.name}'s number {raw.sequence}"
-                self._hold("durable", raw.sequence <= written, words)
+                message = f"{end.owner.name} was sent {author.name}'s number {raw.sequence}"
+                self._hold("durable", raw.sequence <= written, message)
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
         """Check one step of a core."""
-        if peer.number in self._crooks or not isinstance(peer.core, Node):
+        if peer.number in self._faulty or not isinstance(peer.core, Node):
             return
         if type(event) is events.Ingested:
-            self._look_at_log(peer, event)
+            self._check_log(peer, event)
         elif type(event) is events.Audited:
-            self._look_at_audit(peer, event)
+            self._check_audit(peer, event)
         elif type(event) is events.AuditFailed:
             self._note_cut(peer, event)
         elif type(event) is events.BlobStored:
@@ -121,65 +121,65 @@ class Safety:
         elif type(event) is events.Started and event.is_guarded:
             self._hold("recovery", peer.node.is_guarded, f"{peer.name} may write")
         for effect in answer:
-            look = self._looks.get(type(effect))
-            if look is not None:
-                look(peer, effect)
+            check = self._effect_checks.get(type(effect))
+            if check is not None:
+                check(peer, effect)
         self._events += 1
-        if self._events % DEAR_EVENTS == 0:
-            self.look_at_all(peer)
+        if self._events % FULL_CHECK_EVENTS == 0:
+            self.check_all(peer)
 
     # Checks of every event
 
-    def _look_at_log(self, peer: LabPeer, event: events.Ingested) -> None:
+    def _check_log(self, peer: LabPeer, event: events.Ingested) -> None:
         for progress in event.progress:
             feed = progress.feed
             held, audited = peer.log.feeds[feed], peer.log.audited(feed)
-            words = f"{peer.name} holds another {feed[:6]} up to {progress.last}"
+            message = f"{peer.name} holds another {feed[:6]} up to {progress.last}"
             is_known, start = self.ledger.is_known, max(progress.first - 1, audited)
             fresh = held[progress.first - 1 : min(audited, progress.last)]
-            self._hold("forged", all(map(is_known, fresh)), words)
-            self._hold("prefix", self.ledger.is_prefix(feed, held[:audited]), words)
+            self._hold("forged", all(map(is_known, fresh)), message)
+            self._hold("prefix", self.ledger.is_prefix(feed, held[:audited]), message)
             for data in held[start : progress.last]:
-                self._hold("bound", is_known(data) or self.ledger.has_id(feed, data), words)
+                self._hold("bound", is_known(data) or self.ledger.has_id(feed, data), message)
 
-    def _look_at_audit(self, peer: LabPeer, event: events.Audited) -> None:
+    def _check_audit(self, peer: LabPeer, event: events.Audited) -> None:
         for feed, last in event.progress:
-            words = f"{peer.name} has audited another {feed[:6]} up to {last}"
+            message = f"{peer.name} has audited another {feed[:6]} up to {last}"
             held = peer.log.feeds[feed][:last]
-            self._hold("prefix", self.ledger.is_prefix(feed, held), words)
+            self._hold("prefix", self.ledger.is_prefix(feed, held), message)
 
     def _note_cut(self, peer: LabPeer, event: events.AuditFailed) -> None:
         self.cuts.setdefault(peer.number, {})[event.feed] = None
         if event.source is not None:
             self._blamed[peer.number, event.source] = None
-            is_honest = peer.world.by_id[event.source].number not in self._crooks
-            words = f"{peer.name} blames {peer.world.by_id[event.source].name}"
-            self._hold("blamed", not is_honest, words)
+            is_honest = peer.world.by_id[event.source].number not in self._faulty
+            message = f"{peer.name} blames {peer.world.by_id[event.source].name}"
+            self._hold("blamed", not is_honest, message)
 
-    def _look_at_ingest(self, peer: LabPeer, effect: Effect) -> None:
+    def _check_ingest(self, peer: LabPeer, effect: Effect) -> None:
         assert isinstance(effect, effects.Ingest)
-        wanted = peer.node._parts.replication.wanted
+        wanted = peer.node._state.replication.wanted
         for raw in effect.batch:
             self._hold("carried", raw.author in wanted, f"{peer.name} took {raw.author[:6]}")
         if not effect.verifies_all:
             is_trusted = (peer.number, effect.source) not in self._blamed
-            words = f"{peer.name} lets wait what {effect.source[:6]} sent"
-            self._hold("waiting", is_trusted and effect.source in wanted, words)
+            message = f"{peer.name} lets wait what {effect.source[:6]} sent"
+            self._hold("waiting", is_trusted and effect.source in wanted, message)
         self._hold("bounds", len(effect.batch) <= INGEST_BATCH_MAX, "a batch is too long")
 
-    def _look_at_run(self, peer: LabPeer, effect: Effect) -> None:
+    def _check_run(self, peer: LabPeer, effect: Effect) -> None:
         assert isinstance(effect, effects.SendMessages)
         end = peer.ends.get(effect.connection)
-        replication = peer.node._parts.replication
-        words = f"{peer.name} gave {effect.feed[:6]}"
-        self._hold("carried", effect.feed in replication.wanted, words)
-        self._hold("unaudited", effect.last <= peer.log.audited(effect.feed), words)
+        replication = peer.node._state.replication
+        message = f"{peer.name} gave {effect.feed[:6]}"
+        self._hold("carried", effect.feed in replication.wanted, message)
+        self._hold("unaudited", effect.last <= peer.log.audited(effect.feed), message)
         if end is not None:
             blockers = replication.blocked_by.get(end.other.peer)
             if blockers:
-                self._hold("blocks", effect.feed not in blockers, f"{words} to {end.other.peer}")
+                self._hold("blocks", effect.feed not in blockers, f"{message} to {end.other.peer}")
 
-    def _look_at_send(self, peer: LabPeer, effect: Effect) -> None:
+    def _check_send(self, peer: LabPeer, effect: Effect) -> None:
         assert isinstance(effect, effects.Send)
         command = effect.command
         if not isinstance(command, SendItems) or command.body_type is not BodyType.JSON:
@@ -188,75 +188,73 @@ class Safety:
             if not item.startswith(b'{"@'):
                 continue
             end = peer.ends.get(effect.connection)
-            replication = peer.node._parts.replication
+            replication = peer.node._state.replication
             blockers = {} if end is None else replication.blocked_by.get(end.other.peer, {})
             for feed, note in orjson.loads(item).items():
                 if note >= 0:
                     held = peer.log.received(feed)
                     self._hold("notes", note >> 1 <= held, f"{peer.name} noted {note}, has {held}")
                     if feed in peer.log.unaudited:
-                        self._look_at_note(peer, effect.connection, feed, note)
+                        self._check_note(peer, effect.connection, feed, note)
                     self._hold("carried", feed in replication.wanted, f"{peer.name} noted {feed}")
                     if blockers:
                         self._hold("blocks", feed not in blockers, f"{peer.name} noted {feed}")
 
-    def _look_at_note(
-        self, peer: LabPeer, connection: ConnectionId, feed: FeedId, note: int
-    ) -> None:
+    def _check_note(self, peer: LabPeer, connection: ConnectionId, feed: FeedId, note: int) -> None:
         """Check that a note claims only audited messages, or ones that its reader has too."""
         audited = peer.log.audited(feed)
-        session = peer.node._parts.ebt.sessions.get(connection)
+        session = peer.node._state.ebt.sessions.get(connection)
         if note & 1 == 0 and session is not None:
             audited = max(audited, session.claims.get(feed, 0))
         self._hold("unaudited", note >> 1 <= audited, f"{peer.name} noted {note} of {feed[:6]}")
 
     # Full checks
 
-    def look_at_all(self, peer: LabPeer) -> None:
+    def check_all(self, peer: LabPeer) -> None:
         """Check the whole state of a peer."""
         if peer.is_up and peer.node._lifecycle._is_open:  # some events precede ``Started``
-            self._look_at_bounds(peer)
-            self._look_at_sources(peer)
-            self._look_at_set(peer)
+            self._check_bounds(peer)
+            self._check_sources(peer)
+            self._check_set(peer)
             for feed, stretches in peer.log.unaudited.items():
                 is_held = stretches[-1].last <= peer.log.received(feed)
                 self._hold("unaudited", is_held, f"{peer.name} is to audit what it has not")
                 self._hold("own", feed != peer.id, f"{peer.name} has not checked what it wrote")
 
-    def _look_at_bounds(self, peer: LabPeer) -> None:
-        parts = peer.node._parts
+    def _check_bounds(self, peer: LabPeer) -> None:
+        parts = peer.node._state
         timers = len(parts.timers._heap)
         self._hold("bounds", timers <= TIMERS_MAX, f"{peer.name} keeps {timers} deadlines")
         self._hold("bounds", len(parts.sessions) <= CONNECTIONS_MAX, "too many connections")
         self._hold("bounds", len(parts.blobs.downloads) <= DOWNLOADS_MAX, "too many downloads")
         for session in parts.sessions.values():
-            self._look_at_session(peer, session)
+            self._check_session(peer, session)
 
-    def _look_at_session(self, peer: LabPeer, session: Session) -> None:
-        words = f"{peer.name}, connection {session.connection}"
+    def _check_session(self, peer: LabPeer, session: Session) -> None:
+        message = f"{peer.name}, connection {session.connection}"
         self._hold(
-            "bounds", 0 <= session.pending <= PENDING_MAX, f"{words}: {session.pending} wait"
+            "bounds", 0 <= session.pending <= PENDING_MAX, f"{message}: {session.pending} wait"
         )
         end = peer.ends.get(session.connection)
-        if end is not None and peer.crook is None:
+        if end is not None and peer.behaviour is None:
             queued = end.pipe.queued_bytes
-            self._hold("bounds", queued <= QUEUED_BYTES_MAX, f"{words}: {queued} bytes queued")
+            self._hold("bounds", queued <= QUEUED_BYTES_MAX, f"{message}: {queued} bytes queued")
         if session.ebt is not None:
             declined = len(session.ebt.declined)
             bound = UNKNOWN_FEEDS_MAX + len(peer.world.peers)
-            self._hold("bounds", declined <= bound, f"{words}: {declined} feeds declined")
+            self._hold("bounds", declined <= bound, f"{message}: {declined} feeds declined")
         self._hold("bounds", len(session.pings) <= BLOBS_SERVED_FRIEND_MAX, "too many pings")
 
-    def _look_at_sources(self, peer: LabPeer) -> None:
-        ebt = peer.node._parts.ebt
+    def _check_sources(self, peer: LabPeer) -> None:
+        ebt = peer.node._state.ebt
         asked: dict[str, int] = {}
-        wanted = peer.node._parts.replication.wanted
+        wanted = peer.node._state.replication.wanted
         for connection, session in ebt.sessions.items():
             for feed, agreed in session.slots.items():
                 self._hold("carried", feed in wanted, f"{peer.name} exchanges {feed[:6]}")
                 if agreed.is_asked:
-                    words = f"{peer.name} asks two peers for {feed[:6]}"
-                    self._hold("sources", feed not in asked, words)
+                    message = f"{peer.name} asks two peers for {feed[:6]}"
+                    self._hold("sources", feed not in asked, message)
                     asked[feed] = connection
                     source = ebt.sources.source(feed)
                     self._hold("sources", source is session, f"{peer.name} lost a source")
@@ -264,14 +262,14 @@ class Safety:
                 for feed, claim in session.claims.items():
                     slot = session.slots.get(feed)
                     is_over = feed in ebt.sources.frozen or (slot is not None and slot.is_refused)
-                    if claim > peer.log.received(feed) and not is_over and not peer.untold:
-                        words = f"{peer.name} forgot that it lacks {feed[:6]}"
-                        self._hold("behind", feed in ebt.sources.behind, words)
+                    if claim > peer.log.received(feed) and not is_over and not peer.unreported:
+                        message = f"{peer.name} forgot that it lacks {feed[:6]}"
+                        self._hold("behind", feed in ebt.sources.behind, message)
 
-    def _look_at_set(self, peer: LabPeer) -> None:
+    def _check_set(self, peer: LabPeer) -> None:
         """Recompute the replication set from the log, unless an update is pending."""
-        parts = peer.node._parts
-        if ("graph", 0) in parts.timers._at or peer.untold:
+        parts = peer.node._state
+        if ("graph", 0) in parts.timers._at or peer.unreported:
             return
         graph = FollowGraph()
         for contact in (*peer.log.contacts(), *peer.log.lost_contacts):
@@ -287,5 +285,5 @@ class Safety:
             for author in peer.world.peers:
                 is_block = graph.value(author.id, other.id) == BLOCK and author is not other
                 is_known = author.id in parts.replication.blocked_by.get(other.id, {})
-                words = f"{peer.name}: does {author.name} block {other.name}?"
-                self._hold("set", is_block == is_known, words)
+                message = f"{peer.name}: does {author.name} block {other.name}?"
+                self._hold("set", is_block == is_known, message)

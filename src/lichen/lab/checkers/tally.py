@@ -4,11 +4,11 @@ from collections import Counter
 from collections.abc import Iterable
 
 
-class Broken(Exception):
+class InvariantError(Exception):
     """An invariant was violated. ``check`` names the checker that found it."""
 
-    def __init__(self, check: str, words: str) -> None:
-        super().__init__(f"{check}: {words}")
+    def __init__(self, check: str, message: str) -> None:
+        super().__init__(f"{check}: {message}")
         self.check = check
 
 
@@ -20,11 +20,11 @@ class Tally:
     def __init__(self) -> None:
         self.counts: Counter[str] = Counter()
 
-    def hold(self, check: str, claim: bool, words: str) -> None:
+    def hold(self, check: str, claim: bool, message: str) -> None:
         """Count a check, and raise ``InvariantError`` unless the claim holds."""
         self.counts[check] += 1
         if not claim:
-            raise Broken(check, words)
+            raise InvariantError(check, message)
 
     def add(self, other: "Tally") -> None:
         """Add the counts of another run."""

@@ -17,8 +17,8 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect, Send
 from lichen.gossip.events import Event, FromPeer
 from lichen.gossip.node import Node
-from lichen.gossip.parts import Parse
 from lichen.gossip.ports import Blobs, Log, Random
+from lichen.gossip.state import Parse
 from lichen.wire import events as wire_events
 from lichen.wire.events import MuxrpcEvent
 
@@ -27,7 +27,7 @@ RECORDING_BYTES_MAX: Final = 100_000_000
 
 Plain = dict[str, object]
 """A value as JSON, with the name of its type under ``is``."""
-Sight = tuple[str, str, int | float | None]
+Lookup = tuple[str, str, int | float | None]
 """One read of a port by the core: method, argument and result."""
 
 
@@ -36,7 +36,7 @@ class Step(msgspec.Struct, frozen=True, omit_defaults=True):
 
     now: float
     event: Plain
-    sights: tuple[Sight, ...] = ()
+    sights: tuple[Lookup, ...] = ()
     effects: tuple[Plain, ...] = ()
     texts: tuple[bytes, ...] = ()
     """Data that the event only refers to: own messages and added blobs."""
@@ -72,26 +72,26 @@ def event_of(made: Plain) -> Event:
     """Convert JSON back to an event."""
     name = str(made["is"])
     if name == FromPeer.__name__:
-        said: MuxrpcEvent = msgspec.convert(
+        received: MuxrpcEvent = msgspec.convert(
             made["event"], getattr(wire_events, str(made["of"])), strict=False
         )
         connection = events.ConnectionId(msgspec.convert(made["connection"], int))
-        return FromPeer(connection, said)
+        return FromPeer(connection, received)
     event: Event = msgspec.convert(made, getattr(events, name), strict=False)
     return event
 
 
-class _Witness:
+class _RecordedPorts:
     """Wraps the log, blobs and random generator of a core, and records their reads."""
 
-    __slots__ = ("_blobs", "_log", "_rng", "is_thinking", "sights")
+    __slots__ = ("_blobs", "_log", "_rng", "is_handling", "sights")
 
     def __init__(self, log: Log, rng: Random, blobs: Blobs | None) -> None:
         self._log = log
         self._rng = rng
         self._blobs = blobs
-        self.is_thinking = False
-        self.sights: list[Sight] = []
+        self.is_handling = False
+        self.sights: list[Lookup] = []
 
     def received(self, feed: FeedId) -> int:
         seen = self._log.received(feed)
@@ -114,14 +114,14 @@ class _Witness:
         return seen
 
     def _note(self, question: str, of: str, seen: float | None) -> None:
-        if self.is_thinking:
+        if self.is_handling:
             self.sights.append((question, of, seen))
 
 
 class Recorder(Node):
     """A core that records its run. ``texts`` returns the data that an event refers to."""
 
-    __slots__ = ("_has_blobs", "_own", "_steps", "_texts", "_witness")
+    __slots__ = ("_has_blobs", "_own", "_ports", "_steps", "_texts")
 
     def __init__(
         self,
@@ -135,21 +135,21 @@ class Recorder(Node):
     ) -> None:
         self._own = own
         self._has_blobs = blobs is not None
-        self._witness = witness = _Witness(log, rng, blobs)
+        self._ports = ports = _RecordedPorts(log, rng, blobs)
         self._steps: list[Step] = []
         self._texts = texts
-        super().__init__(own, witness, witness, parse, None if blobs is None else witness)
+        super().__init__(own, ports, ports, parse, None if blobs is None else ports)
 
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Handle an event and record the step."""
-        witness = self._witness
-        texts, told = self._texts(event), plain(event)
-        witness.is_thinking = True
+        ports = self._ports
+        texts, encoded = self._texts(event), plain(event)
+        ports.is_handling = True
         out = super().handle(event, now)
-        witness.is_thinking = False
+        ports.is_handling = False
         answer = tuple(plain(effect) for effect in out)
-        self._steps.append(Step(now, told, tuple(witness.sights), answer, texts))
-        witness.sights.clear()
+        self._steps.append(Step(now, encoded, tuple(ports.sights), answer, texts))
+        ports.sights.clear()
         return out
 
     def recording(self) -> Recording:

@@ -19,9 +19,9 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
-from lichen.lab.conformance.recording import Plain, Recording, Sight, Step, event_of, plain
+from lichen.lab.conformance.recording import Lookup, Plain, Recording, Step, event_of, plain
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.links import End, Pipe
-from lichen.lab.world.network import Steady
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.world import World
 from lichen.wire.events import (
@@ -50,21 +50,21 @@ _WIDE_BYTES_PER_S: Final = 1e15
 _NEVER_S: Final = 1e9
 
 
-class Deviates(Exception):
+class DeviationError(Exception):
     """A replay differs from its recording."""
 
 
-class _Memory:
+class _ReplayedPorts:
     """Answers a core's lookups from a recording, in the recorded order."""
 
     __slots__ = ("_rest",)
 
     def __init__(self) -> None:
-        self._rest: deque[Sight] = deque()
+        self._rest: deque[Lookup] = deque()
 
     def begin(self, step: Step) -> None:
         if self._rest:
-            raise Deviates(f"the core no longer looks at {self._rest[0][:2]}")
+            raise DeviationError(f"the core no longer looks at {self._rest[0][:2]}")
         self._rest.extend(step.sights)
 
     def received(self, feed: FeedId) -> int:
@@ -81,10 +81,12 @@ class _Memory:
 
     def _see(self, question: str, of: str) -> object:
         if not self._rest:
-            raise Deviates(f"the core looked at {question} {of}, which it did not before")
+            raise DeviationError(f"the core looked at {question} {of}, which it did not before")
         known = self._rest.popleft()
         if known[:2] != (question, of):
-            raise Deviates(f"the core looked at {question} {of}, before at {known[0]} {known[1]}")
+            raise DeviationError(
+                f"the core looked at {question} {of}, before at {known[0]} {known[1]}"
+            )
         return known[2]
 
 
@@ -94,7 +96,7 @@ class _Replayer:
     __slots__ = ("_memory", "node")
 
     def __init__(self, recording: Recording) -> None:
-        self._memory = memory = _Memory()
+        self._memory = memory = _ReplayedPorts()
         blobs = memory if recording.has_blobs else None
         self.node = Node(recording.own, memory, memory, ClassicFormat().parse, blobs)
 
@@ -111,7 +113,7 @@ def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
         pairs = zip(before, now, strict=False)
         place = next((at for at, (old, new) in enumerate(pairs) if old != new), -1)
         old, new = before[place:][:1], now[place:][:1]
-        raise Deviates(f"{len(now)} effects, before {len(before)}: {new} in place of {old}")
+        raise DeviationError(f"{len(now)} effects, before {len(before)}: {new} in place of {old}")
 
 
 def replay(recording: Recording) -> int:
@@ -124,8 +126,8 @@ def replay(recording: Recording) -> int:
     for number, step in enumerate(recording.steps):
         try:
             count += len(replayer.handle(step, event_of(step.event)))
-        except Deviates as error:
-            raise Deviates(f"step {number}, {step.event['is']}: {error}") from None
+        except DeviationError as error:
+            raise DeviationError(f"step {number}, {step.event['is']}: {error}") from None
     return count
 
 
@@ -178,8 +180,8 @@ class _LabReplay:
         for number, step in enumerate(self._steps):
             try:
                 self._play(step, event_of(step.event))
-            except Deviates as error:
-                raise Deviates(f"step {number}, {step.event['is']}: {error}") from None
+            except DeviationError as error:
+                raise DeviationError(f"step {number}, {step.event['is']}: {error}") from None
         return Compared(self._effects, self._said, self._reports)
 
     def _play(self, step: Step, event: Event) -> None:
@@ -190,7 +192,7 @@ class _LabReplay:
         self._effects += len(step.effects)
         self._step = step
         # While ``_step`` is set, events count as recorded ones, not as the lab's.
-        self.world.tell(self.peer, event)
+        self.world.dispatch(self.peer, event)
         self._step = None
 
     def _prepare(self, step: Step, event: Event) -> None:
@@ -204,7 +206,7 @@ class _LabReplay:
                 if end is not None:
                     end.is_alive = end.other.is_alive = False
             case events.FromPeer():
-                self._hear(peer.ends.get(event.connection), event.event)
+                self._receive(peer.ends.get(event.connection), event.event)
             case events.Ingested(connection=None):
                 batch = tuple(peer.world.feed_format.parse(text) for text in step.texts)
                 raws = tuple(raw for raw in batch if isinstance(raw, RawMessage))
@@ -230,7 +232,7 @@ class _LabReplay:
         news: Event | None = None
         while not isinstance(news, events.AuditFailed):
             if event.feed not in log.unaudited:
-                raise Deviates(f"the lab finds nothing wrong in place of {event!r:.300}")
+                raise DeviationError(f"the lab finds nothing wrong in place of {event!r:.300}")
             news = log.audit_feed(event.feed, 1)[-1]
         self._same(event, news)
 
@@ -246,13 +248,13 @@ class _LabReplay:
             end.pipe = Pipe(self.world, end, _lose, 0.0, _WIDE_BYTES_PER_S)
             end.owner.ends[event.connection] = end
 
-    def _hear(self, end: End | None, said: MuxrpcEvent) -> None:
+    def _receive(self, end: End | None, said: MuxrpcEvent) -> None:
         """Pass the remote peer's command through the lab's call table, and compare the event."""
         if end is None or isinstance(said, FrameArriving):  # the lab's links carry whole frames
             return
         heard, answer = end.calls.receive(_command(said))
         if heard != said:
-            raise Deviates(f"the lab's calls heard {heard!r:.300} in place of {said!r:.300}")
+            raise DeviationError(f"the lab's calls heard {heard!r:.300} in place of {said!r:.300}")
         if answer is not None:
             end.pipe.put(answer)
         self._said += 1
@@ -265,11 +267,11 @@ class _LabReplay:
                 del self._heard[place]
                 self._same(wanted, _timeless(heard))
                 return
-        raise Deviates(f"the lab reports no {wanted!r:.300}, but {self._heard[:3]!r:.300}")
+        raise DeviationError(f"the lab reports no {wanted!r:.300}, but {self._heard[:3]!r:.300}")
 
     def _same(self, before: Event, now: Event) -> None:
         if plain(before) != plain(now):
-            raise Deviates(f"the lab reports {now!r:.400} in place of {before!r:.400}")
+            raise DeviationError(f"the lab reports {now!r:.400} in place of {before!r:.400}")
         name = type(before).__name__
         self._reports[name] = self._reports.get(name, 0) + 1
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 NETWORK_KEY = sha256(b"lichen lab").digest()
 
 
-class Unequal(AssertionError):
+class WireMismatchError(AssertionError):
     """The real wire protocol differs from the plain links."""
 
 
@@ -43,7 +43,9 @@ class WiredPipe(Pipe):
             self._stack.perform(command)
             data = self._stack.data_to_send()
         if len(data) != frame_bytes(command):
-            raise Unequal(f"{len(data)} bytes, not {frame_bytes(command)}: {command!r:.200}")
+            raise WireMismatchError(
+                f"{len(data)} bytes, not {frame_bytes(command)}: {command!r:.200}"
+            )
         self.under_way.append(data)
         super().put(command)
 
@@ -63,7 +65,7 @@ class WiredCalls(CallTable):
         heard = self._stack.receive_data(self._source.under_way.popleft())
         event, answer = super().receive(command)
         if heard != ([] if event is None else [event]):
-            raise Unequal(f"{heard!r:.300} was heard, not {event!r:.300}")
+            raise WireMismatchError(f"{heard!r:.300} was heard, not {event!r:.300}")
         return (heard[0] if heard else None), answer  # type: ignore[return-value]
 
 

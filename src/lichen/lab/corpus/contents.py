@@ -10,8 +10,8 @@ from typing import Final
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
-from lichen.lab.corpus.dice import Dice, Weighted
 from lichen.lab.corpus.people import Author, People
+from lichen.lab.corpus.rng import CorpusRng, Weighted
 from lichen.lab.corpus.texts import CHANNELS, EXPRESSIONS, write_text, write_words
 
 Content = dict[str, JsonValue]
@@ -35,10 +35,10 @@ class Thread:
 class Contents:
     """Generates contents that refer to earlier messages."""
 
-    __slots__ = ("_dice", "_gatherings", "_messages", "_people", "_repos", "_threads")
+    __slots__ = ("_gatherings", "_messages", "_people", "_repos", "_rng", "_threads")
 
-    def __init__(self, dice: Dice, people: People) -> None:
-        self._dice = dice
+    def __init__(self, rng: CorpusRng, people: People) -> None:
+        self._rng = rng
         self._people = people
         self._messages: deque[tuple[MsgId, FeedId]] = deque(maxlen=RECENT_MESSAGES)
         self._threads: deque[Thread] = deque(maxlen=RECENT_THREADS)
@@ -47,7 +47,7 @@ class Contents:
 
     def make(self, author: Author) -> Content | str:
         """Return an author's next content. A string is a private message."""
-        maker = MAKERS[self._dice.weighted(_WEIGHTS)][1]
+        maker = MAKERS[self._rng.weighted(_WEIGHTS)][1]
         return maker(self, author)
 
     def published(self, content: Content | str, key: MsgId, author: FeedId) -> None:
@@ -71,25 +71,25 @@ class Contents:
         content: Content = {"type": "contact", "contact": target.id}
         if edge is None:
             content["following"] = False
-            if self._dice.chance(0.3):
+            if self._rng.happens(0.3):
                 content["blocking"] = False
         elif edge:
             content["following"] = True
-            if self._dice.chance(0.1):
+            if self._rng.happens(0.1):
                 content |= {"autofollow": True, "pub": True}
         else:
             content |= {"following": False, "blocking": True}
-            if self._dice.chance(0.3):
-                content["reason"] = write_words(self._dice, 4)
+            if self._rng.happens(0.3):
+                content["reason"] = write_words(self._rng, 4)
         return content
 
     def introduce(self, author: Author) -> Content:
         """Return an author's profile."""
         content: Content = {"type": "about", "about": author.id, "name": author.name}
-        if self._dice.chance(0.6):
+        if self._rng.happens(0.6):
             content["image"] = self._image()
-        if self._dice.chance(0.5):
-            content["description"] = write_text(self._dice)
+        if self._rng.happens(0.5):
+            content["description"] = write_text(self._rng)
         return content
 
     def _grow_thread(self, content: Content, key: MsgId) -> None:
@@ -101,66 +101,66 @@ class Contents:
                 thread.heads = [*thread.heads, key][-HEADS_MAX:]
 
     def _post(self, author: Author) -> Content:
-        dice = self._dice
+        rng = self._rng
         content: Content = {"type": "post"}
-        if self._threads and dice.chance(0.6):
-            thread = dice.recent(self._threads)
+        if self._threads and rng.happens(0.6):
+            thread = rng.recent(self._threads)
             heads: list[JsonValue] = list(thread.heads)
             content["root"] = thread.root
             content["branch"] = heads[0] if len(heads) == 1 else heads
-            if dice.chance(0.2):
+            if rng.happens(0.2):
                 content["reply"] = {thread.root: thread.author}
         mentions = self._mentions()
         links = "".join(f" [{_name(mention)}]({_link(mention)})" for mention in mentions)
-        content["text"] = write_text(dice) + links
-        if dice.chance(0.2):
-            content["channel"] = dice.pick(CHANNELS)
-        if mentions or dice.chance(0.4):
+        content["text"] = write_text(rng) + links
+        if rng.happens(0.2):
+            content["channel"] = rng.pick(CHANNELS)
+        if mentions or rng.happens(0.4):
             content["mentions"] = mentions
-        if dice.chance(0.02):
-            content["contentWarning"] = write_words(dice, 2)
+        if rng.happens(0.02):
+            content["contentWarning"] = write_words(rng, 2)
         return content
 
     def _mentions(self) -> list[JsonValue]:
-        dice = self._dice
+        rng = self._rng
         mentions: list[JsonValue] = []
-        if dice.chance(0.15):
+        if rng.happens(0.15):
             friend = self._people.somebody()
             mentions.append({"link": friend.id, "name": friend.name})
-        if dice.chance(0.08):
+        if rng.happens(0.08):
             image = self._image()
-            mentions.append(image | {"name": f"{write_words(dice, 1)}.png"})
-        if self._messages and dice.chance(0.05):
-            mentions.append({"link": dice.recent(self._messages)[0], "name": "this"})
-        if dice.chance(0.04):
-            mentions.append({"link": f"#{dice.pick(CHANNELS)}", "name": "channel"})
+            mentions.append(image | {"name": f"{write_words(rng, 1)}.png"})
+        if self._messages and rng.happens(0.05):
+            mentions.append({"link": rng.recent(self._messages)[0], "name": "this"})
+        if rng.happens(0.04):
+            mentions.append({"link": f"#{rng.pick(CHANNELS)}", "name": "channel"})
         return mentions
 
     def _image(self) -> dict[str, JsonValue]:
-        dice = self._dice
+        rng = self._rng
         return {
             "link": self._blob(),
-            "type": dice.pick(("image/jpeg", "image/png", "image/gif")),
-            "size": dice.between(300, 4_000_000),
-            "width": dice.between(16, 4000),
-            "height": dice.between(16, 4000),
+            "type": rng.pick(("image/jpeg", "image/png", "image/gif")),
+            "size": rng.between(300, 4_000_000),
+            "width": rng.between(16, 4000),
+            "height": rng.between(16, 4000),
         }
 
     def _blob(self) -> str:
-        return f"&{self._dice.base64(32)}.sha256"
+        return f"&{self._rng.base64(32)}.sha256"
 
     def _vote(self, _author: Author) -> Content:
         link = self._any_message()
-        value = 1 if self._dice.chance(0.96) else self._dice.pick((0, -1))
+        value = 1 if self._rng.happens(0.96) else self._rng.pick((0, -1))
         vote: Content = {"link": link, "value": value}
-        if self._dice.chance(0.9):
-            vote["expression"] = self._dice.pick(EXPRESSIONS)
+        if self._rng.happens(0.9):
+            vote["expression"] = self._rng.pick(EXPRESSIONS)
         return {"type": "vote", "vote": vote}
 
     def _any_message(self) -> str:
-        if not self._messages or self._dice.chance(0.02):
-            return f"%{self._dice.base64(32)}.sha256"
-        return self._dice.recent(self._messages)[0]
+        if not self._messages or self._rng.happens(0.02):
+            return f"%{self._rng.base64(32)}.sha256"
+        return self._rng.recent(self._messages)[0]
 
     def _contact(self, author: Author) -> Content:
         target = self._people.somebody()
@@ -169,93 +169,93 @@ class Contents:
         return self.contact(author, target, self._people.change_of_mind(author, target))
 
     def _about(self, author: Author) -> Content:
-        if self._dice.chance(0.5):
+        if self._rng.happens(0.5):
             return self.introduce(author)
         other = self._people.somebody()
-        return {"type": "about", "about": other.id, "name": write_words(self._dice, 1)}
+        return {"type": "about", "about": other.id, "name": write_words(self._rng, 1)}
 
     def _private(self, _author: Author) -> str:
-        return f"{self._dice.base64(self._dice.between(150, 1500))}.box"
+        return f"{self._rng.base64(self._rng.between(150, 1500))}.box"
 
     def _channel(self, _author: Author) -> Content:
-        subscribed = self._dice.chance(0.8)
-        return {"type": "channel", "channel": self._dice.pick(CHANNELS), "subscribed": subscribed}
+        subscribed = self._rng.happens(0.8)
+        return {"type": "channel", "channel": self._rng.pick(CHANNELS), "subscribed": subscribed}
 
     def _pub(self, _author: Author) -> Content:
         key = self._people.somebody().id
-        host = f"pub{self._dice.below(30)}.invalid"
-        if self._dice.chance(0.2):
+        host = f"pub{self._rng.below(30)}.invalid"
+        if self._rng.happens(0.2):
             address = f"net:{host}:8008~shs:{key[1:].removesuffix('.ed25519')}"
             return {"type": "pub", "address": address}
         return {"type": "pub", "address": {"host": host, "port": 8008, "key": key}}
 
     def _gathering(self, author: Author) -> Content:
-        dice = self._dice
-        if not self._gatherings or dice.chance(0.2):
+        rng = self._rng
+        if not self._gatherings or rng.happens(0.2):
             return {"type": "gathering"}
-        event = dice.recent(self._gatherings)
-        if dice.chance(0.5):
+        event = rng.recent(self._gatherings)
+        if rng.happens(0.5):
             attendee: Content = {"link": author.id}
-            if dice.chance(0.2):
+            if rng.happens(0.2):
                 attendee["remove"] = True
             return {"type": "about", "about": event, "attendee": attendee}
         return {
             "type": "about",
             "about": event,
-            "title": write_words(dice, 4),
-            "description": write_text(dice),
-            "location": write_words(dice, 3),
+            "title": write_words(rng, 4),
+            "description": write_text(rng),
+            "location": write_words(rng, 3),
             "startDateTime": {
-                "epoch": int(author.clock_ms) + dice.between(1, 90) * 86_400_000,
-                "tz": dice.pick(("Europe/Lisbon", "Pacific/Auckland", "America/Mexico_City")),
-                "bias": dice.pick((-60, 0, 180, -330)),
+                "epoch": int(author.clock_ms) + rng.between(1, 90) * 86_400_000,
+                "tz": rng.pick(("Europe/Lisbon", "Pacific/Auckland", "America/Mexico_City")),
+                "bias": rng.pick((-60, 0, 180, -330)),
                 "silent": False,
             },
         }
 
     def _git(self, _author: Author) -> Content:
-        dice = self._dice
-        if not self._repos or dice.chance(0.1):
-            return {"type": "git-repo", "name": f"{dice.pick(CHANNELS)}-{dice.below(100)}"}
-        newest = dice.hexadecimal()
+        rng = self._rng
+        if not self._repos or rng.happens(0.1):
+            return {"type": "git-repo", "name": f"{rng.pick(CHANNELS)}-{rng.below(100)}"}
+        newest = rng.hexadecimal()
         commits: list[JsonValue] = [
             {
-                "sha1": newest if number == 0 else dice.hexadecimal(),
-                "title": write_words(dice, dice.between(2, 8)),
-                "parents": [dice.hexadecimal()],
+                "sha1": newest if number == 0 else rng.hexadecimal(),
+                "title": write_words(rng, rng.between(2, 8)),
+                "parents": [rng.hexadecimal()],
             }
-            for number in range(dice.between(1, 6))
+            for number in range(rng.between(1, 6))
         ]
         return {
             "type": "git-update",
-            "repo": dice.recent(self._repos),
-            "refs": {f"refs/heads/{dice.pick(('main', 'master', 'fix'))}": newest},
-            "packs": [{"link": self._blob(), "size": dice.between(200, 900_000)}],
-            "indexes": [{"link": self._blob(), "size": dice.between(1000, 9000)}],
+            "repo": rng.recent(self._repos),
+            "refs": {f"refs/heads/{rng.pick(('main', 'master', 'fix'))}": newest},
+            "packs": [{"link": self._blob(), "size": rng.between(200, 900_000)}],
+            "indexes": [{"link": self._blob(), "size": rng.between(1000, 9000)}],
             "commits": commits,
-            "num_objects": dice.between(3, 400),
-            "object_ids": [dice.hexadecimal() for _ in range(dice.below(12))],
+            "num_objects": rng.between(3, 400),
+            "object_ids": [rng.hexadecimal() for _ in range(rng.below(12))],
         }
 
     def _blog(self, _author: Author) -> Content:
         return {
             "type": "blog",
-            "title": write_words(self._dice, 5),
-            "summary": write_text(self._dice),
+            "title": write_words(self._rng, 5),
+            "summary": write_text(self._rng),
             "thumbnail": self._blob(),
             "blog": self._blob(),
             "mentions": [],
         }
 
     def _unknown(self, author: Author) -> Content:
-        dice = self._dice
+        rng = self._rng
         kinds = ("chess_move", "poll", "bookclub", "tag", "dark-crystal/shard", "ferment/audio")
         return {
-            "type": dice.pick(kinds),
+            "type": rng.pick(kinds),
             "root": self._any_message(),
             "details": {
                 "of": author.id,
-                "list": [dice.below(100), True, write_words(dice, 2)],
+                "list": [rng.below(100), True, write_words(rng, 2)],
                 "next": None,
             },
             "version": {"v1": {}},
@@ -292,6 +292,6 @@ def _link(mention: JsonValue) -> JsonValue:
     return mention["link"]
 
 
-def name_people(dice: Dice, count: int) -> list[str]:
+def name_people(rng: CorpusRng, count: int) -> list[str]:
     """Return names, some of them in other scripts."""
-    return [write_words(dice, dice.between(1, 2)) for _ in range(count)]
+    return [write_words(rng, rng.between(1, 2)) for _ in range(count)]

@@ -21,9 +21,9 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedState, Message, Reason
 from lichen.lab.corpus.contents import Content, Contents, name_people
-from lichen.lab.corpus.dice import Dice
-from lichen.lab.corpus.odd import write_odd_content
+from lichen.lab.corpus.edge_cases import write_odd_content
 from lichen.lab.corpus.people import Author, People
+from lichen.lab.corpus.rng import CorpusRng
 
 CORPUS_FILE: Final = "corpus.jsonl.gz"
 START_MS: Final = 1_577_836_800_000
@@ -74,20 +74,20 @@ class _Generator:
         "_bytes",
         "_contents",
         "_counts",
-        "_dice",
-        "_first_words",
+        "_first_messages",
         "_format",
         "_now_ms",
+        "_rng",
         "_types",
         "people",
     )
 
     def __init__(self, authors: int, seed: int, hmac_key: bytes | None) -> None:
-        self._dice = Dice(seed)
+        self._rng = CorpusRng(seed)
         self._format = ClassicFormat(hmac_key)
-        self.people = People(self._dice, authors, name_people(self._dice, authors))
-        self._contents = Contents(self._dice, self.people)
-        self._first_words = self._introduce()
+        self.people = People(self._rng, authors, name_people(self._rng, authors))
+        self._contents = Contents(self._rng, self.people)
+        self._first_messages = self._introduce()
         self._now_ms = START_MS
         self._types: Counter[str] = Counter()
         self._counts: Counter[str] = Counter()
@@ -136,13 +136,13 @@ class _Generator:
 
     def _next(self) -> tuple[Author, Message]:
         """Publish the network's next message."""
-        self._now_ms += 1 + self._dice.small(PAUSE_MS_MAX)
-        author, content = next(self._first_words, (None, None))
+        self._now_ms += 1 + self._rng.small(PAUSE_MS_MAX)
+        author, content = next(self._first_messages, (None, None))
         if author is None:
             author = self.people.writer()
         author.clock_ms = self._now_ms
-        if self._dice.chance(FRACTIONAL_SHARE):
-            author.clock_ms += self._dice.between(1, 999) / 1000
+        if self._rng.happens(FRACTIONAL_SHARE):
+            author.clock_ms += self._rng.between(1, 999) / 1000
         draft = self._draft(author) if content is None else _draft_of(content)
         while (message := self._create(author, draft)) is None:
             draft = self._draft(author)
@@ -153,18 +153,18 @@ class _Generator:
         return author, message
 
     def _draft(self, author: Author) -> _Draft:
-        if self._dice.chance(ODD_SHARE):
-            return _Draft(write_odd_content(self._dice).encode(), "odd")
-        if self._dice.chance(NEAR_LIMIT_SHARE):
+        if self._rng.happens(ODD_SHARE):
+            return _Draft(write_odd_content(self._rng).encode(), "odd")
+        if self._rng.happens(NEAR_LIMIT_SHARE):
             return self._draft_long(author)
         return _draft_of(self._contents.make(author))
 
     def _draft_long(self, author: Author) -> _Draft:
         """Return a draft whose message is near or at the length limit."""
-        units = self._dice.pick(
-            (TEXT_UNITS_MAX, TEXT_UNITS_MAX - 1, self._dice.between(7800, TEXT_UNITS_MAX))
+        units = self._rng.pick(
+            (TEXT_UNITS_MAX, TEXT_UNITS_MAX - 1, self._rng.between(7800, TEXT_UNITS_MAX))
         )
-        filling = self._dice.pick("xé日")
+        filling = self._rng.pick("xé日")
         content: Content = {"type": "post", "text": ""}
         empty = self._create(author, _draft_of(content))
         assert empty is not None, "an empty post has room"

@@ -4,7 +4,7 @@ from typing import Final
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, FeedState
-from lichen.lab.corpus.dice import Dice, Weighted
+from lichen.lab.corpus.rng import CorpusRng, Weighted
 
 LAG_MS_MAX: Final = 2 * 24 * 3600 * 1000
 """The longest delay of an author's messages to the first author: two days."""
@@ -34,15 +34,15 @@ class People:
     permanently, so the graph is connected. Early authors write most.
     """
 
-    __slots__ = ("_dice", "_ties", "authors", "graph", "weights")
+    __slots__ = ("_rng", "_ties", "authors", "graph", "weights")
 
-    def __init__(self, dice: Dice, count: int, names: list[str]) -> None:
-        self._dice = dice
+    def __init__(self, rng: CorpusRng, count: int, names: list[str]) -> None:
+        self._rng = rng
         self.authors = [
             Author(
-                generate_identity(dice.key_seed(number)),
+                generate_identity(rng.key_seed(number)),
                 names[number],
-                dice.small(LAG_MS_MAX) if number else 0,
+                rng.small(LAG_MS_MAX) if number else 0,
             )
             for number in range(count)
         ]
@@ -54,26 +54,26 @@ class People:
         """Return the initial follows, in order."""
         pairs = []
         for number in range(1, len(self.authors)):
-            new, known = self.authors[number], self.authors[self._dice.small(number)]
+            new, known = self.authors[number], self.authors[self._rng.small(number)]
             self._ties.add(frozenset((new.id, known.id)))
             pairs += [(new, known), (known, new)]
         return pairs
 
     def writer(self) -> Author:
         """Return the author of the next message."""
-        return self.authors[self._dice.weighted(self.weights)]
+        return self.authors[self._rng.weighted(self.weights)]
 
     def somebody(self) -> Author:
         """Return a random author, biased towards the active ones."""
-        return self.authors[self._dice.small(len(self.authors))]
+        return self.authors[self._rng.small(len(self.authors))]
 
     def change_of_mind(self, author: Author, target: Author) -> bool | None:
         """Return an author's new edge to a target: mostly a follow, else a block or neither."""
         if frozenset((author.id, target.id)) in self._ties:
             return True
         if target.id in self.graph.get(author.id, {}):
-            return None if self._dice.chance(0.6) else self._dice.chance(0.7)
-        return self._dice.chance(0.93)
+            return None if self._rng.happens(0.6) else self._rng.happens(0.7)
+        return self._rng.happens(0.93)
 
     def set_edge(self, author: Author, target: Author, edge: bool | None) -> None:
         """Record an edge of the follow graph."""

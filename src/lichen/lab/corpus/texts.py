@@ -4,7 +4,7 @@
 
 from typing import Final
 
-from lichen.lab.corpus.dice import Dice
+from lichen.lab.corpus.rng import CorpusRng
 
 NON_ASCII_SHARE: Final = 0.45
 """Share of non-ASCII texts. It is lower among messages, as votes and boxes are mostly ASCII."""
@@ -79,42 +79,42 @@ CHANNELS: Final = (
 ).split()
 
 
-def pick_language(dice: Dice) -> list[str]:
+def pick_language(rng: CorpusRng) -> list[str]:
     """Return the words of a language, ASCII or not."""
-    return dice.pick(SCRIPTS) if dice.chance(NON_ASCII_SHARE) else ENGLISH
+    return rng.pick(SCRIPTS) if rng.happens(NON_ASCII_SHARE) else ENGLISH
 
 
-def write_words(dice: Dice, count: int, language: list[str] | None = None) -> str:
+def write_words(rng: CorpusRng, count: int, language: list[str] | None = None) -> str:
     """Return words of one language."""
     if language is None:
-        language = pick_language(dice)
-    words = [dice.pick(language) for _ in range(count)]
+        language = pick_language(rng)
+    words = [rng.pick(language) for _ in range(count)]
     if language is not ENGLISH:
-        if dice.chance(0.4):
-            words.insert(dice.below(count + 1), dice.pick(EMOJI))
-        if dice.chance(0.15):
-            words.insert(dice.below(count + 1), dice.pick(MARKS))
-        if dice.chance(0.3):
-            words.insert(dice.below(count + 1), dice.pick(ENGLISH))
+        if rng.happens(0.4):
+            words.insert(rng.below(count + 1), rng.pick(EMOJI))
+        if rng.happens(0.15):
+            words.insert(rng.below(count + 1), rng.pick(MARKS))
+        if rng.happens(0.3):
+            words.insert(rng.below(count + 1), rng.pick(ENGLISH))
     return " ".join(words)
 
 
-def write_text(dice: Dice) -> str:
+def write_text(rng: CorpusRng) -> str:
     """Return a text in Markdown: mostly a few sentences, sometimes pages."""
-    language = pick_language(dice)
-    sentences = [_write_sentence(dice, language) for _ in range(1 + dice.small(30))]
-    if dice.chance(0.08):
-        sentences.insert(0, f"# {write_words(dice, dice.between(2, 5), language)}\n\n")
-    if dice.chance(0.06):
-        items = (f"- {write_words(dice, 3, language)}" for _ in range(4))
+    language = pick_language(rng)
+    sentences = [_write_sentence(rng, language) for _ in range(1 + rng.small(30))]
+    if rng.happens(0.08):
+        sentences.insert(0, f"# {write_words(rng, rng.between(2, 5), language)}\n\n")
+    if rng.happens(0.06):
+        items = (f"- {write_words(rng, 3, language)}" for _ in range(4))
         sentences.append("\n\n" + "\n".join(items))
-    if dice.chance(0.03):
+    if rng.happens(0.03):
         sentences.append("\n\n```js\nconst a = {\"b\": '\\t'} // \\o/\n```")
-    if dice.chance(0.05):
-        sentences.append('\n\n> "' + write_words(dice, 6, language) + '"\r\n')
+    if rng.happens(0.05):
+        sentences.append('\n\n> "' + write_words(rng, 6, language) + '"\r\n')
     return "".join(sentences).strip(" ")
 
 
-def _write_sentence(dice: Dice, language: list[str]) -> str:
-    words = write_words(dice, dice.between(3, 14), language)
-    return words + dice.pick((". ", "! ", "? ", ".\n\n", ". "))
+def _write_sentence(rng: CorpusRng, language: list[str]) -> str:
+    words = write_words(rng, rng.between(3, 14), language)
+    return words + rng.pick((". ", "! ", "? ", ".\n\n", ". "))

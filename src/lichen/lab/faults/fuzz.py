@@ -1,23 +1,27 @@
-"""Runs the plans of many seeds until one fails.
+"""Runs the plans of many seeds until one fails, and shrinks a failing plan.
 
 A campaign in which some checker never had anything to check also fails, as it proves nothing.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final, TypeVar
 
 import msgspec
 
 from lichen.lab.checkers.tally import Tally
-from lichen.lab.faults.draw import draw_plan
-from lichen.lab.faults.life import CHECKS, Outcome, live
-from lichen.lab.faults.plan import Plan
-from lichen.lab.faults.shrink import shrink
+from lichen.lab.faults.plan import Fault, Plan, draw_plan
+from lichen.lab.faults.run import CHECKS, Outcome, run_plan
+
+RUNS_MAX: Final = 400
+"""The number of runs allowed for shrinking one plan."""
+
+Part = TypeVar("Part")
 
 
 class Fuzzed(msgspec.Struct, frozen=True):
     """The result of a fuzzing campaign."""
 
-    lives: int
+    runs: int
     events: int
     virtual_s: float
     failures: tuple[Outcome, ...]
@@ -30,19 +34,19 @@ def fuzz(
     seeds: Iterable[int],
     *,
     failures_max: int = 1,
-    on_life: Callable[[Outcome], None] | None = None,
+    on_run: Callable[[Outcome], None] | None = None,
 ) -> Fuzzed:
     """Run the plan of each seed, until ``failures_max`` have failed."""
     tally = Tally()
     failures: list[Outcome] = []
-    lives, events, virtual_s = 0, 0, 0.0
+    runs, events, virtual_s = 0, 0, 0.0
     for seed in seeds:
-        outcome = live(draw_plan(seed), tally)
-        lives += 1
+        outcome = run_plan(draw_plan(seed), tally)
+        runs += 1
         events += outcome.events
         virtual_s += outcome.virtual_s
-        if on_life is not None:
-            on_life(outcome)
+        if on_run is not None:
+            on_run(outcome)
         if outcome.failure is not None:
             failures.append(outcome)
             if len(failures) >= failures_max:
@@ -50,9 +54,71 @@ def fuzz(
     fault = tally.fault(CHECKS)
     if failures:
         fault = f"seed {failures[0].seed}: {failures[0].failure}"
-    return Fuzzed(lives, events, virtual_s, tuple(failures), dict(tally.counts), fault)
+    return Fuzzed(runs, events, virtual_s, tuple(failures), dict(tally.counts), fault)
 
 
 def shrink_seed(seed: int) -> Plan:
     """Return the smallest failing plan of a seed that fails."""
     return shrink(draw_plan(seed))
+
+
+class Shrinker:
+    """Shrinks a plan by delta debugging (Zeller and Hildebrandt 2002).
+
+    Large chunks of faults are removed first, then smaller ones, then single faults. Links, follows,
+    roles and messages follow.
+    """
+
+    def __init__(self, plan: Plan, fails: Callable[[Plan], bool]) -> None:
+        self.plan = plan
+        self._fails = fails
+        self._runs = 0
+
+    def shrink(self) -> Plan:
+        """Return the smallest plan found that still fails."""
+        self._reduce(self.plan.faults, lambda faults: self._with(faults=faults))
+        self._reduce(self.plan.links, lambda links: self._with(links=links))
+        self._reduce(self.plan.follows, lambda follows: self._with(follows=follows))
+        self._reduce(tuple(self.plan.roles.items()), lambda roles: self._with(roles=dict(roles)))
+        self._try(self._with(posts=(0,) * self.plan.peers))
+        self._reduce(self.plan.faults, lambda faults: self._with(faults=faults))
+        return self.plan
+
+    def _with(self, **parts: object) -> Plan:
+        return msgspec.structs.replace(self.plan, **parts)
+
+    def _try(self, plan: Plan) -> bool:
+        self._runs += 1
+        if self._runs > RUNS_MAX or not self._fails(plan):
+            return False
+        self.plan = plan
+        return True
+
+    def _reduce(self, parts: tuple[Part, ...], rebuild: Callable[[tuple[Part, ...]], Plan]) -> None:
+        size = max(1, len(parts) // 2)
+        while parts:
+            start, was_reduced = 0, False
+            while start < len(parts):
+                rest = parts[:start] + parts[start + size :]
+                if self._try(rebuild(rest)):
+                    parts, was_reduced = rest, True
+                else:
+                    start += size
+            if size == 1 and not was_reduced:
+                return
+            size = max(1, size // 2)
+
+
+def shrink(plan: Plan) -> Plan:
+    """Return a plan with as few faults as possible that fails the same checker."""
+    check = run_plan(plan).check
+    assert check is not None, "only what fails can be made smaller"
+    return Shrinker(plan, lambda smaller: run_plan(smaller).check == check).shrink()
+
+
+def describe(faults: Sequence[Fault]) -> str:
+    """Format faults, one per line."""
+    return "\n".join(
+        f"{fault.at_s:8.3f} s  {fault.kind} {fault.first} {fault.second} {fault.count}"
+        for fault in faults
+    )

@@ -4,12 +4,42 @@ Everything else follows from the seed, so removing a fault changes only what tha
 Failing plans are saved as JSON and replayed by the tests.
 """
 
+import itertools
 from pathlib import Path
+from typing import Final
 
 import msgspec
 
+from lichen.lab.world.rng import Rng
+
 PLAN_BYTES_MAX = 1_000_000
 """The size limit of a saved plan. A plan of an hour takes a tenth of it."""
+
+ROLES: Final = (
+    *("mute", "lie", "withhold", "replay", "garbage", "forge", "lower", "splice"),
+    *("equivocate", "old"),
+)
+"""The roles of peers that are not ordinary."""
+
+_KINDS: Final = (
+    *("publish",) * 10,
+    *("burst",) * 3,
+    *("start",) * 4,
+    *("crash", "stop", "restore", "tear", "relapse"),
+    *("cut", "cut", "heal", "heal", "sever", "cut_one_way", "freeze"),
+    *("connect",) * 3,
+    *("clog", "swizzle", "slow", "slow_peer"),
+    *("fill", "empty", "spoil", "spoil", "detour"),
+    *("follow", "unfollow", "block", "unblock", "change_hops"),
+    *("see", "see", "dismiss", "forget_address"),
+    *("push_blob", "keep_blob", "want_blob", "want_blob", "want_blob", "remove_blob"),
+)
+
+
+_ON_LINKS: Final = frozenset(
+    {"cut", "sever", "relapse", "cut_one_way", "freeze", "connect", "clog", "slow", "detour"}
+)
+"""The faults that apply to a link."""
 
 
 class Fault(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -59,3 +89,89 @@ def read_plan(path: Path) -> Plan:
     if len(data) > PLAN_BYTES_MAX:
         raise ValueError(f"{path} is too long for a plan")
     return msgspec.json.decode(data, type=Plan)
+
+
+def draw_plan(seed: int, faults: int = 40) -> Plan:
+    """Return the plan of a seed: a small, mostly honest world with many overlapping faults."""
+    rng = Rng(seed, "plan")
+    peers = rng.between(2, 6)
+    roles = _draw_roles(rng, peers)
+    pairs = list(itertools.combinations(range(peers), 2))
+    links = rng.sample(pairs, rng.between(min(peers - 1, len(pairs)), len(pairs)))
+    links = [pair if rng.happens(0.5) else pair[::-1] for pair in links]
+    density = rng.pick((0.4, 0.7, 1.0, 1.0))
+    follows = [pair for pair in itertools.permutations(range(peers), 2) if rng.happens(density)]
+    found: list[Fault] = []
+    at_s = 2.0
+    blocks = rng.happens(0.5)
+    for _ in range(faults):
+        at_s += rng.exponential(1.2)
+        fault = _draw_fault(rng, round(at_s, 3), peers, links, tuple(roles))
+        if blocks or fault.kind not in {"block", "unblock"}:
+            found.append(fault)
+    found += _draw_time_faults(Rng(seed, "time"), peers, at_s)
+    found.sort(key=lambda fault: fault.at_s)
+    return Plan(
+        seed=seed,
+        peers=peers,
+        hops_max=rng.pick((1, 2, 2, 3)),
+        follows=tuple(follows),
+        links=tuple(links),
+        roles=roles,
+        posts=tuple(rng.between(0, 30) for _ in range(peers)),
+        faults=tuple(found),
+        lasts_s=round(at_s + 5.0, 3),
+        sync_s=rng.pick((1.0, 1.0, 20.0)),
+        audit_s=rng.pick((0.05, 1.0, 5.0)),
+    )
+
+
+def _draw_time_faults(rng: Rng, peers: int, end_s: float) -> list[Fault]:
+    """Return changes of delay and clock jumps, which only some plans have."""
+    return [
+        Fault(round(rng.within(2.0, end_s), 3), kind, rng.below(peers), count=rng.pick(by))
+        for kind, by in (("lag", (3, 10, 30)), ("jump", (5, 700, 100_000)))
+        if rng.happens(0.2)
+    ]
+
+
+def _draw_roles(rng: Rng, peers: int) -> dict[int, str]:
+    """Return the roles: at most a third of the peers are faulty, and in half the plans none."""
+    if rng.happens(0.5):
+        return {}
+    count = rng.between(1, max(1, peers // 3))
+    return {
+        number: rng.pick((*ROLES, "withhold", "lower"))
+        for number in rng.sample(range(peers), count)
+    }
+
+
+def _draw_fault(
+    rng: Rng,
+    at_s: float,
+    peers: int,
+    links: list[tuple[int, int]],
+    roles: tuple[int, ...],
+) -> Fault:
+    kind = rng.pick(_KINDS)
+    first = rng.below(peers)
+    second = (first + 1 + rng.below(peers - 1)) % peers
+    count = 0
+    if kind in _ON_LINKS:
+        first, second = rng.pick(links)
+        count = rng.between(1, 15)
+    elif kind == "burst":
+        count = rng.between(2, 300)
+    elif kind in {"swizzle", "slow_peer", "spoil"}:
+        count = rng.between(1, 10)
+    elif kind in {"restore", "change_hops"}:
+        count = rng.between(0, 3)
+    elif kind == "keep_blob":
+        first = rng.pick(roles) if roles else first
+        second = second if second != first else (first + 1) % peers
+        count = rng.between(1, 50_000)
+    elif kind == "push_blob":
+        count = rng.between(1, rng.pick((10_000, 200_000, 1_500_000)))
+    elif kind in {"want_blob", "remove_blob"}:
+        count = rng.below(8)
+    return Fault(at_s, kind, first, second, count)

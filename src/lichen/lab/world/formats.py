@@ -32,7 +32,7 @@ from lichen.feed.message import (
 )
 from lichen.feed.refs import feed_key_bytes
 
-REMEMBERED_MAX = 2_000_000
+CACHED_MAX = 2_000_000
 """The cache is cleared at this many messages: some 2 GB."""
 
 
@@ -90,7 +90,7 @@ class SealedFormat(ClassicFormat):
     def _remember(self, raw: RawMessage) -> _Known:
         known = self._known.get(raw.data)
         if known is None:
-            if len(self._known) >= REMEMBERED_MAX:
+            if len(self._known) >= CACHED_MAX:
                 self._known.clear()
             known = self._known[raw.data] = _Known(raw)
         return known

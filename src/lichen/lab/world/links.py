@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from lichen.lab.world.peers import LabPeer
     from lichen.lab.world.world import World
 
-ROOM_BYTES = 128 * 1024
+DRAINED_BYTES = 128 * 1024
 """A pipe counts as drained below this, as in the shell of a real peer."""
 
 
@@ -152,27 +152,27 @@ class Pipe:
             self._note_peak()
         delay_s = self.delay_s * max(sender.slowness, self._end.other.owner.slowness)
         if world.jitter:
-            delay_s *= 1.0 + world.jitter * sender.chance.random()
+            delay_s *= 1.0 + world.jitter * sender.rng.random()
         at = self._arrives_at = max(left + delay_s, self._arrives_at, self.clogged_until)
         world.at(at, self._arrive, command, size)
 
     def _note_peak(self) -> None:
         self.queued_bytes_peak = max(self.queued_bytes_peak, self.queued_bytes)
 
-    def await_room(self) -> None:
+    def await_drain(self) -> None:
         """Report ``Drained`` as soon as the queue is short enough."""
         rest = self.queued_bytes
         at = self._world.now
         for left, size in self._leaving:
-            if rest <= ROOM_BYTES:
+            if rest <= DRAINED_BYTES:
                 break
             rest -= size
             at = left
-        if rest <= ROOM_BYTES:
-            self._world.at(at, self._report_room)
+        if rest <= DRAINED_BYTES:
+            self._world.at(at, self._report_drained)
 
-    def _report_room(self) -> None:
-        self._world.report_room(self._end)
+    def _report_drained(self) -> None:
+        self._world.report_drained(self._end)
 
     def set_read(self, *, is_read: bool) -> None:
         """Pause or resume the receiver's reading."""
@@ -190,13 +190,13 @@ class Pipe:
             self._deliver(self._end.other, command, size)
 
     def _drain(self) -> None:
-        was_full = self.queued_bytes > ROOM_BYTES
+        was_full = self.queued_bytes > DRAINED_BYTES
         while self._unread and self.is_read and not self.is_stuck and self._end.other.is_alive:
             command, size = self._unread.popleft()
             self._unread_bytes -= size
             self._deliver(self._end.other, command, size)
-        if was_full and self.queued_bytes <= ROOM_BYTES:
-            self._report_room()
+        if was_full and self.queued_bytes <= DRAINED_BYTES:
+            self._report_drained()
 
 
 class CallTable:

@@ -38,7 +38,7 @@ from lichen.store.ingest import Claimed, IngestResult, decide
 from lichen.store.log.stretches import Stretches, count, with_stretches, without
 
 STAND_IN = StandInFormat()
-_FOR_EVER = 2**53
+_UNBOUNDED = 2**53
 
 
 class _Signatures:
@@ -181,7 +181,7 @@ class MemoryLog:
         if not self.is_audited(feed, length):
             length = self.audited(feed)
         self._shorten(feed, length)
-        self._set_stretches({feed: without(self.unaudited.get(feed, ()), length + 1, _FOR_EVER)})
+        self._set_stretches({feed: without(self.unaudited.get(feed, ()), length + 1, _UNBOUNDED)})
 
     def _shorten(self, feed: FeedId, length: int) -> None:
         self._states.pop(feed, None)
@@ -276,7 +276,7 @@ class MemoryLog:
             None,
         )
         if wrong is not None:
-            last = _FOR_EVER
+            last = _UNBOUNDED
             self.lost_contacts += self._contacts_in(self.feeds[feed][wrong - 1 :])
             self._shorten(feed, wrong - 1)
             if self.forked.get(feed, 0) >= wrong:

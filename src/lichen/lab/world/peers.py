@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import sha256
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 import orjson
 
@@ -15,9 +15,9 @@ from lichen.gossip import effects, events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
 from lichen.gossip.node import Node
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import SealedIdentity, lab_identity
 from lichen.lab.world.memory import MemoryBlobs, MemoryLog
+from lichen.lab.world.rng import Rng
 
 if TYPE_CHECKING:
     from lichen.lab.world.links import End
@@ -42,7 +42,7 @@ class Core(Protocol):
         ...
 
 
-class Crook(Protocol):
+class Behaviour(Protocol):
     """Alters the outgoing commands of an honest core, to make its peer Byzantine."""
 
     def say(self, end: End, command: Command) -> Command | None:
@@ -76,8 +76,20 @@ class Disk:
         return None
 
 
+def alias(name: str) -> Any:
+    """Return a property that reads and writes another attribute."""
+    return property(lambda self: getattr(self, name), lambda self, new: setattr(self, name, new))
+
+
 class LabPeer:
-    """One peer of a world."""
+    """One peer of a world. ``make_brain`` is the released name of ``make_core``."""
+
+    # The released names of attributes.
+    brain = alias("core")
+    chance = alias("rng")
+    audit_chance = alias("audit_rng")
+    crook = alias("behaviour")
+    untold = alias("unreported")
 
     def __init__(
         self,
@@ -89,6 +101,7 @@ class LabPeer:
         own: FeedId | None = None,
         contacts: tuple[Contact, ...] = (),
         address: str | None = None,
+        make_brain: Callable[[LabPeer], Core] | None = None,
     ) -> None:
         self.world = world
         self.number = number
@@ -100,7 +113,7 @@ class LabPeer:
         self.lan_address = f"net:10.0.{number // 250}.{number % 250 + 1}:8008~shs:{self.id[1:-8]}"
         self.address = f"lab:{self.name}" if address is None else address
         self.hops_max = hops_max
-        self.chance = Chance(world.seed, "peer", number)
+        self.rng = Rng(world.seed, "peer", number)
         self.log = MemoryLog(self.id, world.feed_format)
         self.blobs = MemoryBlobs()
         self.disk = Disk(world.ingest_s)
@@ -119,9 +132,9 @@ class LabPeer:
         """Batches for the next transaction."""
         self.is_auditing = False
         """A step of the audit is under way."""
-        self.audit_chance = Chance(world.seed, "audit", number)
+        self.audit_rng = Rng(world.seed, "audit", number)
         self.distrusted: dict[FeedId, None] = {}
-        self.untold = 0
+        self.unreported = 0
         """Changes of the log that have not been reported to the core yet."""
         self.uplink_bytes_per_s = world.uplink_bytes_per_s
         self.uplink_free_at = 0.0
@@ -129,10 +142,10 @@ class LabPeer:
         """Factor on the delay of its links, both ways, from now on. The slower end counts."""
         self.clock_offset_s = 0.0
         """How far the clock of its core is behind that of the world."""
-        self.crook: Crook | None = None
+        self.behaviour: Behaviour | None = None
         self.speaks_ebt = True
         self.core: Core
-        self._make_core = make_core
+        self._make_core = make_brain if make_core is None else make_core
         self._contacts = contacts
         self._clean_end = True
         world.register(self)
@@ -177,14 +190,14 @@ class LabPeer:
         self._clean_end = False
         if self._make_core is None:
             parse = self.world.feed_format.parse
-            self.core = Node(self.id, self.log, self.chance, parse, self.blobs)
+            self.core = Node(self.id, self.log, self.rng, parse, self.blobs)
         else:
             self.core = self._make_core(self)
         if self.dials_all:
-            self.world.tell(self, events.LinksChanged(dials_all=True))
+            self.world.dispatch(self, events.LinksChanged(dials_all=True))
         for other, clock in self.saved_clocks.items():
-            self.world.tell(self, events.ClockRecalled(other, clock))
-        self.world.tell(
+            self.world.dispatch(self, events.ClockRecalled(other, clock))
+        self.world.dispatch(
             self,
             events.Started(
                 contacts=(*self._contacts, *self.log.contacts()),
@@ -198,18 +211,18 @@ class LabPeer:
             ),
         )
         if self.offered:
-            self.world.tell(self, events.AddressesOffered(tuple(self.offered.values())))
+            self.world.dispatch(self, events.AddressesOffered(tuple(self.offered.values())))
         self.world.audit_later(self)
 
     def offer(self, *others: LabPeer) -> None:
         """Make addresses known, now and in later runs, as ``pub`` messages do."""
         addresses = tuple(Address(each.address, each.id, False, events.FROM_PUB) for each in others)
         self.offered.update((each.address, each) for each in addresses)
-        self.world.tell(self, events.AddressesOffered(addresses))
+        self.world.dispatch(self, events.AddressesOffered(addresses))
 
     def vanish(self) -> None:
         """Stop the machine without notice. Its links never carry anything again."""
-        self._write_down()
+        self._finish_writes()
         self.is_up, self.is_silent = False, True
         for end in self.ends.values():
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
@@ -227,7 +240,7 @@ class LabPeer:
         self.is_up, self.is_silent, self.is_auditing = True, False, False
         self.jump_clock(-slept_s)
         world.audit_later(self)
-        world.after(NOTICE_S, world.tell, self, events.Resumed())
+        world.after(NOTICE_S, world.dispatch, self, events.Resumed())
         for end in reset:
             world.after(NOTICE_S + end.pipe.delay_s + end.other.pipe.delay_s, self._reset, end)
 
@@ -235,12 +248,12 @@ class LabPeer:
         if end.is_alive:
             self.world.break_link(end, "reset")
         else:  # the other side closed it during the sleep
-            self.world.tell(self, events.Disconnected(end.connection, "reset"))
+            self.world.dispatch(self, events.Disconnected(end.connection, "reset"))
 
     def jump_clock(self, by_s: float) -> None:
         """Move the core's clock forward or back. The core then resets its timer."""
         self.clock_offset_s -= by_s
-        self.world.tell(self, events.Woke())
+        self.world.dispatch(self, events.Woke())
 
     def distrust_clocks(self) -> None:
         """Discard the saved clocks, since messages may have been lost after they were saved."""
@@ -248,7 +261,7 @@ class LabPeer:
 
     def stop(self) -> None:
         """Stop the peer cleanly."""
-        self._write_down()
+        self._finish_writes()
         for end in list(self.ends.values()):
             self.world.break_link(end, "stopping")
         self.log.sync()
@@ -256,7 +269,7 @@ class LabPeer:
         self.is_up = False
         self._drop_memory()
 
-    def _write_down(self) -> None:
+    def _finish_writes(self) -> None:
         """Finish pending writes, as a store does before it closes."""
         if self.waiting and self.is_up:
             self.world.write(self, self.run_count)
@@ -265,7 +278,7 @@ class LabPeer:
         """Kill the peer, and lose some or all of the unflushed data."""
         self.is_up = False
         unflushed = self.log.unflushed
-        self.log.crash(self.chance.below(unflushed + 1) if self.world.is_torn else 0)
+        self.log.crash(self.rng.below(unflushed + 1) if self.world.is_torn else 0)
         for end in list(self.ends.values()):
             self.world.break_link(end, "crash")
         self._drop_memory()
@@ -298,7 +311,7 @@ class LabPeer:
         ingested = self.log.append(message.data)
         self.world.published(self, message.sequence, message.data)
         if self.is_up:
-            self.world.tell(self, ingested)
+            self.world.dispatch(self, ingested)
         return message.sequence
 
     def read(self, feed: FeedId, first: int, last: int, end: End) -> tuple[bytes, ...]:
@@ -332,14 +345,14 @@ class LabPeer:
         """Import a message of another feed, as from a file."""
         raw = self.world.feed_format.parse(data)
         assert isinstance(raw, RawMessage), "it was read before"
-        self.world.tell(self, self.log.ingest(None, (raw,)))
+        self.world.dispatch(self, self.log.ingest(None, (raw,)))
 
     def add_blob(self, data: bytes) -> BlobId:
         """Add and push a blob of a public message; return its id."""
         blob = self.blobs.add(data)
-        self.world.tell(self, events.BlobStored(blob, len(data)))
-        self.world.tell(self, events.BlobsNamed((blob,), {}))
-        self.world.tell(self, events.BlobPushed(blob))
+        self.world.dispatch(self, events.BlobStored(blob, len(data)))
+        self.world.dispatch(self, events.BlobsNamed((blob,), {}))
+        self.world.dispatch(self, events.BlobPushed(blob))
         return blob
 
     def save_push(self, effect: effects.SavePush) -> None:

@@ -22,12 +22,12 @@ from typing import Protocol
 from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import LabFormat, SealedFormat
+from lichen.lab.world.latency import Latency, Uniform
 from lichen.lab.world.links import End, Pipe
-from lichen.lab.world.network import Latency, Uniform
-from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.performing import Performer
+from lichen.lab.world.peers import LabPeer, alias
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.shell import SimulatedShell
 from lichen.store.ingest import Claimed
 from lichen.wire.events import BodyType, Command, OpenCall, SendItems
 
@@ -40,7 +40,7 @@ SILENCE_S = 15.0
 """The dial timeout of a real peer."""
 
 
-class TooLong(Exception):
+class StepLimitError(Exception):
     """A world exceeded its step limit, because its peers never go quiet."""
 
 
@@ -63,6 +63,10 @@ class Watcher(Protocol):
 class World:
     """The peers, their links and the queue of scheduled steps."""
 
+    # The released names, which scenarios reach through ``LabPeer.world``.
+    chance = alias("rng")
+    tell = alias("dispatch")
+
     def __init__(
         self,
         seed: int,
@@ -73,7 +77,7 @@ class World:
     ) -> None:
         """With ``is_sealed`` False, signatures are real."""
         self.seed = seed
-        self.chance = Chance(seed, "world")
+        self.rng = Rng(seed, "world")
         self.is_sealed = is_sealed
         self.feed_format = SealedFormat(is_sealed=is_sealed) if feed_format is None else feed_format
         self.now = 0.0
@@ -108,7 +112,7 @@ class World:
         self._heap: list[tuple[float, int, Callable[..., object], tuple[object, ...]]] = []
         self._order = 0
         self._connection_last = self._dial_last = 0
-        self._perform = Performer(self).handlers
+        self._perform = SimulatedShell(self).handlers
         self._trace = blake2b(digest_size=16)
 
     @property
@@ -138,7 +142,7 @@ class World:
                 steps += 1
                 action(*args)
                 if steps == steps_max:
-                    raise TooLong(f"{steps} steps by second {self.now:.0f}")
+                    raise StepLimitError(f"{steps} steps by second {self.now:.0f}")
         finally:
             self.step_count = steps
         self.now = until
@@ -160,7 +164,7 @@ class World:
         self.by_address[peer.address] = self.by_address[peer.lan_address] = peer
         self.by_id[peer.id] = peer
 
-    def tell(self, peer: LabPeer, event: Event) -> None:
+    def dispatch(self, peer: LabPeer, event: Event) -> None:
         """Pass an event to a peer's core and perform the effects."""
         if not peer.is_up:
             return
@@ -192,13 +196,13 @@ class World:
         fault = peer.disk.fault()
         if fault is not None:
             for connection, claim in claims:
-                self.tell(peer, events.IngestFailed(connection, len(claim.batch), fault))
+                self.dispatch(peer, events.IngestFailed(connection, len(claim.batch), fault))
             return
         was_flushed = not peer.log.unflushed
         answers = peer.log.ingest_all(claims)
         for number, ingested in enumerate(answers, 1):
-            peer.untold = len(answers) - number
-            self.tell(peer, ingested)
+            peer.unreported = len(answers) - number
+            self.dispatch(peer, ingested)
         if was_flushed and peer.log.unflushed:
             self.after(self.sync_s, peer.sync, run)
         self.audit_later(peer)
@@ -207,7 +211,7 @@ class World:
         """Schedule a peer's next audit step, if it has unaudited messages."""
         if peer.log.unaudited and not peer.is_auditing:
             peer.is_auditing = True
-            self.after(peer.audit_chance.within(*self.audit_s), self._audit, peer, peer.run_count)
+            self.after(peer.audit_rng.within(*self.audit_s), self._audit, peer, peer.run_count)
 
     def _audit(self, peer: LabPeer, run: int) -> None:
         if peer.run_count != run or not peer.is_up:
@@ -219,8 +223,8 @@ class World:
             for number, news in enumerate(found, 1):
                 if isinstance(news, events.AuditFailed) and news.source is not None:
                     peer.distrusted[news.source] = None
-                peer.untold = len(found) - number
-                self.tell(peer, news)
+                peer.unreported = len(found) - number
+                self.dispatch(peer, news)
         if was_flushed and peer.log.unflushed:
             self.after(self.sync_s, peer.sync, run)
         self.audit_later(peer)
@@ -229,12 +233,12 @@ class World:
 
     def connect(self, client: LabPeer, server: LabPeer) -> None:
         """Have one peer dial another now, and again whenever the connection is lost."""
-        self.tell(client, events.AddressAdded(Address(server.address, server.id)))
+        self.dispatch(client, events.AddressAdded(Address(server.address, server.id)))
 
     def see(self, peer: LabPeer, other: LabPeer) -> None:
         """Announce another peer to this one on the local network."""
         if not self.is_cut(peer, other):
-            self.tell(peer, events.PeerSeen(other.lan_address, other.id, is_verified=True))
+            self.dispatch(peer, events.PeerSeen(other.lan_address, other.id, is_verified=True))
 
     def cut(self, first: LabPeer, second: LabPeer) -> None:
         """Partition two peers, and break their links."""
@@ -269,7 +273,7 @@ class World:
         self._dial_last += 1
         dial = client.dials[address] = self._dial_last
         number = client.number if server is None else server.number
-        delay_s = 2 * self.latency.draw_s(client.chance, client.number, number)
+        delay_s = 2 * self.latency.draw_s(client.rng, client.number, number)
         if server is not None and server.is_silent:
             self.after(SILENCE_S, self._dial_failed, client, dial, address)
         elif server is None or not server.answers(client):
@@ -280,7 +284,7 @@ class World:
     def _dial_failed(self, client: LabPeer, dial: int, address: str) -> None:
         if client.dials.get(address) == dial:
             del client.dials[address]
-            self.tell(client, events.DialFailed(address, "nobody is there"))
+            self.dispatch(client, events.DialFailed(address, "nobody is there"))
 
     def _join(self, client: LabPeer, server: LabPeer, dial: int, address: str) -> None:
         is_gone = client.dials.get(address) != dial or not client.is_up or not server.is_up
@@ -294,13 +298,11 @@ class World:
         near.other, far.other = far, near
         for end in (near, far):
             sender, receiver = end.owner, end.other.owner
-            base_s = self.latency.draw_s(sender.chance, sender.number, receiver.number)
+            base_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
             end.pipe = Pipe(self, end, self._arrive, base_s, self.bytes_per_s)
         self._fit(near, far)
         self._open(far)
-        self.after(
-            self.latency.draw_s(server.chance, server.number, client.number), self._open, near
-        )
+        self.after(self.latency.draw_s(server.rng, server.number, client.number), self._open, near)
 
     def _fit(self, near: End, far: End) -> None:
         """Let subclasses set up a new link."""
@@ -319,7 +321,7 @@ class World:
         other = end.other.peer
         saved = end.owner.saved_clocks.get(other, {})
         connected = events.Connected(end.connection, other, end.is_client, end.address, saved)
-        self.tell(end.owner, connected)
+        self.dispatch(end.owner, connected)
 
     def _arrive(self, end: End, command: Command, size: int) -> None:
         if not end.is_alive:
@@ -336,7 +338,7 @@ class World:
         if answer is not None:
             end.pipe.put(answer)
         if event is not None:
-            self.tell(end.owner, events.FromPeer(end.connection, event))
+            self.dispatch(end.owner, events.FromPeer(end.connection, event))
 
     def _count(self, end: End, command: Command, size: int) -> None:
         """Count a delivery and mix it into the trace."""
@@ -362,11 +364,11 @@ class World:
                 self.note_count += 1
                 update(item)
 
-    def report_room(self, end: End) -> None:
+    def report_drained(self, end: End) -> None:
         """Report to a peer that a pipe has drained."""
         if end.is_alive and end.is_open:
             drained = events.Drained(end.connection, end.pipe.queued_bytes)
-            self.tell(end.owner, drained)
+            self.dispatch(end.owner, drained)
 
     def break_link(self, end: End, reason: str) -> None:
         """Break a link: data in transit is lost, and both ends are notified."""
@@ -377,7 +379,7 @@ class World:
         if end.is_alive:
             self._forget(end)
             if end.is_open:
-                self.tell(end.owner, events.Disconnected(end.connection, reason))
+                self.dispatch(end.owner, events.Disconnected(end.connection, reason))
 
     def _forget(self, end: End) -> None:
         """Remove an end. Its unsent data is dropped, which frees the uplink."""
@@ -392,7 +394,7 @@ class World:
         """Close a link from one side. The other side is notified after a delay."""
         self._forget(end)
         lost = events.Disconnected(end.connection, "closed")
-        self.after(0.0, self.tell, end.owner, lost)
+        self.after(0.0, self.dispatch, end.owner, lost)
         sender, receiver = end.owner, end.other.owner
-        delay_s = self.latency.draw_s(sender.chance, sender.number, receiver.number)
+        delay_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
         self.after(delay_s, self._drop, end.other, "closed by the other side")

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Callable
 
 from lichen.feed.canonical import JsonValue
-from lichen.gossip.choices import Choice
+from lichen.gossip.status import Choice
 from lichen.node.app import Method, OwnCall, answer, phrase_json, to_json
 from lichen.node.errors import ApiError
 from lichen.node.neighbours.reasons import (

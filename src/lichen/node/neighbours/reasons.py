@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from lichen.gossip.choices import Choice, Choices, Why
 from lichen.gossip.node import Node
+from lichen.gossip.status import Choice, Choices, Why
 from lichen.words import N_, N_many
 
 __all__ = [

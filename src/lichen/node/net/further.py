@@ -5,9 +5,8 @@ from math import inf
 from typing import TYPE_CHECKING
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsOffered
+from lichen.gossip.events import BlobsOffered, BlobsSought, FeedsSought
 from lichen.gossip.exchange.replication import BLOCK
-from lichen.gossip.further.events import BlobsSought, FeedsKept
 
 if TYPE_CHECKING:
     from lichen.node.service import Service
@@ -33,7 +32,7 @@ class Further:
         The numbers say by how many bytes each and all may still grow. They do not limit a feed
         that is replicated anyway. ``is_private``: strangers do not learn of these feeds.
         """
-        self._service.shell.deliver(FeedsKept(self._holder, rooms, room_bytes, (), is_private))
+        self._service.shell.deliver(FeedsSought(self._holder, rooms, room_bytes, (), is_private))
 
     def seek_blobs(
         self, blobs: Mapping[BlobId, FeedId], rooms: Mapping[FeedId, float], room_bytes: float = inf

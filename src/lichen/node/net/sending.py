@@ -14,7 +14,7 @@ from lichen.node.net.runs import Run, is_short, report_run
 from lichen.store.errors import StoreError
 from lichen.wire.events import BodyType, Command, SendItems
 
-Outgoing = Command | Run | effects.AwaitRoom
+Outgoing = Command | Run | effects.AwaitDrain
 """What is done for one peer in the order the core gave."""
 
 
@@ -70,7 +70,7 @@ class Sending:
             remote.commands.append(command)
         elif isinstance(command, Run):
             self._send_run(remote, command)
-        elif isinstance(command, effects.AwaitRoom):
+        elif isinstance(command, effects.AwaitDrain):
             remote.link.flush()
             if not remote.link.is_full:
                 self._deliver(events.Drained(connection, remote.link.queued_bytes))

@@ -6,7 +6,7 @@ from math import inf
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.gossip.further import events
+from lichen.gossip import events
 from lichen.node.app import Item, OwnCall
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer

@@ -10,20 +10,20 @@ plus a multiple of q. So few rates are possible that their mean can be computed 
 import numpy as np
 from scipy import special
 
-from lichen.research.chance import Chance, Floats, Ints
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 RATE_MAX = 3.0
 """Six times the largest mean in use; higher rates do not affect the first six digits."""
 
 
-def rates(returns: Ints, gain: float, cost: float, floor: float, chance: Chance) -> Floats:
+def rates(returns: Ints, gain: float, cost: float, floor: float, rng: ArrayRng) -> Floats:
     """Return the rate alpha, slot by slot and run by run; ``returns`` is A in the same shape."""
     alpha = np.zeros(returns.shape[1])
     left = np.zeros(returns.shape[1], dtype=np.int64)
     found = np.empty(returns.shape)
     for slot, came in enumerate(returns):
         alpha = np.maximum(alpha - cost * left + gain * came, floor)
-        left = chance.poisson(alpha)
+        left = rng.poisson(alpha)
         found[slot] = alpha
     return found
 

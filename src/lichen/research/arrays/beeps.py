@@ -13,8 +13,8 @@ from enum import StrEnum
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 ROUNDS_MAX = 10_000
 """A hundred times what any graph that fits in memory needs."""
@@ -49,35 +49,35 @@ class Election(msgspec.Struct, frozen=True):
 def elect(
     graph: Graph,
     schedule: Schedule,
-    chance: Chance,
+    rng: ArrayRng,
     *,
     loss: float = 0.0,
     announcements: int = 1,
 ) -> Election:
     """Run until no peer is active. A new leader announces itself ``announcements`` times."""
-    ears = _Ears(graph, loss, chance)
+    channel = _Channel(graph, loss, rng)
     is_active = np.ones(graph.peers, dtype=bool)
     joined_at = np.zeros(graph.peers, dtype=np.int64)
     probability: Floats = np.full(graph.peers, P_MAX)
-    rounds, beeps, told, copies = 0, 0, 0, 0
+    rounds, beeps, announced, copies = 0, 0, 0, 0
     while is_active.any() and rounds < ROUNDS_MAX:
         rounds += 1
         if schedule is Schedule.SWEEP:
             probability = np.full(graph.peers, _sweep_probability(rounds))
-        is_beeping = is_active & np.asarray(chance.fractions(graph.peers) < probability)
+        is_beeping = is_active & np.asarray(rng.fractions(graph.peers) < probability)
         beeps += int(is_beeping.sum())
-        hears = ears.hear(is_beeping)
+        hears = channel.hear(is_beeping)
         joins = is_beeping & ~hears
         joined_at[joins] = rounds
         is_active &= ~joins
-        told += announcements * int(joins.sum())
+        announced += announcements * int(joins.sum())
         signals = is_beeping + announcements * joins.astype(np.int64)
         copies += int((signals * graph.degrees).sum())
         for _time in range(announcements):
-            is_active &= ~ears.hear(joins)
+            is_active &= ~channel.hear(joins)
         probability = np.where(hears, probability / 2, np.minimum(P_MAX, probability * 2))
     members = tuple((joined_at > 0).tolist())
-    return Election(members, tuple(joined_at.tolist()), rounds, beeps, told, copies)
+    return Election(members, tuple(joined_at.tolist()), rounds, beeps, announced, copies)
 
 
 def conflicts(graph: Graph, is_member: Flags) -> int:
@@ -94,7 +94,7 @@ def uncovered(graph: Graph, is_member: Flags) -> int:
 
 
 def heal(
-    graph: Graph, joined_at: Ints, chance: Chance, *, loss: float, epochs_max: int
+    graph: Graph, joined_at: Ints, rng: ArrayRng, *, loss: float, epochs_max: int
 ) -> tuple[int, Flags]:
     """Resolve conflicts between adjacent leaders; return the epochs needed and the leaders.
 
@@ -106,22 +106,22 @@ def heal(
         is_clash = is_member[graph.first] & is_member[graph.second]
         if not is_clash.any():
             return epoch, is_member
-        when = joined_at + chance.fractions(graph.peers)
+        when = joined_at + rng.fractions(graph.peers)
         first, second = graph.first[is_clash], graph.second[is_clash]
         later = np.where(when[first] > when[second], first, second)
-        is_member[later[~chance.flags(loss, len(later))]] = False
+        is_member[later[~rng.flags(loss, len(later))]] = False
     return epochs_max + 1, is_member
 
 
-class _Ears:
+class _Channel:
     """Computes which peers hear a neighbour's beep. Each beep may be lost on each link."""
 
-    __slots__ = ("_chance", "_graph", "_listeners", "_loss", "_matrix")
+    __slots__ = ("_graph", "_listeners", "_loss", "_matrix", "_rng")
 
-    def __init__(self, graph: Graph, loss: float, chance: Chance) -> None:
+    def __init__(self, graph: Graph, loss: float, rng: ArrayRng) -> None:
         self._graph = graph
         self._loss = loss
-        self._chance = chance
+        self._rng = rng
         self._matrix = graph.matrix()
         self._listeners = np.repeat(np.arange(graph.peers), graph.degrees)
 
@@ -129,7 +129,7 @@ class _Ears:
         if not self._loss:
             return np.asarray(self._matrix @ is_beeping.astype(np.float64) > 0)
         arrives = is_beeping[self._graph.ends]
-        arrives[arrives] = ~self._chance.flags(self._loss, int(arrives.sum()))
+        arrives[arrives] = ~self._rng.flags(self._loss, int(arrives.sum()))
         heard = np.zeros(self._graph.peers, dtype=bool)
         heard[self._listeners[arrives]] = True
         return heard

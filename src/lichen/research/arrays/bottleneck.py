@@ -13,7 +13,7 @@ from enum import StrEnum
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Floats
+from lichen.research.rng import ArrayRng, Floats
 
 STEP_S = 0.01
 ROUND_TRIP_S = 0.1
@@ -53,10 +53,10 @@ class Carried(msgspec.Struct, frozen=True):
 class _Flows:
     """The state of each flow: its rate or window, and its packets in flight."""
 
-    __slots__ = ("alpha", "chance", "control", "cut_at", "flying", "has_lost", "left", "window")
+    __slots__ = ("alpha", "control", "cut_at", "flying", "has_lost", "left", "rng", "window")
 
-    def __init__(self, control: Control, flows: int, chance: Chance) -> None:
-        self.control, self.chance = control, chance
+    def __init__(self, control: Control, flows: int, rng: ArrayRng) -> None:
+        self.control, self.rng = control, rng
         self.alpha = np.full(flows, FLOOR)
         self.left = np.zeros(flows)
         self.flying = np.zeros(flows)
@@ -86,7 +86,7 @@ class _Flows:
         is_colony = self.control.rule is Rule.COLONY
         cost = LEAK * self.alpha * STEP_S if is_colony else LEAK * self.left
         self.alpha = np.maximum(self.alpha + gain - cost, FLOOR)
-        wanted = self.chance.poisson(self.alpha * STEP_S).astype(np.float64)
+        wanted = self.rng.poisson(self.alpha * STEP_S).astype(np.float64)
         if not is_colony:
             return wanted
         ants = self.control.pool * self.alpha / self.control.gain * ROUND_TRIP_S + self.control.add
@@ -94,11 +94,11 @@ class _Flows:
 
 
 def carry(
-    control: Control, capacity: Floats, buffer: float, begins_s: Floats, chance: Chance
+    control: Control, capacity: Floats, buffer: float, begins_s: Floats, rng: ArrayRng
 ) -> Carried:
     """Send through the link; ``capacity`` is packets a second, step by step."""
     steps, flows = len(capacity), len(begins_s)
-    crowd = _Flows(control, flows, chance)
+    crowd = _Flows(control, flows, rng)
     later = round(ROUND_TRIP_S / STEP_S)
     came, lost = np.zeros((steps + later + 1, flows)), np.zeros((steps + later + 1, flows))
     waiting = np.zeros(flows)

@@ -14,8 +14,8 @@ import msgspec
 import numpy as np
 
 from lichen.research.arrays.beeps import P_MAX
-from lichen.research.chance import Chance, Flags
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags
 
 LATENCY_MIN, LATENCY_MAX = 0.05, 0.25
 """One-way latency as a share of a slot: at most a quarter, since a slot holds two round trips."""
@@ -41,10 +41,10 @@ class _Kind(IntEnum):
 
 
 def elect_adrift(
-    graph: Graph, drift: float, chance: Chance, *, is_late_kept: bool = True
+    graph: Graph, drift: float, rng: ArrayRng, *, is_late_kept: bool = True
 ) -> Drifted:
     """Run until nobody is active; ``drift`` is the share by which a clock may be wrong."""
-    crowd = _Crowd(graph, drift, chance, is_late_kept=is_late_kept)
+    crowd = _Crowd(graph, drift, rng, is_late_kept=is_late_kept)
     while crowd.queue:
         now, _number, kind, peer = heapq.heappop(crowd.queue)
         crowd.act(now, _Kind(kind), peer)
@@ -71,30 +71,30 @@ class _Crowd:
         "slots",
     )
 
-    def __init__(self, graph: Graph, drift: float, chance: Chance, *, is_late_kept: bool) -> None:
+    def __init__(self, graph: Graph, drift: float, rng: ArrayRng, *, is_late_kept: bool) -> None:
         peers = graph.peers
         self.ends = [
             graph.ends[graph.starts[peer] : graph.starts[peer + 1]].tolist()
             for peer in range(peers)
         ]
         wide = LATENCY_MAX - LATENCY_MIN
-        self.latencies = (LATENCY_MIN + wide * chance.fractions(peers)).tolist()
-        self.lengths = (1 + drift * (2 * chance.fractions(peers) - 1)).tolist()
+        self.latencies = (LATENCY_MIN + wide * rng.fractions(peers)).tolist()
+        self.lengths = (1 + drift * (2 * rng.fractions(peers) - 1)).tolist()
         self.is_active, self.is_member = [True] * peers, [False] * peers
         self.hears, self.has_beeped = [False] * peers, [False] * peers
         self.probability, self.slots = [P_MAX] * peers, [0] * peers
         self.is_late_kept = is_late_kept
-        self.draws = _draws(chance)
+        self.draws = _draws(rng)
         self.number, self.beeps = 0, 0
         self.queue: list[tuple[float, int, int, int]] = []
-        for peer, begin in enumerate(chance.fractions(peers).tolist()):
+        for peer, begin in enumerate(rng.fractions(peers).tolist()):
             self.at(begin, _Kind.SLOT, peer)
 
     def at(self, when: float, kind: _Kind, peer: int) -> None:
         self.number += 1
         heapq.heappush(self.queue, (when, self.number, kind, peer))
 
-    def tell(self, now: float, kind: _Kind, peer: int) -> None:
+    def broadcast(self, now: float, kind: _Kind, peer: int) -> None:
         """Send to all neighbours. Latency is drawn per peer, not per signal."""
         for end in self.ends[peer]:
             self.at(now + (self.latencies[peer] + self.latencies[end]) / 2, kind, end)
@@ -118,7 +118,7 @@ class _Crowd:
         self.has_beeped[peer] = next(self.draws) < self.probability[peer]
         if self.has_beeped[peer]:
             self.beeps += 1
-            self.tell(now, _Kind.BEEP, peer)
+            self.broadcast(now, _Kind.BEEP, peer)
         self.at(now + self.lengths[peer] / 2, _Kind.DECIDE, peer)
 
     def decide(self, now: float, peer: int) -> None:
@@ -126,7 +126,7 @@ class _Crowd:
         self.hears[peer] = False
         if self.has_beeped[peer] and not heard:
             self.is_active[peer], self.is_member[peer] = False, True
-            self.tell(now, _Kind.ANNOUNCEMENT, peer)
+            self.broadcast(now, _Kind.ANNOUNCEMENT, peer)
             return
         before = self.probability[peer]
         self.probability[peer] = before / 2 if heard else min(P_MAX, before * 2)
@@ -134,6 +134,6 @@ class _Crowd:
             self.at(now + self.lengths[peer] / 2, _Kind.SLOT, peer)
 
 
-def _draws(chance: Chance) -> Iterator[float]:
+def _draws(rng: ArrayRng) -> Iterator[float]:
     while True:
-        yield from chance.fractions(_DRAWN_AT_ONCE).tolist()
+        yield from rng.fractions(_DRAWN_AT_ONCE).tolist()

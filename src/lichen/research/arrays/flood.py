@@ -20,9 +20,9 @@ import numpy as np
 from scipy import sparse
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
-from lichen.research.compiled import Engine, best_engine, compiled
+from lichen.research.extras import Engine, best_engine, compiled
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 UNREACHED = -1
 _ALL: Flags = np.empty(0, dtype=bool)
@@ -54,8 +54,8 @@ class Flood(msgspec.Struct, frozen=True):
 
     def hops_at(self, share: float) -> int:
         """Return the hop at which this share of the deliveries has been made."""
-        told = np.cumsum(self.reached_at) - 1
-        return int(np.searchsorted(told, share * told[-1]))
+        informed = np.cumsum(self.reached_at) - 1
+        return int(np.searchsorted(informed, share * informed[-1]))
 
 
 def flood(
@@ -64,15 +64,15 @@ def flood(
     *,
     loss: float = 0.0,
     is_gone: Flags | None = None,
-    chance: Chance | None = None,
+    rng: ArrayRng | None = None,
     engine: Engine | None = None,
 ) -> Flood:
     """Broadcast one message. ``rng`` is required if links lose messages."""
     is_open: Flags = _ALL if is_gone is None else np.asarray(~is_gone[graph.ends])
     is_heard = is_open
     if loss > 0:
-        assert chance is not None, "losing messages takes chance"
-        is_kept = ~chance.flags(loss, len(graph.ends))
+        assert rng is not None, "losing messages takes chance"
+        is_kept = ~rng.flags(loss, len(graph.ends))
         is_heard = is_kept if is_gone is None else is_kept & is_open
     is_fast = (engine or best_engine()) is Engine.NUMBA
     spread = compiled(_spread_loop) if is_fast else _spread
@@ -98,11 +98,11 @@ def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
         counts = starts[frontier + 1] - starts[frontier]
         offsets = np.cumsum(counts) - counts
         slots = np.repeat(starts[frontier] - offsets, counts) + np.arange(int(counts.sum()))
-        told = ends[slots[is_heard[slots]] if len(is_heard) else slots]
-        told = told[hops[told] == UNREACHED]
-        hops[told] = hop
-        is_wide = len(told) > len(hops) // 64
-        frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(told)
+        informed = ends[slots[is_heard[slots]] if len(is_heard) else slots]
+        informed = informed[hops[informed] == UNREACHED]
+        hops[informed] = hop
+        is_wide = len(informed) > len(hops) // 64
+        frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(informed)
     return hops
 
 

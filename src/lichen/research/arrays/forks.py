@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 
-from lichen.research.chance import Chance, Floats
+from lichen.research.rng import ArrayRng, Floats
 
 STEP_S = 1.0
 
@@ -20,7 +20,7 @@ def choice(first: Floats, second: Floats, power: float, inertia: float) -> Float
 
 
 def equal_branches(
-    power: float, inertia: float, trials: int, chance: Chance, *, ants: int, last: int
+    power: float, inertia: float, trials: int, rng: ArrayRng, *, ants: int, last: int
 ) -> tuple[Floats, Floats]:
     """Return the winner's share of all ants and of the last ones, trial by trial."""
     taken = np.zeros((2, trials))
@@ -28,14 +28,14 @@ def equal_branches(
     for ant in range(ants):
         if ant == ants - last:
             before = taken.copy()
-        takes = chance.fractions(trials) < choice(taken[0], taken[1], power, inertia)
+        takes = rng.fractions(trials) < choice(taken[0], taken[1], power, inertia)
         taken[0] += takes
         taken[1] += ~takes
     late = taken - before
     return taken.max(axis=0) / ants, late.max(axis=0) / last
 
 
-def unequal_branches(ratio: float, runs: int, chance: Chance) -> Floats:
+def unequal_branches(ratio: float, runs: int, rng: ArrayRng) -> Floats:
     """Return the share of the short branch among the ants of the last ten minutes of thirty.
 
     An ant comes out of the nest every two seconds on average. At the fork it chooses and leaves a
@@ -50,13 +50,13 @@ def unequal_branches(ratio: float, runs: int, chance: Chance) -> Floats:
     """Arrivals at each end, by branch and second."""
     watched = np.zeros((2, runs))
     for now in range(end_s):
-        coming = chance.poisson(np.full(runs, 0.5 * STEP_S))
+        coming = rng.poisson(np.full(runs, 0.5 * STEP_S))
         for place in (0, 1):
             marks[place] += arriving[place, :, now]
         for place in (0, 1):
             here = coming if place == 0 else arriving[1, :, now].sum(axis=0)
             odds = choice(marks[place, 0], marks[place, 1], 2, 20)
-            short = chance.binomial(here, np.minimum(odds, 1 - 1e-12))
+            short = rng.binomial(here, np.minimum(odds, 1 - 1e-12))
             for branch, count in enumerate((short, here - short)):
                 marks[place, branch] += count
                 arriving[1 - place, branch, now + lengths[branch]] += count
@@ -65,7 +65,7 @@ def unequal_branches(ratio: float, runs: int, chance: Chance) -> Floats:
     return np.asarray(watched[0] / np.maximum(watched.sum(axis=0), 1))
 
 
-def switches(half_life_s: float, runs: int, chance: Chance) -> Floats:
+def switches(half_life_s: float, runs: int, rng: ArrayRng) -> Floats:
     """Return the share of ants on the better branch at the end, run by run.
 
     One branch is used alone for 30 minutes; then one twice as good (two deposits instead of one
@@ -76,7 +76,7 @@ def switches(half_life_s: float, runs: int, chance: Chance) -> Floats:
     late = np.zeros(runs)
     for now in range(5400):
         odds = choice(new, old, 2, 20) if now >= 1800 else np.zeros(runs)
-        takes_new = chance.fractions(runs) < odds
+        takes_new = rng.fractions(runs) < odds
         old = old * keeps + ~takes_new
         new = new * keeps + 2.0 * takes_new
         if now >= 4800:
@@ -84,13 +84,13 @@ def switches(half_life_s: float, runs: int, chance: Chance) -> Floats:
     return np.asarray(late / 600)
 
 
-def crowd(people: int, mean: float, deviation: float, chance: Chance) -> tuple[float, float]:
+def crowd(people: int, mean: float, deviation: float, rng: ArrayRng) -> tuple[float, float]:
     """Return the share that acts with plain posting and with conditional pledges.
 
     Everybody acts if at least a share of the others does. Plain posting climbs from nobody to the
     least share that holds itself up; pledges come down from everybody to the greatest.
     """
-    thresholds = np.sort(mean + deviation * chance.normal(people))
+    thresholds = np.sort(mean + deviation * rng.normal(people))
     act = 0
     while True:
         more = int(np.searchsorted(thresholds, act / people, side="right"))

@@ -13,7 +13,7 @@ import math
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 SCOUTS = 200
 STEP = 0.01
@@ -31,16 +31,16 @@ class Swarm(msgspec.Struct, frozen=True):
     discovery: float = DISCOVERY
 
 
-def committed_at(swarm: Swarm, end: float, runs: int, chance: Chance) -> Ints:
+def committed_at(swarm: Swarm, end: float, runs: int, rng: ArrayRng) -> Ints:
     """Return how many scouts each site has at a time, run by run."""
     counts = np.zeros((runs, len(swarm.qualities)), dtype=np.int64)
     for _step in range(round(end / STEP)):
-        counts = _step_on(swarm, counts, chance)
+        counts = _step_on(swarm, counts, rng)
     return counts
 
 
 def first_quorums(
-    swarm: Swarm, quorums: list[int], end: float, runs: int, chance: Chance
+    swarm: Swarm, quorums: list[int], end: float, runs: int, rng: ArrayRng
 ) -> tuple[Floats, Ints]:
     """Return when each quorum was first met, and at which site; runs by quorums.
 
@@ -50,7 +50,7 @@ def first_quorums(
     times = np.full((runs, len(quorums)), math.nan)
     sites = np.full((runs, len(quorums)), -1, dtype=np.int64)
     for step in range(1, round(end / STEP) + 1):
-        counts = _step_on(swarm, counts, chance)
+        counts = _step_on(swarm, counts, rng)
         most = counts.max(axis=1)
         for place, quorum in enumerate(quorums):
             is_met = (most >= quorum) & (sites[:, place] < 0)
@@ -61,16 +61,16 @@ def first_quorums(
     return times, sites
 
 
-def _step_on(swarm: Swarm, counts: Ints, chance: Chance) -> Ints:
+def _step_on(swarm: Swarm, counts: Ints, rng: ArrayRng) -> Ints:
     qualities = np.array(swarm.qualities)
     shares = counts / SCOUTS
     others = shares.sum(axis=1, keepdims=True) - shares
-    leaving = chance.binomial(counts, STEP * (ABANDONMENT / qualities + swarm.stop * others))
+    leaving = rng.binomial(counts, STEP * (ABANDONMENT / qualities + swarm.stop * others))
     coming = STEP * qualities * (swarm.discovery + RECRUITMENT * shares)
     free = SCOUTS - counts.sum(axis=1)
     after = counts - leaving
     for site in range(len(qualities)):
-        come = chance.binomial(free, coming[:, site])
+        come = rng.binomial(free, coming[:, site])
         after[:, site] += come
         free = free - come
     return np.asarray(after)

@@ -11,7 +11,7 @@ their rates.
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 
 class Control(msgspec.Struct, frozen=True):
@@ -31,14 +31,14 @@ class Reconciled(msgspec.Struct, frozen=True):
 
 
 def reconcile(
-    wanted: Floats, packet: int, seconds: int, control: Control | None, chance: Chance
+    wanted: Floats, packet: int, seconds: int, control: Control | None, rng: ArrayRng
 ) -> Reconciled:
     """Simulate updates and reconciliation. ``wanted`` is each participant's desired rate."""
     count = len(wanted)
     known = np.zeros((count, count), dtype=np.int64)
     made = np.zeros((seconds + 1, count), dtype=np.int64)
-    credit = chance.fractions(count)
-    rates = wanted.copy() if control is None else wanted * chance.fractions(count)
+    credit = rng.fractions(count)
+    rates = wanted.copy() if control is None else wanted * rng.fractions(count)
     staleness = np.zeros(seconds)
     own = np.arange(count)
     for now in range(seconds):
@@ -46,8 +46,8 @@ def reconcile(
         known[own, own] += credit.astype(np.int64)
         credit %= 1
         made[now + 1] = known[own, own]
-        for one in chance.order(count):
-            other = int(chance.others(count, np.array([one]))[0])
+        for one in rng.order(count):
+            other = int(rng.others(count, np.array([one]))[0])
             is_full = _send(known, one, other, packet), _send(known, other, one, packet)
             if control is not None:
                 rates[one] = rates[other] = (rates[one] + rates[other]) / 2

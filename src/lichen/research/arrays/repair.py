@@ -8,29 +8,29 @@ refuses, unless the asker has no link at all; then it drops a random link.
 import numpy as np
 
 from lichen.research.arrays.flood import flood
-from lichen.research.chance import Chance, Flags, Ints
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody
+from lichen.research.graphs.measures import random_peers
 from lichen.research.graphs.random import random_regular
+from lichen.research.rng import ArrayRng, Flags, Ints
 
 SWEEPS = 3
 
 
 def reach_after_crash(
-    peers: int, active: int, passive: int, crashed: float, chance: Chance
+    peers: int, active: int, passive: int, crashed: float, rng: ArrayRng
 ) -> tuple[float, float]:
     """Return the share of survivors that a flood reaches, before and after the repair."""
-    graph = random_regular(peers, active, chance)
-    views = chance.others(peers, np.repeat(np.arange(peers)[:, None], passive, axis=1))
-    is_gone = anybody(graph, round(crashed * peers), chance)
+    graph = random_regular(peers, active, rng)
+    views = rng.others(peers, np.repeat(np.arange(peers)[:, None], passive, axis=1))
+    is_gone = random_peers(graph, round(crashed * peers), rng)
     left = graph.without(is_gone)
-    mended = mend(left, views, is_gone, active, chance)
-    source = int(np.flatnonzero(~is_gone)[chance.below(int((~is_gone).sum()), 1)[0]])
+    repaired = repair(left, views, is_gone, active, rng)
+    source = int(np.flatnonzero(~is_gone)[rng.below(int((~is_gone).sum()), 1)[0]])
     survivors = int((~is_gone).sum())
-    return flood(left, source).reached / survivors, flood(mended, source).reached / survivors
+    return flood(left, source).reached / survivors, flood(repaired, source).reached / survivors
 
 
-def mend(graph: Graph, views: Ints, is_gone: Flags, active: int, chance: Chance) -> Graph:
+def repair(graph: Graph, views: Ints, is_gone: Flags, active: int, rng: ArrayRng) -> Graph:
     """Return the graph after a few sweeps in which all peers replace their lost links."""
     rows = [
         graph.ends[graph.starts[peer] : graph.starts[peer + 1]].tolist()
@@ -39,8 +39,8 @@ def mend(graph: Graph, views: Ints, is_gone: Flags, active: int, chance: Chance)
     addresses = [row for row in views.tolist()]  # noqa: C416 (lists that shrink)
     alive = np.flatnonzero(~is_gone)
     for _sweep in range(SWEEPS):
-        drawn = iter(chance.fractions(len(alive)).tolist())
-        for peer in alive[chance.order(len(alive))].tolist():
+        drawn = iter(rng.fractions(len(alive)).tolist())
+        for peer in alive[rng.order(len(alive))].tolist():
             addresses[peer] = [end for end in addresses[peer] if not is_gone[end]]
             for end in addresses[peer]:
                 if len(rows[peer]) >= active:

@@ -8,7 +8,7 @@ from enum import StrEnum
 
 import numpy as np
 
-from lichen.research.chance import Chance
+from lichen.research.rng import ArrayRng
 
 
 class Way(StrEnum):
@@ -19,19 +19,19 @@ class Way(StrEnum):
     BOTH = "push-pull"
 
 
-def rounds_to_all(way: Way, peers: int, chance: Chance) -> int:
+def rounds_to_all(way: Way, peers: int, rng: ArrayRng) -> int:
     """Return the rounds until everybody knows what one peer knew."""
     knows = np.zeros(peers, dtype=bool)
     knows[0] = True
     rounds = 0
     while not knows.all():
         rounds += 1
-        told = []
+        informed = []
         if way is not Way.PULL:
-            told.append(chance.others(peers, np.flatnonzero(knows)))
+            informed.append(rng.others(peers, np.flatnonzero(knows)))
         if way is not Way.PUSH:
             asking = np.flatnonzero(~knows)
-            told.append(asking[knows[chance.others(peers, asking)]])
-        for places in told:
+            informed.append(asking[knows[rng.others(peers, asking)]])
+        for places in informed:
             knows[places] = True
     return rounds

@@ -8,19 +8,19 @@ and the grid is never stored.
 
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 
-def greedy_steps(side: int, exponent: float, trials: int, chance: Chance) -> Floats:
+def greedy_steps(side: int, exponent: float, trials: int, rng: ArrayRng) -> Floats:
     """Return the steps from a random place to a random target, for many trials."""
     sums = _link_sums(side, exponent)
-    east, north = chance.below(side, trials), chance.below(side, trials)
+    east, north = rng.below(side, trials), rng.below(side, trials)
     steps = np.zeros(trials)
     walking = np.flatnonzero(_away(east, side) + _away(north, side))
     while len(walking):
         steps[walking] += 1
         near_east, near_north = _one_step(east[walking], north[walking], side)
-        link = np.searchsorted(sums, chance.fractions(len(walking)) * sums[-1], side="right")
+        link = np.searchsorted(sums, rng.fractions(len(walking)) * sums[-1], side="right")
         far_east = (east[walking] + link // side) % side
         far_north = (north[walking] + link % side) % side
         near = _away(near_east, side) + _away(near_north, side)

@@ -15,7 +15,7 @@ from collections.abc import Callable
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Flags, Ints
+from lichen.research.rng import ArrayRng, Flags, Ints
 
 _SIDE_BY_SIDE = 500
 """Runs in one array: half a million peers fit the caches better than all of them."""
@@ -35,11 +35,11 @@ class Rumour(msgspec.Struct, frozen=True):
 class _Crowd:
     """A batch of runs, with one cell for each peer of each run."""
 
-    __slots__ = ("active", "chance", "counter", "cycle", "heard_last", "knows", "peers", "sends")
+    __slots__ = ("active", "counter", "cycle", "heard_last", "knows", "peers", "rng", "sends")
 
-    def __init__(self, runs: int, peers: int, chance: Chance) -> None:
+    def __init__(self, runs: int, peers: int, rng: ArrayRng) -> None:
         self.peers = peers
-        self.chance = chance
+        self.rng = rng
         self.knows = np.zeros(runs * peers, dtype=bool)
         self.knows[::peers] = True
         self.active = np.flatnonzero(self.knows)
@@ -51,7 +51,7 @@ class _Crowd:
     def partners(self, cells: Ints) -> Ints:
         """Return somebody else of the same run for each cell."""
         places = cells % self.peers
-        return np.asarray(cells - places + self.chance.others(self.peers, places))
+        return np.asarray(cells - places + self.rng.others(self.peers, places))
 
     def hear(self, cells: Ints) -> Ints:
         """Let peers learn the rumour and return those to whom it was new."""
@@ -61,7 +61,7 @@ class _Crowd:
         return new
 
 
-def push_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour:
+def push_feedback(peers: int, counter: int, runs: int, rng: ArrayRng) -> Rumour:
     """Push; lose interest after ``counter`` useless pushes in a row."""
 
     def cycle(crowd: _Crowd) -> None:
@@ -72,22 +72,22 @@ def push_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour
         crowd.counter[crowd.active] = counts
         crowd.active = np.concatenate([crowd.active[counts < counter], crowd.hear(targets)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
-def push_blind(peers: int, k: int, runs: int, chance: Chance) -> Rumour:
+def push_blind(peers: int, k: int, runs: int, rng: ArrayRng) -> Rumour:
     """Push; after each push lose interest with probability ``1 / k``, whatever became of it."""
 
     def cycle(crowd: _Crowd) -> None:
         targets = crowd.partners(crowd.active)
         crowd.sends += len(targets)
-        keeps = ~crowd.chance.flags(1 / k, len(targets))
+        keeps = ~crowd.rng.flags(1 / k, len(targets))
         crowd.active = np.concatenate([crowd.active[keeps], crowd.hear(targets)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
-def pull_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour:
+def pull_feedback(peers: int, counter: int, runs: int, rng: ArrayRng) -> Rumour:
     """Pull; lose interest after ``counter`` cycles in a row in which no asker needed the answer."""
 
     def cycle(crowd: _Crowd) -> None:
@@ -107,7 +107,7 @@ def pull_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour
         crowd.counter[crowd.active] = counts
         crowd.active = np.concatenate([crowd.active[counts < counter], crowd.hear(asking)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
 def _runs_alive(crowd: _Crowd, is_active: Flags) -> Ints:
@@ -116,11 +116,11 @@ def _runs_alive(crowd: _Crowd, is_active: Flags) -> Ints:
     return (alive[:, None] * crowd.peers + np.arange(crowd.peers)).ravel()
 
 
-def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, chance: Chance) -> Rumour:
+def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, rng: ArrayRng) -> Rumour:
     missed, sends, last = 0, 0, 0
     for start in range(0, runs, _SIDE_BY_SIDE):
         count = min(_SIDE_BY_SIDE, runs - start)
-        crowd = _Crowd(count, peers, chance)
+        crowd = _Crowd(count, peers, rng)
         while len(crowd.active):
             crowd.cycle += 1
             cycle(crowd)

@@ -9,7 +9,7 @@ import numpy as np
 from scipy import sparse
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 FLOOR = 1e-12
 """The minimum conductance, which keeps the pressures defined."""
@@ -27,13 +27,13 @@ class Maze(msgspec.Struct, frozen=True):
     """How much longer the next best path is, as a share."""
 
 
-def maze(nodes: int, edges: int, chance: Chance) -> Maze:
+def maze(nodes: int, edges: int, rng: ArrayRng) -> Maze:
     """Return a connected random graph with lengths from 0.2 to 1."""
     while True:
-        keys = chance.order(nodes * (nodes - 1) // 2)[:edges]
+        keys = rng.order(nodes * (nodes - 1) // 2)[:edges]
         pairs = np.triu_indices(nodes, 1)
         first, second = pairs[0][keys], pairs[1][keys]
-        lengths = 0.2 + 0.8 * chance.fractions(edges)
+        lengths = 0.2 + 0.8 * rng.fractions(edges)
         length, path = _path(nodes, first, second, lengths)
         if len(path):
             break

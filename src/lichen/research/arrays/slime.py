@@ -11,7 +11,7 @@ from scipy import linalg, sparse
 from scipy.sparse import csgraph
 from scipy.spatial import Delaunay, distance
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 FLOOR = 1e-8
 """The minimum conductance, which keeps the pressures defined."""
@@ -38,7 +38,7 @@ class Mesh:
 
     __slots__ = ("cities", "first", "lengths", "places", "points", "second")
 
-    def __init__(self, places: Floats, cities: int, longest: float, chance: Chance) -> None:
+    def __init__(self, places: Floats, cities: int, longest: float, rng: ArrayRng) -> None:
         self.points = len(places)
         self.places = places
         corners = Delaunay(self.places).simplices
@@ -49,29 +49,29 @@ class Mesh:
         lengths = np.linalg.norm(self.places[pairs[:, 0]] - self.places[pairs[:, 1]], axis=1)
         pairs, lengths = pairs[lengths < longest], lengths[lengths < longest]
         self.first, self.second, self.lengths = pairs[:, 0], pairs[:, 1], lengths
-        self.cities = chance.order(self.points)[:cities]
+        self.cities = rng.order(self.points)[:cities]
 
 
-def strewn(points: int, chance: Chance) -> Floats:
+def strewn(points: int, rng: ArrayRng) -> Floats:
     """Return uniformly random points in the unit square, with clumps and gaps."""
-    return chance.fractions(points, 2)
+    return rng.fractions(points, 2)
 
 
-def one_in_each_cell(columns: int, rows: int, chance: Chance) -> Floats:
+def one_in_each_cell(columns: int, rows: int, rng: ArrayRng) -> Floats:
     """Return one random point in each cell of a lattice, which gives an even mesh."""
     across, up = np.meshgrid(np.arange(columns), np.arange(rows))
     corners = np.stack([across.ravel(), up.ravel()], axis=1)
-    return np.asarray((corners + chance.fractions(len(corners), 2)) / [columns, rows])
+    return np.asarray((corners + rng.fractions(len(corners), 2)) / [columns, rows])
 
 
-def grow(mesh: Mesh, chance: Chance, *, flow: float, gamma: float, dt: float, steps: int) -> Mould:
+def grow(mesh: Mesh, rng: ArrayRng, *, flow: float, gamma: float, dt: float, steps: int) -> Mould:
     """Let a mould grow between random pairs of cities and measure what is left."""
     solver = _Pressures(mesh)
     lengths = mesh.lengths / mesh.lengths.mean()
-    tubes = 0.5 + chance.fractions(len(lengths))
+    tubes = 0.5 + rng.fractions(len(lengths))
     cities = len(mesh.cities)
-    sources = chance.below(cities, steps)
-    sinks = chance.others(cities, sources)
+    sources = rng.below(cities, steps)
+    sinks = rng.others(cities, sources)
     pictures = []
     pairs = zip(mesh.cities[sources], mesh.cities[sinks], strict=True)
     for step, (source, sink) in enumerate(pairs, 1):

@@ -2,7 +2,7 @@
 
 - an acknowledged tree: agreed on before; every parent sends to each child until it answers;
 - flooding: once over every link, no answers;
-- push-pull: in each round everybody asks one neighbour by lot "have you got it?" in one bit, and
+- push-pull: in each round everybody asks a random neighbour "have you got it?" in one bit, and
   whoever has it gives it.
 
 The tree sends least but loses whole branches. The random methods cost copies or small queries, but
@@ -14,11 +14,11 @@ from collections.abc import Callable
 import numpy as np
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Ints
 from lichen.research.experiments.experiment import ResultRow, Values
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody
+from lichen.research.graphs.measures import random_peers
 from lichen.research.graphs.random import random_regular
+from lichen.research.rng import ArrayRng, Flags, Ints
 
 MESSAGE_BITS = 660 * 8
 """The mean message of the network has 660 bytes."""
@@ -29,13 +29,13 @@ ROUNDS_MAX = 200
 class _Broadcast:
     """The state of one broadcast: crashed peers, arrival rounds and costs."""
 
-    __slots__ = ("bits", "chance", "graph", "heard_at", "is_gone", "loss", "messages", "payloads")
+    __slots__ = ("bits", "graph", "heard_at", "is_gone", "loss", "messages", "payloads", "rng")
 
-    def __init__(self, graph: Graph, is_gone: Flags, loss: float, chance: Chance) -> None:
+    def __init__(self, graph: Graph, is_gone: Flags, loss: float, rng: ArrayRng) -> None:
         self.graph = graph
         self.is_gone = is_gone
         self.loss = loss
-        self.chance = chance
+        self.rng = rng
         self.heard_at = np.full(graph.peers, -1, dtype=np.int64)
         self.heard_at[0] = 0
         self.messages = 0
@@ -48,10 +48,10 @@ class _Broadcast:
 
     def arrives(self, listeners: Ints) -> Flags:
         """Return which of these copies get through."""
-        is_lost = self.chance.flags(self.loss, len(listeners))
+        is_lost = self.rng.flags(self.loss, len(listeners))
         return np.asarray(~is_lost & ~self.is_gone[listeners])
 
-    def hear(self, peers: Ints, now: int) -> None:
+    def deliver(self, peers: Ints, now: int) -> None:
         """Deliver the message to peers. Those that have it retain their earlier round."""
         new = peers[self.heard_at[peers] < 0]
         self.heard_at[new] = now
@@ -64,84 +64,84 @@ class _Broadcast:
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Broadcast in three ways. Raises Impossible."""
-    chance = Chance(seed, "broadcast")
-    graph = random_regular(int(values["peers"]), int(values["degree"]), chance)
-    is_gone = anybody(graph, round(float(values["gone"]) * graph.peers), chance)
+    """Broadcast in three ways. Raises ``ParameterError``."""
+    rng = ArrayRng(seed, "broadcast")
+    graph = random_regular(int(values["peers"]), int(values["degree"]), rng)
+    is_gone = random_peers(graph, round(float(values["gone"]) * graph.peers), rng)
     is_gone[0] = False
     rows = []
     for way, spread in WAYS.items():
-        stream = Chance(seed, "broadcast", way)
-        told = _Broadcast(graph, is_gone, float(values["loss"]), stream)
-        spread(told)
-        rows.append(_row(way, told))
+        stream = ArrayRng(seed, "broadcast", way)
+        state = _Broadcast(graph, is_gone, float(values["loss"]), stream)
+        spread(state)
+        rows.append(_row(way, state))
     return rows
 
 
-def _row(way: str, told: _Broadcast) -> ResultRow:
-    alive = int((~told.is_gone).sum())
-    heard = np.sort(told.heard_at[told.has])
+def _row(way: str, state: _Broadcast) -> ResultRow:
+    alive = int((~state.is_gone).sum())
+    heard = np.sort(state.heard_at[state.has])
     return {
         "way": way,
         "reach": len(heard) / alive,
         "rounds_p50": int(heard[len(heard) // 2]),
         "rounds_p99": int(heard[int(0.99 * (len(heard) - 1))]),
         "rounds_all": int(heard[-1]),
-        "messages_each": told.messages / alive,
-        "copies_each": told.payloads / alive,
-        "bits_each": told.bits / alive,
+        "messages_each": state.messages / alive,
+        "copies_each": state.payloads / alive,
+        "bits_each": state.bits / alive,
     }
 
 
-def _tree(told: _Broadcast) -> None:
-    order, before = csgraph.breadth_first_order(told.graph.matrix(), 0, directed=False)
+def _tree(state: _Broadcast) -> None:
+    order, before = csgraph.breadth_first_order(state.graph.matrix(), 0, directed=False)
     children = np.asarray(order[1:], dtype=np.int64)
     parents = np.asarray(before[children], dtype=np.int64)
     is_answered = np.zeros(len(children), dtype=bool)
     tries = np.zeros(len(children), dtype=np.int64)
     now = 0
     while True:
-        is_sent = told.has[parents] & ~is_answered & (tries < TRIES_MAX)
+        is_sent = state.has[parents] & ~is_answered & (tries < TRIES_MAX)
         if not is_sent.any():
             return
         now += 1
         tries += is_sent
         arrives = np.flatnonzero(is_sent)
-        arrives = arrives[told.arrives(children[arrives])]
-        told.pay(int(is_sent.sum()), len(arrives))
-        told.hear(children[arrives], now)
-        is_answered[arrives[told.arrives(parents[arrives])]] = True
+        arrives = arrives[state.arrives(children[arrives])]
+        state.pay(int(is_sent.sum()), len(arrives))
+        state.deliver(children[arrives], now)
+        is_answered[arrives[state.arrives(parents[arrives])]] = True
 
 
-def _flood(told: _Broadcast) -> None:
-    speakers = np.repeat(np.arange(told.graph.peers), told.graph.degrees)
+def _flood(state: _Broadcast) -> None:
+    speakers = np.repeat(np.arange(state.graph.peers), state.graph.degrees)
     now = 0
     while True:
-        is_sent = told.heard_at[speakers] == now
+        is_sent = state.heard_at[speakers] == now
         if not is_sent.any():
             return
         now += 1
-        listeners = told.graph.ends[is_sent]
-        told.pay(len(listeners), 0)
-        told.hear(listeners[told.arrives(listeners)], now)
+        listeners = state.graph.ends[is_sent]
+        state.pay(len(listeners), 0)
+        state.deliver(listeners[state.arrives(listeners)], now)
 
 
-def _push_pull(told: _Broadcast) -> None:
-    alive = np.flatnonzero(~told.is_gone)
-    degrees, starts = told.graph.degrees[alive], told.graph.starts[alive]
+def _push_pull(state: _Broadcast) -> None:
+    alive = np.flatnonzero(~state.is_gone)
+    degrees, starts = state.graph.degrees[alive], state.graph.starts[alive]
     for now in range(1, ROUNDS_MAX + 1):
-        if told.has[alive].all():
+        if state.has[alive].all():
             return
-        turn = (told.chance.fractions(len(alive)) * degrees).astype(np.int64)
-        partners = told.graph.ends[starts + turn]
-        is_asked = told.arrives(partners)
-        is_answered = is_asked & told.arrives(alive)
-        has = told.has
+        turn = (state.rng.fractions(len(alive)) * degrees).astype(np.int64)
+        partners = state.graph.ends[starts + turn]
+        is_asked = state.arrives(partners)
+        is_answered = is_asked & state.arrives(alive)
+        has = state.has
         gives = is_answered & has[alive] & ~has[partners]
         takes = is_answered & ~has[alive] & has[partners]
-        told.pay(int(gives.sum() + takes.sum()), len(alive) + int(is_asked.sum()))
+        state.pay(int(gives.sum() + takes.sum()), len(alive) + int(is_asked.sum()))
         hearing = np.concatenate([partners[gives], alive[takes]])
-        told.hear(hearing[told.arrives(hearing)], now)
+        state.deliver(hearing[state.arrives(hearing)], now)
 
 
 WAYS: dict[str, Callable[[_Broadcast], None]] = {

@@ -6,17 +6,17 @@ x (links - 1) exceeds 1. The score adds both, in rounds; the best degree should 
 contamination rises.
 """
 
-from lichen.research.chance import Chance
 from lichen.research.experiments.experiment import ResultRow, Values
-from lichen.research.experiments.spreading import (
+from lichen.research.experiments.measures import (
     delivery_rounds,
     infected,
     percentile,
     reach_without,
     sends_each,
 )
-from lichen.research.graphs.measures import anybody
+from lichen.research.graphs.measures import random_peers
 from lichen.research.graphs.random import random_regular
+from lichen.research.rng import ArrayRng
 
 DEGREES = (3, 4, 5, 6, 8, 10, 14, 20, 30, 50)
 SOURCES = 20
@@ -28,24 +28,24 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     rows: list[ResultRow] = []
     scores = []
     for degree in DEGREES:
-        chance = Chance(seed, "degree", degree)
-        graph = random_regular(peers + peers % 2, degree, chance)
-        sources = chance.below(graph.peers, SOURCES)
+        rng = ArrayRng(seed, "degree", degree)
+        graph = random_regular(peers + peers % 2, degree, rng)
+        sources = rng.below(graph.peers, SOURCES)
         loss = float(values["loss"])
-        rounds = delivery_rounds(graph, sources, chance, uplink=int(values["uplink"]), loss=loss)
+        rounds = delivery_rounds(graph, sources, rng, uplink=int(values["uplink"]), loss=loss)
         slowest = percentile(rounds, 0.99)
-        harm = infected(graph, sources, float(values["catching"]), chance)
+        harm = infected(graph, sources, float(values["catching"]), rng)
         weight = float(values["contamination"]) * float(values["harm_rounds"])
         score = None if slowest is None else slowest + weight * harm
         scores.append(float("inf") if score is None else score)
-        is_gone = anybody(graph, round(float(values["gone"]) * graph.peers), chance)
+        is_gone = random_peers(graph, round(float(values["gone"]) * graph.peers), rng)
         rows.append(
             {
                 "degree": degree,
                 "sends_each": sends_each(graph),
                 "rounds_p99": slowest,
                 "infected": harm,
-                "reach_accident": reach_without(graph, is_gone, SOURCES, loss, chance),
+                "reach_accident": reach_without(graph, is_gone, SOURCES, loss, rng),
                 "score": score,
             }
         )

@@ -2,7 +2,7 @@
 
 Four ways to the same end (no two leaders adjacent, everybody else beside one):
 
-- beeps with feedback: one bit, no names, chance (``arrays/beeps.py``);
+- beeps with feedback: one bit, no names, randomised (``arrays/beeps.py``);
 - beeps by a fixed schedule: the same without feedback;
 - random numbers: everybody draws 32 bits in each round, the least among neighbours leads (M. Luby,
   1986);
@@ -17,11 +17,11 @@ import msgspec
 import numpy as np
 
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, uncovered
-from lichen.research.chance import Chance, Flags, Floats, Ints
 from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.deterministic import ring
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.orderly import ring
 from lichen.research.graphs.random import random_graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 NAME_BITS = 256
 NUMBER_BITS = 32
@@ -39,32 +39,32 @@ class _Outcome(msgspec.Struct, frozen=True):
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Elect in four ways. Raises Impossible."""
+    """Elect in four ways. Raises ``ParameterError``."""
     graph, is_dead = _world(seed, values)
     loss = float(values["loss"])
     living = graph.without(is_dead)
     rows: list[ResultRow] = []
     for schedule in Schedule:
-        chance = Chance(seed, "election", schedule)
-        made = elect(living, schedule, chance, loss=loss)
+        rng = ArrayRng(seed, "election", schedule)
+        made = elect(living, schedule, rng, loss=loss)
         outcome = _Outcome(made.members & ~is_dead, made.rounds, made.copies, made.copies, 0)
         rows.append(_row(f"beeps, {schedule}", living, is_dead, outcome))
-    outcome = _by_numbers(living, loss, Chance(seed, "election", "numbers"))
+    outcome = _by_numbers(living, loss, ArrayRng(seed, "election", "numbers"))
     rows.append(_row("random numbers", living, is_dead, outcome))
-    chance = Chance(seed, "election", "names")
+    rng = ArrayRng(seed, "election", "names")
     in_order = values["names"] == "sorted"
-    names = np.arange(graph.peers) if in_order else chance.order(graph.peers)
-    outcome = _by_names(graph, names, is_dead, loss, chance)
+    names = np.arange(graph.peers) if in_order else rng.order(graph.peers)
+    outcome = _by_names(graph, names, is_dead, loss, rng)
     rows.append(_row("names, coordinated", living, is_dead, outcome))
     return rows
 
 
 def _world(seed: int, values: Values) -> tuple[Graph, Flags]:
-    chance = Chance(seed, "election", "world")
+    rng = ArrayRng(seed, "election", "world")
     peers, degree = int(values["peers"]), int(values["degree"])
     is_ring = values["net"] == "ring"
-    graph = ring(peers) if is_ring else random_graph(peers, peers * degree // 2, chance)
-    return graph, chance.flags(float(values["silent"]), peers)
+    graph = ring(peers) if is_ring else random_graph(peers, peers * degree // 2, rng)
+    return graph, rng.flags(float(values["silent"]), peers)
 
 
 def _row(way: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRow:
@@ -82,29 +82,29 @@ def _row(way: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRo
     }
 
 
-def _by_numbers(living: Graph, loss: float, chance: Chance) -> _Outcome:
+def _by_numbers(living: Graph, loss: float, rng: ArrayRng) -> _Outcome:
     speakers, listeners = _ends(living)
     is_active = np.ones(living.peers, dtype=bool)
     is_member = np.zeros(living.peers, dtype=bool)
     rounds, messages, bits = 0, 0, 0
     while is_active.any() and rounds < ROUNDS_MAX:
         rounds += 1
-        numbers = np.floor(chance.fractions(living.peers) * 2**NUMBER_BITS)
+        numbers = np.floor(rng.fractions(living.peers) * 2**NUMBER_BITS)
         is_sent = is_active[speakers] & is_active[listeners]
-        heard = is_sent & ~chance.flags(loss, len(speakers))
+        heard = is_sent & ~rng.flags(loss, len(speakers))
         least: Floats = np.full(living.peers, np.inf)
         np.minimum.at(least, listeners[heard], numbers[speakers[heard]])
         joins = is_active & (numbers < least)
         is_member |= joins
         is_active &= ~joins
-        told = joins[speakers] & is_active[listeners]
-        messages += int(is_sent.sum() + told.sum())
-        bits += int(is_sent.sum()) * NUMBER_BITS + int(told.sum())
-        is_active[listeners[told & ~chance.flags(loss, len(speakers))]] = False
+        announced = joins[speakers] & is_active[listeners]
+        messages += int(is_sent.sum() + announced.sum())
+        bits += int(is_sent.sum()) * NUMBER_BITS + int(announced.sum())
+        is_active[listeners[announced & ~rng.flags(loss, len(speakers))]] = False
     return _Outcome(is_member, rounds, messages, bits, int(is_active.sum()))
 
 
-def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, chance: Chance) -> _Outcome:
+def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, rng: ArrayRng) -> _Outcome:
     speakers, listeners = _ends(graph)
     is_greater = names[speakers] > names[listeners]
     is_heard = np.zeros(len(speakers), dtype=bool)
@@ -125,9 +125,9 @@ def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, chance: Ch
             break
         rounds += 1
         tries += is_sent
-        arrives = is_sent & ~is_dead[listeners] & ~chance.flags(loss, len(speakers))
+        arrives = is_sent & ~is_dead[listeners] & ~rng.flags(loss, len(speakers))
         is_heard |= arrives
-        is_answered |= arrives & ~chance.flags(loss, len(speakers))
+        is_answered |= arrives & ~rng.flags(loss, len(speakers))
         messages += int(is_sent.sum() + arrives.sum())
         bits += int(is_sent.sum() + arrives.sum())
     return _Outcome(is_member, rounds, messages, bits, int((~is_decided).sum()))

@@ -20,7 +20,7 @@ ResultRow = dict[str, Measured]
 """What one line of a result holds."""
 
 
-class Impossible(ValueError):
+class ParameterError(ValueError):
     """Parameters with which no run is possible."""
 
 
@@ -44,15 +44,17 @@ class Parameter(msgspec.Struct, frozen=True):
         if self.choices:
             if text not in self.choices:
                 known = ", ".join(self.choices)
-                raise Impossible(f"{self.flag} is one of {known}, not {text}")
+                raise ParameterError(f"{self.flag} is one of {known}, not {text}")
             return text
         try:
             value: Value = int(text) if isinstance(self.default, int) else float(text)
         except ValueError:
             kind = "a whole number" if isinstance(self.default, int) else "a number"
-            raise Impossible(f"{self.flag} is {kind}, not {text}") from None
+            raise ParameterError(f"{self.flag} is {kind}, not {text}") from None
         if not self.low <= float(value) <= self.high:
-            raise Impossible(f"{self.flag} lies between {self.low:g} and {self.high:g}, not {text}")
+            raise ParameterError(
+                f"{self.flag} lies between {self.low:g} and {self.high:g}, not {text}"
+            )
         return value
 
 
@@ -102,7 +104,7 @@ def run_key(experiment: str, seed: int, parameters: Values) -> str:
 
 
 def perform(experiment: Experiment, seed: int, parameters: Values) -> Run:
-    """Run an experiment once. Raises Impossible. Needs the libraries of the lab."""
+    """Run an experiment once. Raises ``ParameterError``. Needs the libraries of the lab."""
     module = importlib.import_module(experiment.module)
     values = experiment.values(parameters)
     rows: Sequence[ResultRow] = module.run(seed, values)

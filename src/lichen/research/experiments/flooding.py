@@ -3,42 +3,42 @@
 from collections.abc import Callable
 
 from lichen.research.arrays.flood import flood
-from lichen.research.chance import Chance
 from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.graphs.deterministic import ring, tree
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody
-from lichen.research.graphs.orderly import ring, tree
+from lichen.research.graphs.measures import random_peers
 from lichen.research.graphs.random import random_graph, random_regular, scale_free, small_world
+from lichen.research.rng import ArrayRng
 
-MAKERS: dict[str, Callable[[int, int, Chance], Graph]] = {
+MAKERS: dict[str, Callable[[int, int, ArrayRng], Graph]] = {
     "regular": random_regular,
-    "small-world": lambda peers, degree, chance: small_world(peers, degree, 0.1, chance),
-    "scale-free": lambda peers, degree, chance: scale_free(peers, max(1, degree // 2), chance),
-    "random": lambda peers, degree, chance: random_graph(peers, peers * degree // 2, chance),
-    "tree": lambda peers, degree, _chance: tree(peers, max(1, degree - 1)),
-    "ring": lambda peers, degree, _chance: ring(peers, degree),
+    "small-world": lambda peers, degree, rng: small_world(peers, degree, 0.1, rng),
+    "scale-free": lambda peers, degree, rng: scale_free(peers, max(1, degree // 2), rng),
+    "random": lambda peers, degree, rng: random_graph(peers, peers * degree // 2, rng),
+    "tree": lambda peers, degree, _rng: tree(peers, max(1, degree - 1)),
+    "ring": lambda peers, degree, _rng: ring(peers, degree),
 }
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Flood one message through one net. Raises Impossible."""
-    chance = Chance(seed, "flood", str(values["graph"]))
-    graph = MAKERS[str(values["graph"])](int(values["peers"]), int(values["degree"]), chance)
-    is_gone = anybody(graph, round(float(values["gone"]) * graph.peers), chance)
+    """Flood one message through one net. Raises ``ParameterError``."""
+    rng = ArrayRng(seed, "flood", str(values["graph"]))
+    graph = MAKERS[str(values["graph"])](int(values["peers"]), int(values["degree"]), rng)
+    is_gone = random_peers(graph, round(float(values["gone"]) * graph.peers), rng)
     alive = (~is_gone).nonzero()[0]
-    source = int(alive[chance.below(len(alive), 1)[0]])
-    told = flood(graph, source, loss=float(values["loss"]), is_gone=is_gone, chance=chance)
+    source = int(alive[rng.below(len(alive), 1)[0]])
+    result = flood(graph, source, loss=float(values["loss"]), is_gone=is_gone, rng=rng)
     return [
         {
             "links": graph.links,
-            "reached": told.reached,
-            "delivery": told.reached / len(alive),
-            "redundancy": told.redundancy,
-            "hops_p50": told.hops_at(0.5),
-            "hops_p99": told.hops_at(0.99),
-            "hops_last": told.hops_last,
-            "sends": told.sends,
-            "bytes": told.sends * int(values["message_bytes"]),
-            "reached_at": list(told.reached_at),
+            "reached": result.reached,
+            "delivery": result.reached / len(alive),
+            "redundancy": result.redundancy,
+            "hops_p50": result.hops_at(0.5),
+            "hops_p99": result.hops_at(0.99),
+            "hops_last": result.hops_last,
+            "sends": result.sends,
+            "bytes": result.sends * int(values["message_bytes"]),
+            "reached_at": list(result.reached_at),
         }
     ]

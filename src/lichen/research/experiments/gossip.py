@@ -13,19 +13,19 @@ from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, Event, Ingested
-from lichen.lab.faults.crooks import TwoFaced, make_crook
-from lichen.lab.faults.draw import ROLES
-from lichen.lab.world.chance import Chance
+from lichen.lab.faults.byzantine import TwoFaced, make_behaviour
+from lichen.lab.faults.plan import ROLES
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.garbage import no_collections, rare_collections
+from lichen.lab.world.latency import Latency, Lognormal, Square, Steady, Uniform
 from lichen.lab.world.links import End
-from lichen.lab.world.network import Latency, Lognormal, Square, Steady, Uniform
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.tuning import no_collections, rare_collections
 from lichen.lab.world.world import World
-from lichen.research import chance as arrays
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
+from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
 from lichen.research.experiments.flooding import MAKERS
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng
 from lichen.wire.events import Command
 
 LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
@@ -34,7 +34,7 @@ LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
     "map": Square,
     "steady": lambda _seed: Steady(0.05),
 }
-CROOKS: Final = tuple(role for role in ROLES if role != "old")
+FAULTY_ROLES: Final = tuple(role for role in ROLES if role != "old")
 """The roles of faulty peers. A peer without EBT is honest."""
 SETTLE_S: Final = 30.0
 """For links to come up before the first message, and for the last one to get around."""
@@ -96,12 +96,12 @@ class Gossip:
         self.values = values
         self.graph = graph
         self.world = World(seed, latency=LATENCIES[str(values["latency"])](seed))
-        self.chance = Chance(seed, "gossip")
+        self.rng = Rng(seed, "gossip")
         peers, feeds = graph.peers, int(values["feeds"])
         others = list(range(feeds, peers))
-        crooks = min(round(float(values["byzantine"]) * peers), len(others))
-        self.crooks = set(self.chance.sample(others, crooks))
-        self.watch = self.world.watcher = Watch(self.world, set(range(peers)) - self.crooks)
+        faulty = min(round(float(values["byzantine"]) * peers), len(others))
+        self.faulty = set(self.rng.sample(others, faulty))
+        self.watch = self.world.watcher = Watch(self.world, set(range(peers)) - self.faulty)
         self.messages = 0
         self._populate(feeds)
 
@@ -115,12 +115,12 @@ class Gossip:
             addresses[second].append(Address(f"lab:p{first}", ids[first]))
         for number, own in enumerate(ids):
             follows = tuple(Contact(own, feed, 1, 1) for feed in ids[:feeds] if feed != own)
-            role = self.chance.pick(CROOKS) if number in self.crooks else ""
+            role = self.rng.pick(FAULTY_ROLES) if number in self.faulty else ""
             kind = TwoFaced if role == "equivocate" else LabPeer
             peer = kind(world, number, hops_max=1, contacts=follows)
             peer.addresses = {each.address: each for each in addresses[number]}
             peer.dials_all = True
-            peer.crook = make_crook(role, Chance(seed, "crook", number))
+            peer.behaviour = make_behaviour(role, Rng(seed, "crook", number))
             world.admit(peer)
 
     def run(self) -> ResultRow:
@@ -136,7 +136,7 @@ class Gossip:
         while at < ends_at:
             world.run(at)
             self._write(world.peers[number % int(values["feeds"])])
-            at += self.chance.exponential(pause_s)
+            at += self.rng.exponential(pause_s)
             number += 1
         world.run(ends_at)
         for peer in world.peers:
@@ -161,7 +161,7 @@ class Gossip:
             self._later(60.0 / self.graph.links / loss, self._break, loss, ends_at)
 
     def _later(self, mean_s: float, action: Callable[..., None], *args: object) -> None:
-        self.world.after(self.chance.exponential(mean_s), action, *args)
+        self.world.after(self.rng.exponential(mean_s), action, *args)
 
     def _leave(self, peer: LabPeer, here_s: float, ends_at: float) -> None:
         if self.world.now < ends_at:
@@ -176,16 +176,16 @@ class Gossip:
     def _break(self, loss: float, ends_at: float) -> None:
         if self.world.now >= ends_at:
             return
-        peer = self.chance.pick(self.world.peers)
+        peer = self.rng.pick(self.world.peers)
         if peer.ends:
-            self.world.break_link(self.chance.pick(list(peer.ends.values())), "connection-reset")
+            self.world.break_link(self.rng.pick(list(peer.ends.values())), "connection-reset")
         self._later(60.0 / self.graph.links / loss, self._break, loss, ends_at)
 
     # Results
 
     def _row(self, copies: int) -> ResultRow:
         world, watch = self.world, self.watch
-        due = self.messages * (self.graph.peers - len(self.crooks) - 1)
+        due = self.messages * (self.graph.peers - len(self.faulty) - 1)
         delays = sorted(watch.delays_s)
         hops = sorted(watch.hops)
         kept = max(1, watch.held)
@@ -216,15 +216,15 @@ def quantile(ordered: Sequence[float], share: float) -> float:
 
 
 def make_graph(seed: int, values: Values) -> Graph:
-    """Return who is linked with whom. Raises Impossible."""
+    """Return who is linked with whom. Raises ``ParameterError``."""
     kind, peers = str(values["graph"]), int(values["peers"])
-    return MAKERS[kind](peers, int(values["degree"]), arrays.Chance(seed, "gossip", kind))
+    return MAKERS[kind](peers, int(values["degree"]), ArrayRng(seed, "gossip", kind))
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Let peers of the real core gossip. Raises Impossible."""
+    """Let peers of the real core gossip. Raises ``ParameterError``."""
     if int(values["feeds"]) > int(values["peers"]):
-        raise Impossible(f"{values['feeds']} feeds take as many peers, not {values['peers']}")
+        raise ParameterError(f"{values['feeds']} feeds take as many peers, not {values['peers']}")
     graph = make_graph(seed, values)
     with rare_collections():
         return [Gossip(seed, values, graph).run()]

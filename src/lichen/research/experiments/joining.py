@@ -15,14 +15,14 @@ from lichen.feed.content import Contact
 from lichen.feed.message import FeedId, FeedState, RawMessage
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, Event, Ingested
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.garbage import rare_collections
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.links import End
-from lichen.lab.world.network import Steady
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
+from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
 from lichen.wire.events import Command
 
 WAY_S: Final = 0.05
@@ -59,12 +59,12 @@ class Watch:
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Let a newcomer join. Raises Impossible."""
+    """Let a newcomer join. Raises ``ParameterError``."""
     feeds, near = int(values["feeds"]), int(values["near"])
     if near > feeds:
-        raise Impossible(f"of {feeds} feeds nobody can follow {near}")
+        raise ParameterError(f"of {feeds} feeds nobody can follow {near}")
     if int(values["messages"]) < feeds:
-        raise Impossible(f"{feeds} feeds have as many messages at least")
+        raise ParameterError(f"{feeds} feeds have as many messages at least")
     with rare_collections():
         return [_join(seed, values, feeds, near)]
 
@@ -78,8 +78,8 @@ def _join(seed: int, values: Values, feeds: int, near: int) -> ResultRow:
     contacts = _follows(lab_identity(1).id, followed) + _follows(followed[0], authors)
     newcomer = LabPeer(world, 1, hops_max=2, contacts=contacts)
     newcomer.addresses = {host.address: Address(host.address, host.id)}
-    chance = Chance(seed, "joining")
-    lengths = _write(world, host, feeds, int(values["messages"]), chance)
+    rng = Rng(seed, "joining")
+    lengths = _write(world, host, feeds, int(values["messages"]), rng)
     watch = world.watcher = Watch(world, newcomer, lengths)
     for peer in (host, newcomer):
         world.admit(peer)
@@ -103,9 +103,7 @@ def _follows(source: FeedId, targets: Sequence[FeedId]) -> tuple[Contact, ...]:
     return tuple(Contact(source, target, 1, 1) for target in targets if target != source)
 
 
-def _write(
-    world: World, host: LabPeer, feeds: int, messages: int, chance: Chance
-) -> dict[FeedId, int]:
+def _write(world: World, host: LabPeer, feeds: int, messages: int, rng: Rng) -> dict[FeedId, int]:
     """Have authors write feeds, the first the longest, each next a little shorter."""
     weights = [1.0 / (10 + number) for number in range(feeds)]
     lengths: dict[FeedId, int] = {}
@@ -115,7 +113,7 @@ def _write(
         state: FeedState | None = None
         batch = []
         for sequence in range(length):
-            text = "x" * (TEXT_CHARACTERS[0] + chance.below(TEXT_CHARACTERS[1]))
+            text = "x" * (TEXT_CHARACTERS[0] + rng.below(TEXT_CHARACTERS[1]))
             content = orjson.dumps({"type": "post", "text": text})
             at = WRITTEN_MS + sequence * 1000
             message = world.feed_format.create(content, identity, state, at)

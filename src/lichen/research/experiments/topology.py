@@ -18,25 +18,25 @@ from collections.abc import Callable, Iterator, Sequence
 import numpy as np
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
-from lichen.research.experiments.spreading import (
+from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
+from lichen.research.experiments.measures import (
     delivery_rounds,
     infected,
     percentile,
     reach_without,
     sends_each,
 )
+from lichen.research.graphs.deterministic import clique, ring, star, tree
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import anybody, best_connected
-from lichen.research.graphs.orderly import clique, ring, star, tree
+from lichen.research.graphs.measures import best_connected, random_peers
 from lichen.research.graphs.plane import Plane
 from lichen.research.graphs.random import random_regular, scale_free
+from lichen.research.rng import ArrayRng
 
 SOURCES = 20
 
 
-def _trees(plane: Plane, _values: Values, _chance: Chance) -> Iterator[Graph]:
+def _trees(plane: Plane, _values: Values, _rng: ArrayRng) -> Iterator[Graph]:
     yield tree(plane.peers, 2)
     order, before = csgraph.breadth_first_order(plane.near(4).matrix(), 0, directed=False)
     yield Graph(
@@ -44,34 +44,34 @@ def _trees(plane: Plane, _values: Values, _chance: Chance) -> Iterator[Graph]:
     )
 
 
-def _regular(plane: Plane, values: Values, chance: Chance) -> Iterator[Graph]:
+def _regular(plane: Plane, values: Values, rng: ArrayRng) -> Iterator[Graph]:
     degree = int(values["degree"])
-    yield random_regular(plane.peers, degree, chance)
+    yield random_regular(plane.peers, degree, rng)
     for fewer in range(degree - 1, 1, -1):
         if plane.peers * fewer % 2 == 0:
-            yield random_regular(plane.peers, fewer, chance)
+            yield random_regular(plane.peers, fewer, rng)
 
 
-def _scale_free(plane: Plane, values: Values, chance: Chance) -> Iterator[Graph]:
+def _scale_free(plane: Plane, values: Values, rng: ArrayRng) -> Iterator[Graph]:
     for links_each in range(max(1, int(values["degree"]) // 2), 0, -1):
-        yield scale_free(plane.peers, links_each, chance)
+        yield scale_free(plane.peers, links_each, rng)
 
 
-def _small_worlds(plane: Plane, values: Values, chance: Chance) -> Iterator[Graph]:
+def _small_worlds(plane: Plane, values: Values, rng: ArrayRng) -> Iterator[Graph]:
     for degree in range(int(values["degree"]) // 2 * 2, 0, -2):
-        yield plane.near_and_far(degree, float(values["rewired"]), chance)
+        yield plane.near_and_far(degree, float(values["rewired"]), rng)
 
 
-def _lattices(plane: Plane, values: Values, _chance: Chance) -> Iterator[Graph]:
+def _lattices(plane: Plane, values: Values, _rng: ArrayRng) -> Iterator[Graph]:
     for degree in range(int(values["degree"]) // 2 * 2, 0, -2):
         yield plane.near(degree)
 
 
-NETS: dict[str, Callable[[Plane, Values, Chance], Iterator[Graph]]] = {
-    "clique": lambda plane, _values, _chance: iter([clique(plane.peers)]),
-    "star": lambda plane, _values, _chance: iter([star(plane.peers)]),
+NETS: dict[str, Callable[[Plane, Values, ArrayRng], Iterator[Graph]]] = {
+    "clique": lambda plane, _values, _rng: iter([clique(plane.peers)]),
+    "star": lambda plane, _values, _rng: iter([star(plane.peers)]),
     "tree": _trees,
-    "ring": lambda plane, _values, _chance: iter([ring(plane.peers)]),
+    "ring": lambda plane, _values, _rng: iter([ring(plane.peers)]),
     "lattice": _lattices,
     "regular": _regular,
     "scale-free": _scale_free,
@@ -86,33 +86,33 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     paid = float(values["length"]) if values["cost"] == "length" else np.inf
     rows: list[ResultRow] = []
     for name, kinds in NETS.items():
-        chance = Chance(seed, "topology", name)
-        nets = kinds(plane, values, chance)
+        rng = ArrayRng(seed, "topology", name)
+        nets = kinds(plane, values, rng)
         graph = next((one for one in nets if plane.length_each(one) <= paid), None)
         if graph is not None:
-            rows.append({"net": name, **_measure(graph, plane, values, chance)})
+            rows.append({"net": name, **_measure(graph, plane, values, rng)})
     if not rows:
-        raise Impossible(f"no net has links of only {paid:g} steps a peer")
+        raise ParameterError(f"no net has links of only {paid:g} steps a peer")
     for row, is_best in zip(rows, best_of_both(rows), strict=True):
         row["is_best_of_both"] = is_best
     return rows
 
 
-def _measure(graph: Graph, plane: Plane, values: Values, chance: Chance) -> ResultRow:
+def _measure(graph: Graph, plane: Plane, values: Values, rng: ArrayRng) -> ResultRow:
     loss = float(values["loss"])
     count = round(float(values["gone"]) * graph.peers)
     uplink = None if values["cost"] == "free" else int(values["uplink"])
-    sources = chance.below(graph.peers, SOURCES)
+    sources = rng.below(graph.peers, SOURCES)
     speakers = np.repeat(np.arange(graph.peers), graph.degrees)
     delays = float(values["latency"]) * plane.distance(speakers, graph.ends)
     quiet, rounds = (
-        delivery_rounds(graph, sources, chance, uplink=uplink, loss=share, delays=delays)
+        delivery_rounds(graph, sources, rng, uplink=uplink, loss=share, delays=delays)
         for share in (0, loss)
     )
-    accident = reach_without(graph, anybody(graph, count, chance), SOURCES, loss, chance)
-    attacked = best_connected(graph, count, chance)
-    attack = reach_without(graph, attacked, SOURCES, loss, chance)
-    harm = infected(graph, sources, float(values["catching"]), chance)
+    accident = reach_without(graph, random_peers(graph, count, rng), SOURCES, loss, rng)
+    attacked = best_connected(graph, count, rng)
+    attack = reach_without(graph, attacked, SOURCES, loss, rng)
+    harm = infected(graph, sources, float(values["catching"]), rng)
     return {
         "links_each": 2 * graph.links / graph.peers,
         "links_max": int(graph.degrees.max()),

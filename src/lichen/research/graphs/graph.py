@@ -7,11 +7,11 @@ compressed form: the neighbours of peer ``i`` are ``ends[starts[i]:starts[i + 1]
 import numpy as np
 from scipy import sparse
 
-from lichen.research.chance import Flags, Ints
-from lichen.research.experiments.experiment import Impossible
+from lichen.research.experiments.experiment import ParameterError
+from lichen.research.rng import Flags, Ints
 
 
-class ImpossibleGraph(Impossible):
+class GraphError(ParameterError):
     """A graph was requested that cannot exist, such as one with a degree above its size."""
 
 
@@ -22,7 +22,7 @@ class Graph:
 
     def __init__(self, peers: int, first: Ints, second: Ints) -> None:
         if peers < 1:
-            raise ImpossibleGraph("a graph needs at least one peer")
+            raise GraphError("a graph needs at least one peer")
         ahead = first != second
         low, high = np.minimum(first, second)[ahead], np.maximum(first, second)[ahead]
         links = np.unique(low.astype(np.int64) * peers + high)

@@ -3,8 +3,8 @@
 import numpy as np
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 _SOURCES_AT_ONCE = 512
 """Eight words for each peer: rows that fit a line of the cache."""
@@ -50,7 +50,7 @@ def clustering(graph: Graph) -> float:
     return float(np.divide(closed, pairs, out=np.zeros(graph.peers), where=pairs > 0).mean())
 
 
-def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
+def largest_component(graph: Graph, is_gone: Flags | None = None) -> int:
     """Return the size of the largest connected component, without the removed peers."""
     left = graph if is_gone is None else graph.without(is_gone)
     _, labels = csgraph.connected_components(left.matrix(), directed=False)
@@ -59,17 +59,17 @@ def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
     return int(np.bincount(labels).max()) if len(labels) else 0
 
 
-def best_connected(graph: Graph, count: int, chance: Chance) -> Flags:
+def best_connected(graph: Graph, count: int, rng: ArrayRng) -> Flags:
     """Select the peers with the most links, as an attacker would. Ties are broken at random."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
-    is_chosen[np.argsort(-(graph.degrees + chance.fractions(graph.peers)))[:count]] = True
+    is_chosen[np.argsort(-(graph.degrees + rng.fractions(graph.peers)))[:count]] = True
     return is_chosen
 
 
-def anybody(graph: Graph, count: int, chance: Chance) -> Flags:
+def random_peers(graph: Graph, count: int, rng: ArrayRng) -> Flags:
     """Select ``count`` peers at random, as accidents do."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
-    is_chosen[chance.order(graph.peers)[:count]] = True
+    is_chosen[rng.order(graph.peers)[:count]] = True
     return is_chosen
 
 

@@ -8,9 +8,9 @@ import math
 
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.graphs.graph import Graph, GraphError
 from lichen.research.graphs.random import rewire
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 
 class Plane:
@@ -38,7 +38,7 @@ class Plane:
     def near(self, degree: int) -> Graph:
         """Return everybody linked with the ``degree`` nearest."""
         if degree < 0 or degree % 2 or degree >= self.peers:
-            raise ImpossibleGraph(
+            raise GraphError(
                 f"{self.peers} peers on a plane need an even degree below {self.peers}, "
                 f"not {degree}"
             )
@@ -47,6 +47,6 @@ class Plane:
         places = np.tile(np.arange(self.peers), len(steps))
         return Graph(self.peers, places, (places + np.repeat(steps, self.peers)) % self.peers)
 
-    def near_and_far(self, degree: int, rewired: float, chance: Chance) -> Graph:
+    def near_and_far(self, degree: int, rewired: float, rng: ArrayRng) -> Graph:
         """Return a small world: the nearest, with a share of the links leading anywhere."""
-        return rewire(self.near(degree), rewired, chance)
+        return rewire(self.near(degree), rewired, rng)

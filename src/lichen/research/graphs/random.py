@@ -6,39 +6,39 @@ R. Albert, Science 286:509 (1999). Long links by distance: J. Kleinberg, Nature 
 
 import numpy as np
 
-from lichen.research.chance import Chance, Flags, Ints
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
-from lichen.research.graphs.orderly import ring
+from lichen.research.graphs.deterministic import ring
+from lichen.research.graphs.graph import Graph, GraphError
+from lichen.research.rng import ArrayRng, Flags, Ints
 
 _ROUNDS_AT_ONCE = 30
 """Bulk rounds of redrawing repeated links; the remaining ones are fixed one by one."""
-MENDING_ROUNDS_MAX = 1_000
+REDRAW_ROUNDS_MAX = 1_000
 """Rounds of redrawing invalid links. Each leaves a fraction, so a feasible graph needs fewer."""
 
 
-def random_regular(peers: int, degree: int, chance: Chance) -> Graph:
+def random_regular(peers: int, degree: int, rng: ArrayRng) -> Graph:
     """Return a random graph in which all peers have the same degree."""
     if degree < 0 or degree >= peers or peers * degree % 2:
-        raise ImpossibleGraph(
+        raise GraphError(
             f"{peers} peers cannot have {degree} links each: "
             "that takes fewer links than peers, and an even number of ends"
         )
     if 2 * degree > peers:
-        return _without_links_of(random_regular(peers, peers - 1 - degree, chance))
-    ends = np.repeat(np.arange(peers), degree)[chance.order(peers * degree)]
+        return _without_links_of(random_regular(peers, peers - 1 - degree, rng))
+    ends = np.repeat(np.arange(peers), degree)[rng.order(peers * degree)]
     first, second = ends[0::2].copy(), ends[1::2].copy()
     for _round in range(_ROUNDS_AT_ONCE):
         bad = np.flatnonzero(_repeats(peers, first, second))
         if not len(bad):
             break
-        mixed = np.unique(np.concatenate([bad, chance.below(len(first), len(bad) + 8)]))
-        loose = np.concatenate([first[mixed], second[mixed]])[chance.order(2 * len(mixed))]
+        mixed = np.unique(np.concatenate([bad, rng.below(len(first), len(bad) + 8)]))
+        loose = np.concatenate([first[mixed], second[mixed]])[rng.order(2 * len(mixed))]
         first[mixed], second[mixed] = loose[: len(mixed)], loose[len(mixed) :]
-    _swap_repeats(peers, first, second, chance)
+    _swap_repeats(peers, first, second, rng)
     return Graph(peers, first, second)
 
 
-def _swap_repeats(peers: int, first: Ints, second: Ints, chance: Chance) -> None:
+def _swap_repeats(peers: int, first: Ints, second: Ints, rng: ArrayRng) -> None:
     """Fix the remaining repeats one by one, by swapping ends with another link."""
 
     def key(one: int, other: int) -> int:
@@ -51,7 +51,7 @@ def _swap_repeats(peers: int, first: Ints, second: Ints, chance: Chance) -> None
     is_bad = set(bad)
     known = {key(*pair) for place, pair in enumerate(pairs) if place not in is_bad}
     while bad:
-        place, other = bad[-1], int(chance.below(len(pairs), 1)[0])
+        place, other = bad[-1], int(rng.below(len(pairs), 1)[0])
         if other in is_bad:
             continue
         (one, two), (three, four) = pairs[place], pairs[other]
@@ -73,33 +73,33 @@ def _without_links_of(graph: Graph) -> Graph:
     return Graph(graph.peers, first[is_link], second[is_link])
 
 
-def small_world(peers: int, degree: int, rewired: float, chance: Chance) -> Graph:
+def small_world(peers: int, degree: int, rewired: float, rng: ArrayRng) -> Graph:
     """Return a ring of neighbours of which a share of the links leads anywhere."""
-    return rewire(ring(peers, degree), rewired, chance)
+    return rewire(ring(peers, degree), rewired, rng)
 
 
-def rewire(nearest: Graph, rewired: float, chance: Chance) -> Graph:
+def rewire(nearest: Graph, rewired: float, rng: ArrayRng) -> Graph:
     """Return a graph with one end of a share of its links moved to anybody."""
     _check_share(rewired)
     peers = nearest.peers
-    is_loose = chance.flags(rewired, nearest.links)
+    is_loose = rng.flags(rewired, nearest.links)
     # Links that stay come first: of two that are the same, the later one is drawn again.
     order = np.argsort(is_loose, kind="stable")
     first, second = nearest.first[order], nearest.second[order]
     loose = np.arange(nearest.links - int(is_loose.sum()), nearest.links)
-    for _round in range(MENDING_ROUNDS_MAX):
-        second[loose] = chance.others(peers, first[loose])
+    for _round in range(REDRAW_ROUNDS_MAX):
+        second[loose] = rng.others(peers, first[loose])
         loose = loose[_repeats(peers, first, second)[loose]]
         if not len(loose):
             return Graph(peers, first, second)
-    raise ImpossibleGraph(f"no small world of {peers} peers with {nearest.links} links was found")
+    raise GraphError(f"no small world of {peers} peers with {nearest.links} links was found")
 
 
-def scale_free(peers: int, links_each: int, chance: Chance) -> Graph:
+def scale_free(peers: int, links_each: int, rng: ArrayRng) -> Graph:
     """Return a graph grown by preferential attachment."""
     if not 1 <= links_each < peers:
-        raise ImpossibleGraph(f"a new peer can make 1 to {peers - 1} links, not {links_each}")
-    drawn = iter(chance.fractions(4 * peers * links_each + 64).tolist())
+        raise GraphError(f"a new peer can make 1 to {peers - 1} links, not {links_each}")
+    drawn = iter(rng.fractions(4 * peers * links_each + 64).tolist())
     first: list[int] = [0] * links_each
     second: list[int] = list(range(1, links_each + 1))
     ends = [end for pair in zip(first, second, strict=True) for end in pair]
@@ -108,7 +108,7 @@ def scale_free(peers: int, links_each: int, chance: Chance) -> Graph:
         while len(chosen) < links_each:
             fraction = next(drawn, None)
             if fraction is None:
-                drawn = iter(chance.fractions(peers * links_each + 64).tolist())
+                drawn = iter(rng.fractions(peers * links_each + 64).tolist())
                 continue
             end = ends[int(fraction * len(ends))]
             if end not in chosen:
@@ -120,38 +120,38 @@ def scale_free(peers: int, links_each: int, chance: Chance) -> Graph:
     return Graph(peers, np.array(first), np.array(second))
 
 
-def random_graph(peers: int, links: int, chance: Chance) -> Graph:
+def random_graph(peers: int, links: int, rng: ArrayRng) -> Graph:
     """Return a graph with ``links`` links between random pairs."""
     most = peers * (peers - 1) // 2
     if not 0 <= links <= most:
-        raise ImpossibleGraph(f"{peers} peers can have 0 to {most} links, not {links}")
+        raise GraphError(f"{peers} peers can have 0 to {most} links, not {links}")
     pairs = np.empty(0, np.int64)
     while len(pairs) < links:
         more = links - len(pairs)
-        first = chance.below(peers, more + more // 8 + 8)
-        second = chance.others(peers, first)
+        first = rng.below(peers, more + more // 8 + 8)
+        second = rng.others(peers, first)
         keys = np.minimum(first, second) * peers + np.maximum(first, second)
         _, places = np.unique(np.concatenate([pairs, keys]), return_index=True)
         pairs = np.concatenate([pairs, keys])[np.sort(places)][:links]
     return Graph(peers, pairs // peers, pairs % peers)
 
 
-def likely_links(peers: int, probability: float, chance: Chance) -> Graph:
+def likely_links(peers: int, probability: float, rng: ArrayRng) -> Graph:
     """Return a graph in which each pair is linked with the same probability."""
     _check_share(probability)
     first, second = np.triu_indices(peers, 1)
-    is_link = chance.flags(probability, len(first))
+    is_link = rng.flags(probability, len(first))
     return Graph(peers, first[is_link], second[is_link])
 
 
-def links_made(peers: int, links_each: float, chance: Chance) -> Graph:
+def links_made(peers: int, links_each: float, rng: ArrayRng) -> Graph:
     """Return a graph in which each peer links to ``links_each`` random others on average."""
     if not 0 <= links_each < peers:
-        raise ImpossibleGraph(f"a peer can make 0 to {peers - 1} links, not {links_each}")
+        raise GraphError(f"a peer can make 0 to {peers - 1} links, not {links_each}")
     makers = np.repeat(np.arange(peers), int(links_each))
     extra = round((links_each - int(links_each)) * peers)
-    makers = np.concatenate([makers, chance.order(peers)[:extra]])
-    return Graph(peers, makers, chance.others(peers, makers))
+    makers = np.concatenate([makers, rng.order(peers)[:extra]])
+    return Graph(peers, makers, rng.others(peers, makers))
 
 
 def _repeats(peers: int, first: Ints, second: Ints) -> Flags:
@@ -165,4 +165,4 @@ def _repeats(peers: int, first: Ints, second: Ints) -> Flags:
 
 def _check_share(share: float) -> None:
     if not 0 <= share <= 1:
-        raise ImpossibleGraph(f"a share lies between 0 and 1, not at {share}")
+        raise GraphError(f"a share lies between 0 and 1, not at {share}")

@@ -7,7 +7,7 @@ from pathlib import Path
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Measured, Run
 from lichen.research.report.plots import draw
-from lichen.research.report.readings import reading
+from lichen.research.report.summaries import summary
 from lichen.research.sweeps import label, varying
 from lichen.words import Words
 
@@ -43,8 +43,8 @@ def report(runs: Sequence[Run], words: Words) -> str:
             parts.append(f"<p>{escape(left_out.format(n=more))}</p>")
             break
         heading = f"<h2>{escape(title)}</h2>" if title else ""
-        said = reading(own, words)
-        paragraph = f"<p>{escape(said)}</p>" if said else ""
+        text = summary(own, words)
+        paragraph = f"<p>{escape(text)}</p>" if text else ""
         parts.append(f"<section>{heading}{draw(own, words)}{paragraph}</section>")
     parts.append(_figures(runs, names, words))
     return "\n".join(parts) + "\n</body></html>\n"
@@ -58,7 +58,7 @@ def write_report(path: Path, runs: Sequence[Run], words: Words) -> None:
 def _head(title: str, runs: Sequence[Run], words: Words) -> str:
     first = runs[0]
     fixed = {name: value for name, value in first.parameters.items() if name not in varying(runs)}
-    told = escape(words.gettext(title))
+    heading = escape(words.gettext(title))
     # Translators: {count} is a number, {experiment} a name, {version} that of Lichen.
     line = words.gettext(
         "Runs: {count}, of {experiment}, Lichen {version}. Parameters: {parameters}."
@@ -71,7 +71,7 @@ def _head(title: str, runs: Sequence[Run], words: Words) -> str:
     return (
         f'<!doctype html>\n<html lang="{words.tag}"><head><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
-        f"<title>{told}</title><style>{_STYLE}</style></head><body>\n<h1>{told}</h1>\n"
+        f"<title>{heading}</title><style>{_STYLE}</style></head><body>\n<h1>{heading}</h1>\n"
         f"<p>{escape(line)}</p>"
     )
 
@@ -87,8 +87,8 @@ def _figures(runs: Sequence[Run], names: Sequence[str], words: Words) -> str:
             cells = [*start, *(row.get(column) for column in columns)]
             lines.append("".join(f"<td>{escape(figure(cell, words))}</td>" for cell in cells))
     more = len(lines) - ROWS_MAX
-    said = words.ngettext("{n} more row.", "{n} more rows.", more).format(n=more)
-    left_out = f"<p>{escape(said)}</p>" if more > 0 else ""
+    text = words.ngettext("{n} more row.", "{n} more rows.", more).format(n=more)
+    left_out = f"<p>{escape(text)}</p>" if more > 0 else ""
     body = "".join(f"<tr>{line}</tr>\n" for line in lines[:ROWS_MAX])
     heading = escape(words.gettext("Figures"))
     return f"<h2>{heading}</h2>\n<table><tr>{head}</tr>\n{body}</table>{left_out}"

@@ -16,7 +16,7 @@ from matplotlib.figure import Figure
 
 from lichen.research.experiments.experiment import Run
 from lichen.research.experiments.topology import NETS
-from lichen.research.report.readings import means, number
+from lichen.research.report.summaries import means, number
 from lichen.words import Words
 
 _STYLE: Any = {
@@ -147,8 +147,8 @@ def _flood(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     left.set(xlabel=_("hop"), ylabel=_("share that knows"))
     left.set_title(_("Frames of one broadcast (seed {seed})").format(seed=runs[0].seed))
     for place, run in enumerate(runs):
-        told = run.results[0]
-        last, redundancy = number(told["hops_last"]), number(told["redundancy"])
+        result = run.results[0]
+        last, redundancy = number(result["hops_last"]), number(result["redundancy"])
         right.scatter([redundancy], [last], color=f"C{place % 10}", s=30)
     right.set(xlabel=_("redundancy (copies too many)"), ylabel=_("hops until all know"))
     right.set_title(_("Time to all against redundancy"))

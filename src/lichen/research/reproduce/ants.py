@@ -13,8 +13,8 @@ from lichen.research.arrays.bottleneck import (
     Rule,
     carry,
 )
-from lichen.research.chance import Floats
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, at_most, within_share
+from lichen.research.rng import Floats
 from lichen.words import N_
 
 RETURNS = (0.5, 0.1, 0.5)
@@ -53,12 +53,12 @@ def _measured(curve: Floats, slots: int) -> Iterator[tuple[int, float, float]]:
 def _open_loop(effort: Effort) -> dict[str, float]:
     found: dict[str, float] = {}
     for cost in LINKS:
-        chance = effort.chance("open loop", str(cost))
+        rng = effort.rng("open loop", str(cost))
         slots = round(10 / cost)
         runs = effort.runs(RUNS, 50)
         each = np.repeat(RETURNS, slots)
         means = each[:, None] * np.ones((1, runs))
-        curve = rates(chance.poisson(means), cost, cost, FLOOR, chance).mean(axis=1)
+        curve = rates(rng.poisson(means), cost, cost, FLOOR, rng).mean(axis=1)
         for change, response, plateau in _measured(curve, slots):
             where = f"q = {cost:g}, change {change}"
             found[f"90 % response, {where}"] = response
@@ -164,8 +164,8 @@ def _one_flow(
     capacity: Floats = np.repeat(np.array(CAPACITIES), round(CHANGE_S / STEP_S))
     rows, changes = [], []
     for run in range(effort.runs(runs)):
-        chance = effort.chance("closed loop", control.rule, str(control.gain), buffer, run)
-        done = carry(control, capacity, buffer, np.zeros(1), chance)
+        rng = effort.rng("closed loop", control.rule, str(control.gain), buffer, run)
+        done = carry(control, capacity, buffer, np.zeros(1), rng)
         used = float(done.served.sum() / (capacity.sum() * STEP_S))
         rows.append((used, 100 * done.lost / done.sent, float(done.waiting.mean())))
         changes.append([_seconds_to_use(done, capacity, phase) for phase in range(3)])
@@ -232,8 +232,8 @@ def _fairness(effort: Effort, flows: int) -> tuple[float, float]:
     slots = round(CHANGE_S / STEP_S)
     begins: Floats = np.arange(flows, dtype=np.float64) * CHANGE_S
     capacity = np.full((flows + LAST) * slots, CAPACITIES[0])
-    chance = effort.chance("fairness", flows)
-    served = carry(Control(Rule.COLONY), capacity, 50, begins, chance).served
+    rng = effort.rng("fairness", flows)
+    served = carry(Control(Rule.COLONY), capacity, 50, begins, rng).served
     shares = [served[-count * slots :].sum(axis=0) for count in (1, LAST)]
     first, second = (float(got.sum() ** 2 / (flows * (got**2).sum())) for got in shares)
     return first, second

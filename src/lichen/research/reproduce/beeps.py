@@ -8,9 +8,8 @@ import numpy as np
 from lichen.research.arrays.beeps import Schedule, conflicts, elect, heal, uncovered
 from lichen.research.arrays.drift import elect_adrift
 from lichen.research.arrays.quorum import SCOUTS, Swarm, committed_at, first_quorums
-from lichen.research.chance import Chance
+from lichen.research.graphs.deterministic import grid
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.orderly import grid
 from lichen.research.graphs.random import likely_links, random_graph
 from lichen.research.reproduce.table import (
     EXACT,
@@ -22,12 +21,13 @@ from lichen.research.reproduce.table import (
     between,
     within,
 )
+from lichen.research.rng import ArrayRng
 from lichen.words import N_
 
-KINDS: dict[str, Callable[[int, Chance], Graph]] = {
-    "G(n,1/2)": lambda peers, chance: likely_links(peers, 0.5, chance),
-    "mean degree 8": lambda peers, chance: random_graph(peers, 4 * peers, chance),
-    "grid": lambda peers, _chance: grid(math.isqrt(peers)),
+KINDS: dict[str, Callable[[int, ArrayRng], Graph]] = {
+    "G(n,1/2)": lambda peers, rng: likely_links(peers, 0.5, rng),
+    "mean degree 8": lambda peers, rng: random_graph(peers, 4 * peers, rng),
+    "grid": lambda peers, _rng: grid(math.isqrt(peers)),
 }
 ELECTIONS: dict[str, dict[int, tuple[float, float, float]]] = {
     "G(n,1/2)": {64: (11.5, 1.11, 28.7), 256: (17.7, 1.04, 51.6), 1024: (22.3, 1.01, 80.0)},
@@ -48,11 +48,11 @@ def _elections(effort: Effort) -> dict[str, float]:
     for kind, row in ELECTIONS.items():
         ratio_before = 0.0
         for peers in row:
-            chance = effort.chance("elections", kind, peers)
+            rng = effort.rng("elections", kind, peers)
             runs = effort.runs(RUNS_SMALL if peers <= 1024 else RUNS_LARGE)
-            graphs = [KINDS[kind](peers, chance) for _run in range(runs)]
-            fed = [elect(graph, Schedule.FEEDBACK, chance) for graph in graphs]
-            swept = [elect(graph, Schedule.SWEEP, chance).rounds for graph in graphs]
+            graphs = [KINDS[kind](peers, rng) for _run in range(runs)]
+            fed = [elect(graph, Schedule.FEEDBACK, rng) for graph in graphs]
+            swept = [elect(graph, Schedule.SWEEP, rng).rounds for graph in graphs]
             rounds = [election.rounds for election in fed]
             where = f"{kind}, n = {peers}"
             found[f"rounds, {where}"] = float(np.mean(rounds))
@@ -113,15 +113,15 @@ DRIFT_NETS = {
 def _drifts(effort: Effort) -> dict[str, float]:
     found = {}
     for where, (kind, peers) in DRIFT_NETS.items():
-        chance = effort.chance("drift", kind, peers)
+        rng = effort.rng("drift", kind, peers)
         slots, beeps, faults, forgetful = [], [], 0, 0
         for _run in range(effort.runs(DRIFT_GRAPHS)):
-            graph = KINDS[kind](peers, chance)
-            made = elect_adrift(graph, DRIFT, chance)
+            graph = KINDS[kind](peers, rng)
+            made = elect_adrift(graph, DRIFT, rng)
             slots.append(made.slots)
             beeps.append(made.beeps / peers)
             faults += conflicts(graph, made.is_member) + uncovered(graph, made.is_member)
-            deaf = elect_adrift(graph, DRIFT, chance, is_late_kept=False)
+            deaf = elect_adrift(graph, DRIFT, rng, is_late_kept=False)
             forgetful += conflicts(graph, deaf.is_member)
         found[f"faults, {where}"] = float(faults)
         found[f"slots, {where}"] = float(np.mean(slots))
@@ -160,14 +160,14 @@ LOSS_RUNS = 10
 
 
 def _losses(effort: Effort) -> dict[str, float]:
-    chance = effort.chance("lost beeps")
+    rng = effort.rng("lost beeps")
     shares, epochs, left = [], [], 0
     for _run in range(effort.runs(LOSS_RUNS)):
-        graph = random_graph(LOSS_PEERS, 4 * LOSS_PEERS, chance)
-        made = elect(graph, Schedule.FEEDBACK, chance, loss=0.05, announcements=3)
+        graph = random_graph(LOSS_PEERS, 4 * LOSS_PEERS, rng)
+        made = elect(graph, Schedule.FEEDBACK, rng, loss=0.05, announcements=3)
         shares.append(conflicts(graph, made.members) / LOSS_PEERS)
         joined_at = np.array(made.joined_at)
-        took, members = heal(graph, joined_at, chance, loss=0.05, epochs_max=20)
+        took, members = heal(graph, joined_at, rng, loss=0.05, epochs_max=20)
         epochs.append(took)
         left += conflicts(graph, members)
     return {
@@ -194,9 +194,9 @@ LOST_BEEPS = Table(
 
 
 def _many(effort: Effort) -> dict[str, float]:
-    chance = effort.chance("a hundred thousand")
-    graph = random_graph(100_000, 400_000, chance)
-    made = elect(graph, Schedule.FEEDBACK, chance)
+    rng = effort.rng("a hundred thousand")
+    graph = random_graph(100_000, 400_000, rng)
+    made = elect(graph, Schedule.FEEDBACK, rng)
     return {"rounds": made.rounds, "beeps a peer": made.beeps / graph.peers}
 
 
@@ -218,8 +218,8 @@ def _deadlocks(effort: Effort) -> dict[str, float]:
     found = {}
     for stop in STOPS:
         runs = effort.runs(DEADLOCK_RUNS, 20)
-        chance = effort.chance("deadlock", str(stop))
-        counts = committed_at(Swarm((1.0, 1.0), stop), 60, runs, chance)
+        rng = effort.rng("deadlock", str(stop))
+        counts = committed_at(Swarm((1.0, 1.0), stop), 60, runs, rng)
         most = counts.max(axis=1) / SCOUTS
         found[f"deadlocks, sigma = {stop:g}"] = float((most <= 0.6).mean())
         if stop:
@@ -259,9 +259,9 @@ FIELD_QUORUM = 15
 
 
 def _quorums(effort: Effort) -> dict[str, float]:
-    chance = effort.chance("quorum")
+    rng = effort.rng("quorum")
     runs = effort.runs(QUORUM_RUNS, 50)
-    times, sites = first_quorums(Swarm((1.0, 0.9), 1.0), list(QUORUMS), 200, runs, chance)
+    times, sites = first_quorums(Swarm((1.0, 0.9), 1.0), list(QUORUMS), 200, runs, rng)
     accuracy = (sites == 0).mean(axis=0)
     took = np.nanmean(times, axis=0)
     found = {}
@@ -302,9 +302,9 @@ def _five_sites(effort: Effort) -> dict[str, float]:
     took = {}
     runs = effort.runs(QUORUM_RUNS, 50)
     for sites in (1, 5):
-        chance = effort.chance("five sites", sites)
+        rng = effort.rng("five sites", sites)
         swarm = Swarm((1.0,) * sites, 1.0, discovery=0.03 / sites)
-        times, _sites = first_quorums(swarm, [FIELD_QUORUM], 200, runs, chance)
+        times, _sites = first_quorums(swarm, [FIELD_QUORUM], 200, runs, rng)
         took[sites] = float(np.nanmean(times))
     return {
         "time, one site": took[1],

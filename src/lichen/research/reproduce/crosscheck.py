@@ -10,19 +10,19 @@ import numpy as np
 
 from lichen.feed.content import Contact
 from lichen.gossip.events import Address
-from lichen.lab.world.chance import Chance as Stream
-from lichen.lab.world.eager import EagerCore
+from lichen.lab.baselines.broadcast import EagerCore
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.garbage import rare_collections
 from lichen.lab.world.links import frame_bytes
 from lichen.lab.world.peers import Core, LabPeer
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.tuning import rare_collections
 from lichen.lab.world.world import World
 from lichen.research.arrays.flood import flood, settled
-from lichen.research.chance import Chance, Floats
 from lichen.research.experiments.gossip import Watch, quantile
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.random import random_regular, scale_free
 from lichen.research.reproduce.table import Effort, Figure, Table, within
+from lichen.research.rng import ArrayRng, Floats
 from lichen.wire.events import BodyType, SendItems
 from lichen.words import N_
 
@@ -50,7 +50,7 @@ class _Measured:
             zip(pairs, delays_s.tolist(), strict=True)
         )
 
-    def draw_s(self, chance: Stream, sender: int, receiver: int) -> float:
+    def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return the fixed delay of a link."""
         return self._delays_s[sender, receiver]
 
@@ -109,23 +109,23 @@ def _sizes() -> tuple[int, int]:
     )
 
 
-def _eager(graph: Graph, _delays_s: Floats, _chance: Chance) -> Cost:
-    told = flood(graph, 0)
-    hops = np.repeat(np.arange(len(told.reached_at)), told.reached_at)[1:].tolist()
+def _eager(graph: Graph, _delays_s: Floats, _rng: ArrayRng) -> Cost:
+    result = flood(graph, 0)
+    hops = np.repeat(np.arange(len(result.reached_at)), result.reached_at)[1:].tolist()
     message_bytes, _note_bytes = _sizes()
-    copies = told.redundancy + 1
+    copies = result.redundancy + 1
     return _cost(copies, hops, copies * message_bytes)
 
 
-def _jittered(graph: Graph, delays_s: Floats, chance: Chance) -> Cost:
+def _jittered(graph: Graph, delays_s: Floats, rng: ArrayRng) -> Cost:
     """Flood over links on which each message takes a time of its own."""
     hops: list[int] = []
     seconds: list[float] = []
     for _message in range(MESSAGES):
-        own_s = delays_s * (1 + JITTER * chance.fractions(len(delays_s)))
-        told = settled(graph, own_s, 0, INGEST_S)
-        hops += told.hops[1:].tolist()
-        seconds += told.at_s[1:].tolist()
+        own_s = delays_s * (1 + JITTER * rng.fractions(len(delays_s)))
+        result = settled(graph, own_s, 0, INGEST_S)
+        hops += result.hops[1:].tolist()
+        seconds += result.at_s[1:].tolist()
     copies = flood(graph, 0).redundancy + 1
     message_bytes, _note_bytes = _sizes()
     seconds.sort()
@@ -133,12 +133,12 @@ def _jittered(graph: Graph, delays_s: Floats, chance: Chance) -> Cost:
     return _cost(copies, sorted(hops), copies * message_bytes) | late
 
 
-def _sources(graph: Graph, delays_s: Floats, _chance: Chance) -> Cost:
-    told = settled(graph, delays_s, 0, INGEST_S)
+def _sources(graph: Graph, delays_s: Floats, _rng: ArrayRng) -> Cost:
+    result = settled(graph, delays_s, 0, INGEST_S)
     message_bytes, note_bytes = _sizes()
-    others = told.reached - 1
-    spent = told.sends * message_bytes + told.notes * note_bytes
-    return _cost(told.redundancy + 1, sorted(told.hops[1:].tolist()), spent / others)
+    others = result.reached - 1
+    spent = result.sends * message_bytes + result.notes * note_bytes
+    return _cost(result.redundancy + 1, sorted(result.hops[1:].tolist()), spent / others)
 
 
 def _cost(copies: float, hops: list[int], spent: float) -> Cost:
@@ -147,17 +147,17 @@ def _cost(copies: float, hops: list[int], spent: float) -> Cost:
     )
 
 
-SHAPES: dict[str, Callable[[Chance], Graph]] = {
-    "regular": lambda chance: random_regular(PEERS, 6, chance),
-    "scale-free": lambda chance: scale_free(PEERS, 3, chance),
+SHAPES: dict[str, Callable[[ArrayRng], Graph]] = {
+    "regular": lambda rng: random_regular(PEERS, 6, rng),
+    "scale-free": lambda rng: scale_free(PEERS, 3, rng),
 }
 
 
 def _compare(
     name: str,
-    spread: Callable[[Graph, Floats, Chance], Cost],
+    spread: Callable[[Graph, Floats, ArrayRng], Cost],
     core: Callable[[LabPeer], Core] | None,
-    delays: Callable[[Chance, int], Floats],
+    delays: Callable[[ArrayRng, int], Floats],
     figures: tuple[str, ...] = FIGURES,
     jitter: float = 0.0,
 ) -> Callable[[Effort], Mapping[str, float]]:
@@ -166,12 +166,12 @@ def _compare(
         for shape, make in SHAPES.items():
             worlds, arrays = [], []
             for number in range(effort.runs(GRAPHS, least=1)):
-                chance = effort.chance("crosscheck", name, shape, number)
-                graph = make(chance)
-                delays_s = delays(chance, len(graph.ends))
+                rng = effort.rng("crosscheck", name, shape, number)
+                graph = make(rng)
+                delays_s = delays(rng, len(graph.ends))
                 with rare_collections():
                     worlds.append(_world(graph, delays_s, number, core, jitter))
-                arrays.append(spread(graph, delays_s, chance))
+                arrays.append(spread(graph, delays_s, rng))
             for figure in figures:
                 world, array = (
                     float(np.mean([cost[figure] for cost in costs])) for costs in (worlds, arrays)
@@ -205,7 +205,7 @@ FLOOD = Table(
     "messages; copies = redundancy + 1, all figures for each delivery",
     gate="arrays within 10 % of the world",
     figures=_figures(),
-    measure=_compare("flood", _eager, EagerCore, lambda _chance, count: np.full(count, 0.05)),
+    measure=_compare("flood", _eager, EagerCore, lambda _rng, count: np.full(count, 0.05)),
 )
 SOURCES = Table(
     name="crosscheck/sources",
@@ -217,7 +217,7 @@ SOURCES = Table(
     gate="arrays within 10 % of the world",
     figures=_figures(),
     measure=_compare(
-        "sources", _sources, None, lambda chance, count: 0.02 + 0.18 * chance.fractions(count)
+        "sources", _sources, None, lambda rng, count: 0.02 + 0.18 * rng.fractions(count)
     ),
     note=N_(
         "Delays are the same for each message. Where they change from message to message, peers "
@@ -237,7 +237,7 @@ JITTERED = Table(
         "jitter",
         _jittered,
         EagerCore,
-        lambda chance, count: 0.02 + 0.18 * chance.fractions(count),
+        lambda rng, count: 0.02 + 0.18 * rng.fractions(count),
         TIMED,
         JITTER,
     ),

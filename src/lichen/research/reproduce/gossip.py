@@ -11,11 +11,19 @@ from scipy.sparse import csgraph
 from lichen.research.arrays.flood import flood
 from lichen.research.arrays.rounds import Way, rounds_to_all
 from lichen.research.arrays.rumours import Rumour, pull_feedback, push_blind, push_feedback
-from lichen.research.chance import Chance, Floats
 from lichen.research.graphs.graph import Graph
-from lichen.research.graphs.measures import hops_from, largest_part
+from lichen.research.graphs.measures import hops_from, largest_component
 from lichen.research.graphs.random import links_made, random_regular
-from lichen.research.reproduce.table import EXACT, Effort, Figure, Gate, Table, within, within_share
+from lichen.research.reproduce.table import (
+    EXACT,
+    Effort,
+    Figure,
+    Table,
+    Tolerance,
+    within,
+    within_share,
+)
+from lichen.research.rng import ArrayRng, Floats
 from lichen.words import N_
 
 ROUNDS: dict[int, tuple[float, float, float]] = {
@@ -38,9 +46,9 @@ def _rounds(effort: Effort) -> dict[str, float]:
     means = {}
     for peers, way in product(ROUNDS, Way):
         runs = effort.runs(ROUNDS_RUNS if peers < 100_000 else ROUNDS_RUNS_LARGE)
-        chance = effort.chance("rounds", peers, way)
+        rng = effort.rng("rounds", peers, way)
         means[f"{way}, n = {peers}"] = float(
-            np.mean([rounds_to_all(way, peers, chance) for _run in range(runs)])
+            np.mean([rounds_to_all(way, peers, rng) for _run in range(runs)])
         )
     return means
 
@@ -69,7 +77,7 @@ ROUNDS_TABLE = Table(
     ),
 )
 
-Spread = Callable[[int, int, int, Chance], Rumour]
+Spread = Callable[[int, int, int, ArrayRng], Rumour]
 
 
 def _rumours(
@@ -78,8 +86,8 @@ def _rumours(
     def measure(effort: Effort) -> dict[str, float]:
         found = {}
         for k, count in runs.items():
-            chance = effort.chance("demers", spread.__name__, k)
-            rumour = spread(1000, k, effort.runs(count), chance)
+            rng = effort.rng("demers", spread.__name__, k)
+            rumour = spread(1000, k, effort.runs(count), rng)
             found[f"residue s, k = {k}"] = rumour.residue
             found[f"traffic m, k = {k}"] = rumour.traffic
             if has_last:
@@ -95,7 +103,7 @@ def _rumour_figures(
     lasts: dict[int, tuple[float | None, float | None]],
     whys: Mapping[str, str] = MappingProxyType({}),
 ) -> Iterator[Figure]:
-    named: list[tuple[str, dict[int, tuple[float | None, float | None]], Gate | None]] = [
+    named: list[tuple[str, dict[int, tuple[float | None, float | None]], Tolerance | None]] = [
         ("residue s", dict(residues), within_share(0.10)),
         ("traffic m", dict(traffics), within_share(0.02)),
         ("t_last", lasts, None),
@@ -208,24 +216,24 @@ SSB: dict[int, tuple[float, float, float, float]] = {
 }
 
 
-def _connected(links_each: float, chance: Chance) -> Graph:
+def _connected(links_each: float, rng: ArrayRng) -> Graph:
     while True:
-        graph = links_made(SSB_PEERS, links_each, chance)
-        if largest_part(graph) == SSB_PEERS:
+        graph = links_made(SSB_PEERS, links_each, rng)
+        if largest_component(graph) == SSB_PEERS:
             return graph
 
 
 def _ssb_flood(effort: Effort) -> dict[str, float]:
     found = {}
     for links_each in SSB:
-        chance = effort.chance("ssb flood", links_each)
+        rng = effort.rng("ssb flood", links_each)
         hops, costs, errors = [], [], 0
         for _run in range(effort.runs(SSB_RUNS)):
-            graph = _connected(links_each, chance)
-            told = flood(graph, int(chance.below(SSB_PEERS, 1)[0]))
-            hops.append(told.hops_last)
-            costs.append(told.sends / (SSB_PEERS - 1))
-            errors += abs(told.sends - (2 * graph.links - (SSB_PEERS - 1)))
+            graph = _connected(links_each, rng)
+            result = flood(graph, int(rng.below(SSB_PEERS, 1)[0]))
+            hops.append(result.hops_last)
+            costs.append(result.sends / (SSB_PEERS - 1))
+            errors += abs(result.sends - (2 * graph.links - (SSB_PEERS - 1)))
         found[f"hops, K = {links_each}"] = float(np.mean(hops))
         found[f"inefficiency, K = {links_each}"] = float(np.mean(costs))
         found[f"sends - (2E - (n-1)), K = {links_each}"] = float(errors)
@@ -262,12 +270,12 @@ SSB_LINKS_RUNS = 200
 def _ssb_connectivity(effort: Effort) -> dict[str, float]:
     found = {}
     for links_each, (probability, _hops) in SSB_LINKS.items():
-        chance = effort.chance("ssb connectivity", str(links_each))
+        rng = effort.rng("ssb connectivity", str(links_each))
         graphs = [
-            links_made(SSB_PEERS, links_each, chance)
+            links_made(SSB_PEERS, links_each, rng)
             for _run in range(effort.runs(SSB_LINKS_RUNS, 40))
         ]
-        whole = [graph for graph in graphs if largest_part(graph) == SSB_PEERS]
+        whole = [graph for graph in graphs if largest_component(graph) == SSB_PEERS]
         if probability is not None:
             found[f"P(connected), {links_each:g} links"] = len(whole) / len(graphs)
         hops = [flood(graph, 0).hops_last for graph in whole]
@@ -320,19 +328,19 @@ def _depths(tree: Graph, sources: Floats) -> float:
 def _trees(effort: Effort) -> dict[str, float]:
     found: dict[str, float] = {}
     for peers in TREES:
-        chance = effort.chance("trees", peers)
+        rng = effort.rng("trees", peers)
         columns: list[tuple[float, ...]] = []
         for _run in range(effort.runs(TREE_RUNS)):
-            graph = random_regular(peers, 5, chance)
-            told = flood(graph, 0)
+            graph = random_regular(peers, 5, rng)
+            result = flood(graph, 0)
             tree = _frozen_tree(graph, 0)
             columns.append(
                 (
-                    told.redundancy,
-                    told.hops_last,
+                    result.redundancy,
+                    result.hops_last,
                     flood(tree, 0).redundancy,
                     flood(tree, 0).hops_last,
-                    _depths(tree, chance.fractions(TREE_SOURCES) * peers),
+                    _depths(tree, rng.fractions(TREE_SOURCES) * peers),
                 )
             )
         names = ("flood RMR", "flood LDH", "tree RMR", "tree LDH, root", "tree LDH, others")

@@ -21,9 +21,9 @@ CASES: dict[str, tuple[float, Control | None]] = {
 def _flow(effort: Effort) -> dict[str, float]:
     found = {}
     for name, (wanted, control) in CASES.items():
-        chance = effort.chance("scuttlebutt", name)
+        rng = effort.rng("scuttlebutt", name)
         want = np.full(PARTICIPANTS, wanted)
-        done = reconcile(want, PACKET, SECONDS, control, chance)
+        done = reconcile(want, PACKET, SECONDS, control, rng)
         middle, end = (
             float(part.max()) for part in (done.staleness[100:200], done.staleness[200:])
         )

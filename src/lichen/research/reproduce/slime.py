@@ -6,30 +6,30 @@ import numpy as np
 
 from lichen.research.arrays.shortest import maze, solve
 from lichen.research.arrays.slime import Mesh, Mould, grow, one_in_each_cell, strewn
-from lichen.research.chance import Chance, Floats
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, within
+from lichen.research.rng import ArrayRng, Floats
 from lichen.words import N_
 
 CITIES = 36
 SEEDS = 8
 
 
-def _strewn(chance: Chance) -> Floats:
-    return strewn(500, chance)
+def _strewn(rng: ArrayRng) -> Floats:
+    return strewn(500, rng)
 
 
-def _even(chance: Chance) -> Floats:
-    return one_in_each_cell(22, 23, chance)
+def _even(rng: ArrayRng) -> Floats:
+    return one_in_each_cell(22, 23, rng)
 
 
 def _moulds(
-    effort: Effort, count: int, flow: float, name: str, places: Callable[[Chance], Floats]
+    effort: Effort, count: int, flow: float, name: str, places: Callable[[ArrayRng], Floats]
 ) -> list[Mould]:
     moulds = []
     for number in range(effort.runs(count)):
-        chance = effort.chance(name, number)
-        mesh = Mesh(places(chance), CITIES, 0.12, chance)
-        moulds.append(grow(mesh, chance, flow=flow, gamma=1.8, dt=0.015, steps=5000))
+        rng = effort.rng(name, number)
+        mesh = Mesh(places(rng), CITIES, 0.12, rng)
+        moulds.append(grow(mesh, rng, flow=flow, gamma=1.8, dt=0.015, steps=5000))
     return moulds
 
 
@@ -133,8 +133,8 @@ MAZE_NODES = 50
 
 
 def _shortest(effort: Effort) -> dict[str, float]:
-    chance = effort.chance("shortest path")
-    mazes = [maze(MAZE_NODES, 150, chance) for _maze in range(effort.runs(MAZES))]
+    rng = effort.rng("shortest path")
+    mazes = [maze(MAZE_NODES, 150, rng) for _maze in range(effort.runs(MAZES))]
     is_solved = solve(mazes, MAZE_NODES, 0.1, 2000)
     clear = [one.margin >= 0.05 for one in mazes]
     right = [ok for ok, is_clear in zip(is_solved, clear, strict=True) if is_clear]

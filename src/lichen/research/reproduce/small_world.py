@@ -8,20 +8,20 @@ from scipy.sparse import csgraph
 
 from lichen.research.arrays.repair import reach_after_crash
 from lichen.research.arrays.routing import greedy_steps
-from lichen.research.chance import Chance
+from lichen.research.graphs.deterministic import ring
 from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import (
-    anybody,
     best_connected,
     breakdown_share,
     clustering,
-    largest_part,
+    largest_component,
     mean_distance,
     part_by_law,
+    random_peers,
 )
-from lichen.research.graphs.orderly import ring
 from lichen.research.graphs.random import random_graph, random_regular, scale_free, small_world
 from lichen.research.reproduce.table import Effort, Figure, Table, at_least, within, within_share
+from lichen.research.rng import ArrayRng
 from lichen.words import N_
 
 WORLD_PEERS = 1000
@@ -45,9 +45,9 @@ def _worlds(effort: Effort) -> dict[str, float]:
     clustered, apart = clustering(start), mean_distance(start)
     found = {"C(0)": clustered, "L(0)": apart}
     for rewired in WORLDS:
-        chance = effort.chance("watts strogatz", str(rewired))
+        rng = effort.rng("watts strogatz", str(rewired))
         graphs = [
-            small_world(WORLD_PEERS, WORLD_DEGREE, rewired, chance)
+            small_world(WORLD_PEERS, WORLD_DEGREE, rewired, rng)
             for _graph in range(effort.runs(WORLD_GRAPHS))
         ]
         found[f"C/C0, p = {rewired:g}"] = (
@@ -92,9 +92,9 @@ def _routing(effort: Effort) -> dict[str, float]:
     steps = {}
     for side, row in ROUTING.items():
         for exponent in row:
-            chance = effort.chance("kleinberg", side, str(exponent))
+            rng = effort.rng("kleinberg", side, str(exponent))
             trials = effort.runs(ROUTING_TRIALS, 50)
-            steps[side, exponent] = float(greedy_steps(side, exponent, trials, chance).mean())
+            steps[side, exponent] = float(greedy_steps(side, exponent, trials, rng).mean())
     found = {f"steps, side {side}, r = {r:g}": mean for (side, r), mean in steps.items()}
     for exponent in GROWTH:
         grown = steps[1600, exponent] / steps[100, exponent]
@@ -127,13 +127,13 @@ BROKEN_PEERS = 10_000
 BROKEN_GRAPHS = 40
 LINKS_MAX = 60
 """A degree that no peer reaches in a random network of mean degree 4."""
-KINDS: dict[str, Callable[[Chance], Graph]] = {
-    "scale-free, m = 2": lambda chance: scale_free(BROKEN_PEERS, 2, chance),
-    "random, mean degree 4": lambda chance: random_graph(BROKEN_PEERS, 2 * BROKEN_PEERS, chance),
-    "4-regular": lambda chance: random_regular(BROKEN_PEERS, 4, chance),
-    "5-regular": lambda chance: random_regular(BROKEN_PEERS, 5, chance),
-    "10-regular": lambda chance: random_regular(BROKEN_PEERS, 10, chance),
-    "small world, k = 4, p = 0.1": lambda chance: small_world(BROKEN_PEERS, 4, 0.1, chance),
+KINDS: dict[str, Callable[[ArrayRng], Graph]] = {
+    "scale-free, m = 2": lambda rng: scale_free(BROKEN_PEERS, 2, rng),
+    "random, mean degree 4": lambda rng: random_graph(BROKEN_PEERS, 2 * BROKEN_PEERS, rng),
+    "4-regular": lambda rng: random_regular(BROKEN_PEERS, 4, rng),
+    "5-regular": lambda rng: random_regular(BROKEN_PEERS, 5, rng),
+    "10-regular": lambda rng: random_regular(BROKEN_PEERS, 10, rng),
+    "small world, k = 4, p = 0.1": lambda rng: small_world(BROKEN_PEERS, 4, 0.1, rng),
 }
 ERRORS: dict[str, dict[float, float]] = {
     "scale-free, m = 2": {0.3: 0.655, 0.5: 0.387, 0.7: 0.115, 0.8: 0.011},
@@ -179,15 +179,15 @@ def _spread(label: str) -> str:
 def _broken(effort: Effort) -> dict[str, float]:
     found = {}
     for kind, make in KINDS.items():
-        chance = effort.chance("broken", kind)
-        graphs = [make(chance) for _graph in range(effort.runs(BROKEN_GRAPHS))]
+        rng = effort.rng("broken", kind)
+        graphs = [make(rng) for _graph in range(effort.runs(BROKEN_GRAPHS))]
         for name, cases, choose in (
-            ("errors", ERRORS, anybody),
+            ("errors", ERRORS, random_peers),
             ("attack", ATTACKS, best_connected),
         ):
             for share in cases.get(kind, {}):
                 count = round(share * BROKEN_PEERS)
-                parts = [largest_part(g, choose(g, count, chance)) for g in graphs]
+                parts = [largest_component(g, choose(g, count, rng)) for g in graphs]
                 label = f"{kind}: {name}, f = {share:g}"
                 found[label] = float(np.mean(parts)) / BROKEN_PEERS
                 if label in BROKEN_WHY:
@@ -240,9 +240,9 @@ def _second_part(graph: Graph) -> int:
     return int(sizes[-2]) if len(sizes) > 1 else 0
 
 
-def _breaking_point(graph: Graph, chance: Chance) -> float:
+def _breaking_point(graph: Graph, rng: ArrayRng) -> float:
     """Return the share of random losses at which the second largest part is largest."""
-    order = chance.order(graph.peers)
+    order = rng.order(graph.peers)
     sizes = []
     for step in range(THRESHOLD_STEPS):
         is_gone = np.zeros(graph.peers, dtype=bool)
@@ -254,10 +254,10 @@ def _breaking_point(graph: Graph, chance: Chance) -> float:
 def _thresholds(effort: Effort) -> dict[str, float]:
     found = {}
     for kind in THRESHOLDS:
-        chance = effort.chance("threshold", kind)
-        graphs = [KINDS[kind](chance) for _graph in range(effort.runs(THRESHOLD_GRAPHS))]
+        rng = effort.rng("threshold", kind)
+        graphs = [KINDS[kind](rng) for _graph in range(effort.runs(THRESHOLD_GRAPHS))]
         found[f"from degrees: {kind}"] = float(np.mean([breakdown_share(g) for g in graphs]))
-        points = [_breaking_point(g, chance) for g in graphs]
+        points = [_breaking_point(g, rng) for g in graphs]
         found[f"as it breaks: {kind}"] = float(np.mean(points))
     return found
 
@@ -299,9 +299,9 @@ REPAIR_RUNS = 10
 def _repair(effort: Effort) -> dict[str, float]:
     found = {}
     for percent in REPAIR:
-        chance = effort.chance("repair", percent)
+        rng = effort.rng("repair", percent)
         reach = [
-            reach_after_crash(10_000, 5, 30, percent / 100, chance)
+            reach_after_crash(10_000, 5, 30, percent / 100, rng)
             for _run in range(effort.runs(REPAIR_RUNS))
         ]
         before, after = np.mean(reach, axis=0)

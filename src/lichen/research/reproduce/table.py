@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 import msgspec
 
 if TYPE_CHECKING:
-    from lichen.research.chance import Chance
+    from lichen.research.rng import ArrayRng
 
 
 class Kind(StrEnum):
@@ -31,7 +31,7 @@ class Kind(StrEnum):
     BETWEEN = "between"
 
 
-class Gate(msgspec.Struct, frozen=True):
+class Tolerance(msgspec.Struct, frozen=True):
     """The bounds of a computed figure. ``width`` is a distance, a share or a limit."""
 
     kind: Kind
@@ -64,29 +64,29 @@ class Gate(msgspec.Struct, frozen=True):
         }[self.kind]
 
 
-def within(width: float) -> Gate:
+def within(width: float) -> Tolerance:
     """Return an absolute tolerance."""
-    return Gate(Kind.WITHIN, width)
+    return Tolerance(Kind.WITHIN, width)
 
 
-def within_share(share: float) -> Gate:
+def within_share(share: float) -> Tolerance:
     """Return a relative tolerance."""
-    return Gate(Kind.WITHIN_SHARE, share)
+    return Tolerance(Kind.WITHIN_SHARE, share)
 
 
-def at_most(bound: float) -> Gate:
+def at_most(bound: float) -> Tolerance:
     """Return an upper bound."""
-    return Gate(Kind.AT_MOST, bound)
+    return Tolerance(Kind.AT_MOST, bound)
 
 
-def at_least(bound: float) -> Gate:
+def at_least(bound: float) -> Tolerance:
     """Return a lower bound."""
-    return Gate(Kind.AT_LEAST, bound)
+    return Tolerance(Kind.AT_LEAST, bound)
 
 
-def between(low: float, high: float) -> Gate:
+def between(low: float, high: float) -> Tolerance:
     """Return a range, both ends included."""
-    return Gate(Kind.BETWEEN, high, low)
+    return Tolerance(Kind.BETWEEN, high, low)
 
 
 EXACT = within(0)
@@ -100,7 +100,7 @@ class Figure(msgspec.Struct, frozen=True):
     mark: str = ""
     before: float | None = None
     """What was computed before, by an independent program."""
-    gate: Gate | None = None
+    gate: Tolerance | None = None
     why: str = ""
     """One sentence on why it is known to miss its tolerance, shown when it does."""
 
@@ -131,11 +131,11 @@ class Effort(msgspec.Struct, frozen=True):
         """Return how many repeats to make."""
         return max(least, round(stated * self.share))
 
-    def chance(self, *names: str | int) -> "Chance":
+    def rng(self, *names: str | int) -> "ArrayRng":
         """Return the random stream for one purpose."""
-        from lichen.research.chance import Chance  # noqa: PLC0415 (tables are listed without numpy)
+        from lichen.research.rng import ArrayRng  # noqa: PLC0415 (tables are listed without numpy)
 
-        return Chance(self.seed, *names)
+        return ArrayRng(self.seed, *names)
 
 
 class Table(msgspec.Struct, frozen=True):

@@ -11,7 +11,7 @@ import msgspec
 
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.calls.part import first_option
-from lichen.gossip.exchange.ping import PingBall
+from lichen.gossip.exchange.ping import PingCall
 from lichen.node.errors import ApiError
 from lichen.rooms.policy import Mode
 from lichen.rooms.relay.visitor import Visitor
@@ -107,7 +107,7 @@ def _connect(room: "Room", visitor: Visitor, event: CallReceived) -> None:
 def _ping(_room: "Room", visitor: Visitor, event: CallReceived) -> None:
     if visitor.ball is not None:
         visitor.perform(EndCall(visitor.ball.call))
-    visitor.ball = PingBall(event.call, first_option(event.args).get("timeout"))
+    visitor.ball = PingCall(event.call, first_option(event.args).get("timeout"))
     visitor.serves_at = None
 
 

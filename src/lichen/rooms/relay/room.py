@@ -8,7 +8,7 @@ from typing import cast
 import orjson
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.ping import Stroke
+from lichen.gossip.exchange.ping import PingAction
 from lichen.node.errors import ApiError
 from lichen.node.keyring import Keyring
 from lichen.node.logs import log
@@ -233,6 +233,6 @@ async def _answer_later(visitor: Visitor, call: int, result: Awaitable[object]) 
 
 def _volley(visitor: Visitor, call: int) -> None:
     ball, now = visitor.ball, monotonic()
-    if ball is not None and ball.call == call and ball.receive(now) is Stroke.VOLLEY:
+    if ball is not None and ball.call == call and ball.receive(now) is PingAction.VOLLEY:
         visitor.send_json(call, [b"%d" % now_ms()])
         visitor.serves_at = now + ball.interval_s

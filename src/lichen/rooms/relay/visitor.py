@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import orjson
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.ping import PingBall
+from lichen.gossip.exchange.ping import PingCall
 from lichen.node.net.links import Link
 from lichen.rooms import limits
 from lichen.rooms.allowance import Allowance
@@ -36,7 +36,7 @@ class Visitor(Link):
         self.ends: dict[int, End] = {}
         self.unended: set[int] = set()
         self.questions: dict[int, asyncio.Future[bytes]] = {}
-        self.ball: PingBall | None = None
+        self.ball: PingCall | None = None
         self.serves_at: float | None = None
         self.test_call = 0
         self.frames = Allowance(limits.FRAMES_PER_S, limits.FRAMES_BURST, now)

@@ -17,8 +17,8 @@ from lichen.node.errors import ApiError, no_file
 if TYPE_CHECKING:
     from lichen.feed.canonical import JsonValue
     from lichen.lab.checkers.tally import Tally
-    from lichen.lab.faults.life import Outcome
     from lichen.lab.faults.plan import Plan
+    from lichen.lab.faults.run import Outcome
 
 
 @command(
@@ -51,13 +51,13 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
     several runs: then they prove nothing.
     """
     from lichen.lab.checkers.tally import Tally  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.lab.faults.life import CHECKS, live  # noqa: PLC0415 (see above)
-    from lichen.lab.faults.shrink import shrink  # noqa: PLC0415
+    from lichen.lab.faults.fuzz import shrink  # noqa: PLC0415
+    from lichen.lab.faults.run import CHECKS, run_plan  # noqa: PLC0415 (see above)
 
     plans = _plans(path, seeds)
     tally, failed = Tally(), 0
     for plan in plans:
-        outcome = live(plan, tally)
+        outcome = run_plan(plan, tally)
         _show(session.out, plan, outcome, is_long=len(plans) == 1 or outcome.failure is not None)
         if outcome.failure is not None:
             failed += 1
@@ -73,8 +73,10 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
 
 def _plans(path: Path | None, seeds: str | None) -> "list[Plan]":
     """Return the lives that are meant. Raises ApiError."""
-    from lichen.lab.faults.draw import draw_plan  # noqa: PLC0415 (slow, and not for --help)
-    from lichen.lab.faults.plan import read_plan  # noqa: PLC0415 (see above)
+    from lichen.lab.faults.plan import (
+        draw_plan,  # noqa: PLC0415 (slow, and not for --help)
+        read_plan,  # noqa: PLC0415 (see above)
+    )
     from lichen.research.seeds import parse_seeds  # noqa: PLC0415
 
     if (path is None) == (seeds is None):
@@ -101,7 +103,7 @@ def _show(out: Output, plan: "Plan", outcome: "Outcome", *, is_long: bool) -> No
     if out.is_json:
         out.line_of_json({"plan": _plain(plan), **_plain(outcome)})
         return
-    from lichen.lab.faults.shrink import describe  # noqa: PLC0415 (see above)
+    from lichen.lab.faults.fuzz import describe  # noqa: PLC0415 (see above)
 
     if is_long:
         roles = ", ".join(f"{number} {role}" for number, role in sorted(plan.roles.items()))

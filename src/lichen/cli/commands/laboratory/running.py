@@ -22,7 +22,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, cannot_write
 from lichen.research.experiments.catalogue import EXPERIMENTS
-from lichen.research.experiments.experiment import Experiment, Impossible, Parameter
+from lichen.research.experiments.experiment import Experiment, Parameter, ParameterError
 from lichen.research.extras import missing, one_thread_each
 from lichen.research.reproduce.catalogue import NAMES, PAGES
 
@@ -189,7 +189,7 @@ def words_for_impossible() -> Iterator[None]:
     """Turn parameters that cannot be into a fault of usage."""
     try:
         yield
-    except Impossible as error:
+    except ParameterError as error:
         raise usage_error(
             _("This is not possible: {words}.").format(words=error),
             _("lichen lab run NAME --help names the parameters and their defaults."),

@@ -104,7 +104,7 @@ def _sweep(
     *,
     scheduler: str | None,
 ) -> int:
-    from lichen.research.parallel import ClusterFault, WorkerLost  # noqa: PLC0415 (see above)
+    from lichen.research.parallel import ClusterError, WorkerError  # noqa: PLC0415 (see above)
     from lichen.research.sweeps import Failed, sweep  # noqa: PLC0415
 
     bar = _Bar(out, len(tasks), len(tasks) - len(results.missing(tasks)))
@@ -114,11 +114,11 @@ def _sweep(
             if isinstance(outcome, Failed):
                 refused.append(outcome)
             bar.step()
-    except (ClusterFault, WorkerLost) as error:
+    except (ClusterError, WorkerError) as error:
         words = _("{words}; {count} runs are kept.").format(
             words=WORDS.tell(error.args[0]), count=WORDS.number(len(results.runs))
         )
-        if isinstance(error, ClusterFault):
+        if isinstance(error, ClusterError):
             hint = _("Start it, check the address, or omit --scheduler.")
             raise ApiError(Exit.UNREACHABLE.slug, words, hint) from error
         hint = _("Memory may have run out: try fewer --jobs, then run the same command again.")

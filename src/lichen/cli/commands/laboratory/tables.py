@@ -48,10 +48,10 @@ def reproduce_command(
     """
     names = list(NAMES) if is_all else _wanted(tables)
     need_libraries()
-    from lichen.research.parallel import WorkerLost  # noqa: PLC0415 (see above)
+    from lichen.research.parallel import WorkerError  # noqa: PLC0415 (see above)
     from lichen.research.reproduce.catalogue import load  # noqa: PLC0415 (see above)
+    from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415
     from lichen.research.reproduce.table import Effort  # noqa: PLC0415
-    from lichen.research.reproduce.work import reproduce  # noqa: PLC0415
 
     found: dict[str, list[Row]] = {}
     shown = 0
@@ -63,7 +63,7 @@ def reproduce_command(
                 _show_table(session.out, load(names[shown]), found[names[shown]])
                 session.out.flush()
                 shown += 1
-    except WorkerLost as error:
+    except WorkerError as error:
         raise ApiError(
             Exit.FAILED.slug,
             WORDS.tell(error.args[0]) + ".",

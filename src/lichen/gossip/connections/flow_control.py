@@ -1,0 +1,123 @@
+"""Flow control for one connection, in both directions.
+
+Each direction has one rule, implemented only here:
+
+- In: reading pauses while more than ``PENDING_MESSAGES_HIGH`` of a peer's messages, or more than
+  ``PENDING_BYTES_HIGH``, wait for the store. It resumes once both are down to their ``LOW``.
+- Out: optional data is held back once more than ``QUEUED_BYTES_LOW`` were sent since the last
+  report on the send buffer. Sending resumes when the buffer has drained.
+"""
+
+from collections import deque
+
+from lichen.feed.message import FeedId, RawMessage
+from lichen.gossip.effects import (
+    AwaitDrain,
+    Effect,
+    Ingest,
+    PauseReading,
+    ResumeReading,
+    Send,
+    SendMessages,
+)
+from lichen.gossip.events import ConnectionId
+from lichen.gossip.limits import (
+    INGEST_BATCH_MAX,
+    PENDING_BYTES_HIGH,
+    PENDING_BYTES_LOW,
+    PENDING_MESSAGES_HIGH,
+    PENDING_MESSAGES_LOW,
+    QUEUED_BYTES_LOW,
+)
+from lichen.wire.events import Answer, Command, SendItems
+
+
+class FlowControl:
+    """The data in transit on one connection."""
+
+    __slots__ = (
+        "_pending_bytes",
+        "_unreported_bytes",
+        "awaits_drain",
+        "connection",
+        "in_flight",
+        "is_paused",
+        "pending",
+        "received_at",
+        "stuck_since",
+    )
+
+    def __init__(self, connection: ConnectionId, now: float) -> None:
+        self.connection = connection
+        self.pending = 0
+        """Messages of this peer that wait for the store."""
+        self._pending_bytes: deque[int] = deque()
+        """The size of each pending batch, in the order of completion."""
+        self.is_paused = False
+        self.received_at = now
+        self.in_flight: SendMessages | None = None
+        """The one run of messages that is being sent."""
+        self.awaits_drain = False
+        self.stuck_since: float | None = None
+        """Since when we have been waiting for the send buffer to drain."""
+        self._unreported_bytes = 0
+
+    @property
+    def pending_bytes(self) -> int:
+        """Return the size of the messages that wait for the store."""
+        return sum(self._pending_bytes)
+
+    def ingest(
+        self, out: list[Effect], batch: list[RawMessage], source: FeedId, *, verifies_all: bool
+    ) -> None:
+        """Pass messages to the store, and pause reading if too many are pending."""
+        for start in range(0, len(batch), INGEST_BATCH_MAX):
+            part = tuple(batch[start : start + INGEST_BATCH_MAX])
+            out.append(Ingest(self.connection, part, source, verifies_all))
+            self._pending_bytes.append(sum([len(raw.data) for raw in part]))
+        self.pending += len(batch)
+        if not self.is_paused and (
+            self.pending > PENDING_MESSAGES_HIGH or sum(self._pending_bytes) > PENDING_BYTES_HIGH
+        ):
+            self.is_paused = True
+            out.append(PauseReading(self.connection))
+
+    def decided(self, out: list[Effect], count: int) -> None:
+        """Record a finished batch, and resume reading if few enough messages are pending."""
+        self.pending -= count
+        if self._pending_bytes:
+            self._pending_bytes.popleft()
+        if (
+            self.is_paused
+            and self.pending <= PENDING_MESSAGES_LOW
+            and sum(self._pending_bytes) <= PENDING_BYTES_LOW
+        ):
+            self.is_paused = False
+            out.append(ResumeReading(self.connection))
+
+    def heard_at(self, now: float) -> float:
+        """Return when the peer was last heard from. Silence while paused does not count."""
+        if self.is_paused:
+            self.received_at = now
+        return self.received_at
+
+    def send(self, out: list[Effect], command: Command) -> None:
+        """Put a command on the wire."""
+        out.append(Send(self.connection, command))
+        if type(command) is SendItems:
+            for item in command.items:
+                self._unreported_bytes += len(item)
+        elif isinstance(command, Answer):
+            self._unreported_bytes += len(command.body)
+
+    def throttle(self, out: list[Effect], now: float) -> None:
+        """Hold back optional data until the buffer drains, if much was sent since its report."""
+        if self._unreported_bytes > QUEUED_BYTES_LOW and not self.awaits_drain:
+            self.awaits_drain = True
+            self.stuck_since = now
+            out.append(AwaitDrain(self.connection))
+
+    def report_drained(self, queued_bytes: int, now: float) -> None:
+        """Record the reported size of the send buffer."""
+        self._unreported_bytes = queued_bytes
+        self.stuck_since = now if self.awaits_drain or self.in_flight is not None else None

@@ -1,0 +1,161 @@
+"""Handles the store's results for received messages: stored, audited, rejected or failed.
+
+Stored and audited messages are forwarded and may add contacts. After a gap the feed is requested
+again; an invalid message is blamed on the peer. A stored message that fails its audit is blamed on
+the peer that sent it and requested from another, which is the most harm that a peer can do to a
+feed.
+"""
+
+from lichen.feed.message import FeedId, Reason, Rejected
+from lichen.gossip.calls.table import Calls
+from lichen.gossip.connections.guard import Guard
+from lichen.gossip.connections.lifecycle import Lifecycle
+from lichen.gossip.connections.session import Session
+from lichen.gossip.effects import Notify
+from lichen.gossip.events import Audited, AuditFailed, Ingested, IngestFailed, PeerTrusted
+from lichen.gossip.limits import (
+    FAULTS_MAX,
+    GRAPH_DEBOUNCE_S,
+    INGEST_RETRY_S,
+    RESYNC_S_MIN,
+)
+from lichen.gossip.state import CoreState
+
+_TAKEN_BACK = "messages that were not what their author had signed are gone from the log"
+_NOT_THE_PEERS_FAULT = frozenset({Reason.SEQUENCE_GAP, Reason.DEPENDS, Reason.FORKED})
+
+
+class IngestResults:
+    """Acts on what the store reports."""
+
+    __slots__ = ("_guard", "_history", "_lifecycle", "_receipts", "_state")
+
+    def __init__(self, state: CoreState, lifecycle: Lifecycle, guard: Guard, calls: Calls) -> None:
+        self._state = state
+        self._history = calls.history
+        self._receipts = calls.receipts
+        self._guard = guard
+        self._lifecycle = lifecycle
+
+    def on_ingest_failed(self, event: IngestFailed, now: float) -> None:
+        """Request the feeds again after a delay, as if their sources had stalled.
+
+        History streams have moved past the lost messages, so they are restarted.
+        """
+        session = self._count_pending(event)
+        retry_at = now + INGEST_RETRY_S
+        self._state.timers.set("stalls", retry_at)
+        if session is not None and session.caller is not None:
+            self._history.ask_again(session, session.caller.by_feed, retry_at, now)
+
+    def on_ingested(self, event: Ingested, now: float) -> None:
+        """Forward new messages, add their contacts, and handle rejected messages."""
+        state = self._state
+        session = self._count_pending(event)
+        for progress in event.progress:
+            audited = min(state.log.audited(progress.feed), progress.last)
+            if audited >= progress.first:
+                self._announce(progress.feed, audited)
+            state.ebt.sources.grew(progress.feed, progress.last)
+            state.ebt.spares.grew(progress.feed, event.connection, now)
+            state.ebt.fastest.grew(progress.feed, now)
+            if progress.feed == state.own:
+                self._guard.grew(progress.last, event.connection, now)
+        state.ebt.fastest.arm(state.timers)
+        for refused in event.rejected:
+            if refused.author is not None:
+                state.ebt.sources.unstored.pop(refused.author, None)
+        if not state.ebt.sources.behind and not state.own_feed.is_guarded:
+            state.timers.cancel("stalls")
+        for fork in event.forks:
+            state.ebt.freeze(fork.first.author)
+        if session is not None and event.rejected:
+            self._blame(session, event.rejected, now)
+        is_changed = False
+        for contact in event.contacts:
+            is_changed = state.replication.add(contact) or is_changed
+        if is_changed:
+            state.timers.set_if_unset("graph", now + GRAPH_DEBOUNCE_S)
+
+    def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:
+        state = self._state
+        if event.connection is None:
+            return None
+        session = state.sessions.get(event.connection)
+        if session is None:
+            return None
+        session.decided(state.out, event.count)
+        self._receipts.ingested(session, event)
+        return session
+
+    def on_audited(self, event: Audited, now: float) -> None:
+        """Forward messages that have passed their audit."""
+        log, sources = self._state.log, self._state.ebt.sources
+        for feed, last in event.progress:
+            self._announce(feed, last)
+            if last == log.received(feed):
+                sources.settle(feed, now)
+
+    def on_audit_failed(self, event: AuditFailed, now: float) -> None:
+        """Blame the sender, and request the removed messages from another peer."""
+        state, feed = self._state, event.feed
+        state.out.append(Notify("taken-back", peer=event.source, feed=feed, detail=_TAKEN_BACK))
+        session = None if event.source is None else self._distrust(event.source)
+        if session is not None:
+            session.faults += 1
+            self._reject(session, feed, now)
+        # If the feed is still forked, the store reports that again with the next message.
+        state.ebt.sources.frozen.pop(feed, None)
+        state.ebt.sources.ask_again(feed, now)
+        for each in state.sessions.values():
+            self._history.ask_again(each, (feed,), now, now)
+        if session is not None and session.faults >= FAULTS_MAX:
+            self._lifecycle.close(session, "invalid-messages", now)
+
+    def _distrust(self, peer: FeedId) -> Session | None:
+        """Mark a peer as distrusted; return its session, if any."""
+        self._state.distrusted[peer] = None
+        return self._lifecycle.session_with(peer)
+
+    def on_peer_trusted(self, event: PeerTrusted, _now: float) -> None:
+        """Trust a peer again, so that the audit of its messages may be deferred."""
+        self._state.distrusted.pop(event.peer, None)
+
+    def _announce(self, feed: FeedId, last: int) -> None:
+        """Offer the newly audited messages of a feed."""
+        state = self._state
+        state.ebt.grew(feed, last)
+        for session in state.sessions.values():
+            if session.server.streams and session.server.grew(feed):
+                state.mark_dirty(session)
+
+    def _blame(self, session: Session, rejected: tuple[Rejected, ...], now: float) -> None:
+        """Ask again after a gap, and refuse a feed after an invalid message."""
+        state = self._state
+        gaps: dict[FeedId, None] = {}
+        faults: dict[FeedId, bool] = {}
+        for each in rejected:
+            if each.author is None:
+                session.malformed_count += 1
+            elif each.reason is Reason.FORKED:
+                state.ebt.freeze(each.author)
+            elif each.reason is Reason.SEQUENCE_GAP:
+                gaps[each.author] = None
+            elif each.reason not in _NOT_THE_PEERS_FAULT:
+                faults[each.author] = each.reason is Reason.PREVIOUS
+        for feed, is_other_branch in faults.items():
+            if not is_other_branch:  # an honest peer may hold the other branch of a forked feed
+                session.faults += 1
+            self._reject(session, feed, now)
+        for feed in gaps:
+            if session.ebt is not None:
+                state.ebt.sources.resync(session.ebt, feed, now)
+        self._history.ask_again(session, gaps, now + RESYNC_S_MIN, now)
+        if session.faults >= FAULTS_MAX:
+            self._lifecycle.close(session, "invalid-messages", now)
+
+    def _reject(self, session: Session, feed: FeedId, now: float) -> None:
+        """Stop accepting a feed on this connection."""
+        if session.ebt is not None:
+            self._state.ebt.reject(session.ebt, feed, now)
+        self._history.reject(session, feed)

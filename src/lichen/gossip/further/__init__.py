@@ -1,1 +1,0 @@
-"""Feeds and blobs that apps keep beyond the follow graph, within their quotas."""

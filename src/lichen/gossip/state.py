@@ -1,0 +1,127 @@
+"""The state that the parts of the core share, and their common operations.
+
+A ``CoreState`` belongs to one ``Node``. Effects accumulate in ``out`` during an event.
+"""
+
+from collections.abc import Callable
+
+from lichen.feed.message import FeedId, RawMessage, Rejected
+from lichen.gossip.connections.attendance import Room
+from lichen.gossip.connections.session import Session
+from lichen.gossip.effects import Effect, SaveGuard
+from lichen.gossip.events import ConnectionId
+from lichen.gossip.exchange.blobs import BlobExchange
+from lichen.gossip.exchange.ebt import Ebt
+from lichen.gossip.exchange.own_feed import OwnFeed
+from lichen.gossip.exchange.quotas import Quotas
+from lichen.gossip.exchange.replication import Replication
+from lichen.gossip.limits import CLOSE_REASONS_MAX
+from lichen.gossip.ports import Blobs, Log
+from lichen.gossip.timers import Timers
+
+Parse = Callable[[bytes], RawMessage | Rejected]
+"""Parses one message without verifying it, as ``FeedFormat.parse`` does."""
+
+
+class CoreState:
+    """The shared state of one core."""
+
+    __slots__ = (
+        "blobs",
+        "clock_ms",
+        "close_reasons",
+        "closing",
+        "distrusted",
+        "ebt",
+        "log",
+        "out",
+        "own",
+        "own_feed",
+        "parse",
+        "quotas",
+        "replication",
+        "rooms",
+        "sessions",
+        "timers",
+    )
+
+    def __init__(self, own: FeedId, log: Log, parse: Parse, blobs: Blobs | None) -> None:
+        self.own = own
+        self.log = log
+        self.parse = parse
+        self.out: list[Effect] = []
+        self.clock_ms = 0.0
+        """The time of day at second 0, for pings."""
+        self.timers = Timers()
+        self.replication = Replication(own)
+        self.quotas = Quotas()
+        self.ebt = Ebt(own, log, self.replication)
+        self.blobs = BlobExchange(blobs, self.ebt.dirty)
+        self.own_feed = OwnFeed()
+        self.sessions: dict[ConnectionId, Session] = {}
+        self.rooms: dict[FeedId, Room] = {}
+        self.close_reasons: dict[str, int] = {}
+        self.distrusted: dict[FeedId, None] = {}
+        """Peers that once failed an audit. All their messages are verified at once."""
+        self.closing: dict[ConnectionId, str] = {}
+        """Connections to close, with the reason."""
+
+    def mark_dirty(self, session: Session) -> None:
+        """Flush a session at the end of this event."""
+        self.ebt.dirty[session.connection] = None
+
+    def close(self, session: Session, reason: str) -> None:
+        """Close a connection at the end of this event."""
+        self.closing.setdefault(session.connection, reason)
+
+    def count_close(self, reason: str) -> None:
+        """Count why a connection ended."""
+        if len(self.close_reasons) < CLOSE_REASONS_MAX or reason in self.close_reasons:
+            self.close_reasons[reason] = self.close_reasons.get(reason, 0) + 1
+
+    def ingest(self, session: Session, batch: list[RawMessage]) -> None:
+        """Pass a peer's messages to the store, within the quotas of extra feeds."""
+        if extra := self.replication.extra:
+            taken = [raw for raw in batch if raw.author not in extra or self.quotas.take(raw)]
+            if len(taken) < len(batch):
+                session.ignored_count += len(batch) - len(taken)
+                self.timers.set("quotas", 0.0)
+            batch = taken
+        session.received_count += len(batch)
+        verifies_all = not self.is_trusted(session.peer)
+        session.ingest(self.out, batch, session.peer, verifies_all=verifies_all)
+
+    def is_stranger(self, peer: FeedId) -> bool:
+        """Return whether a peer is neither replicated nor a room of ours."""
+        return not self.replication.is_wanted(peer) and peer not in self.rooms
+
+    def is_trusted(self, peer: FeedId) -> bool:
+        """Return whether the signatures of a peer's messages may be verified later.
+
+        Not those of strangers: a failed audit costs more than an immediate rejection.
+        """
+        return self.replication.is_friend(peer) and peer not in self.distrusted
+
+    def fetches_for(self, peer: FeedId) -> bool:
+        """Return whether we fetch blobs on a peer's behalf, which requires that it may get them."""
+        disclosure = self.blobs.disclosure
+        may_have_any = disclosure.offers_all or peer in disclosure.confidants
+        return may_have_any and self.replication.is_friend(peer)
+
+    def record_own_claim(self, session: Session, claim: int, now: float) -> None:
+        """Report to the guard how much of the own feed a peer claims."""
+        if claim >= 0:
+            self.own_feed.answered(session.peer, claim, self.log.received(self.own), now)
+
+    def sync_guard(self) -> None:
+        """Save changes of the guard, and arm its timer."""
+        guard = self.own_feed
+        self.ebt.mentions_own = guard.is_guarded
+        if guard.is_news:
+            guard.is_news = False
+            self.out.append(SaveGuard(guard.is_guarded, tuple(guard.asked)))
+        opens_at = guard.opens_at
+        if opens_at is None:
+            self.timers.cancel("guard")
+        else:
+            self.timers.set("guard", opens_at)
