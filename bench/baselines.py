@@ -1,8 +1,11 @@
 """The baselines of bench/lab.py: each reads a graph and a model, and reports time and result.
 
-bench/lab.py starts this in a separate environment (build/baselines, from baselines.lock), with one JSON
-object on stdin and one on stdout. Each model follows its library's own documentation.
+bench/lab.py starts this in a separate environment (build/baselines, from baselines.lock), with one
+JSON object on stdin and one on stdout. Each model follows its library's own documentation.
 """
+
+# Mesa's classes are not installed where the types are checked.
+# mypy: allow-subclassing-any
 
 import json
 import sys

@@ -1,14 +1,13 @@
 "use strict"
 
-// ssb-db2's indexes made from a log that is there, as a fresh process makes them that was never
-// asked before. Reads its argument, one JSON object:
-//   {"path", "lines"}              take a file of messages in, and end
-//   {"path", "questions", "words"} throw all indexes away, open the log, ask each question once, and
-//                                  search for the words if there are any; answers one JSON object:
-//                                  what that took, and the bytes of the indexes
+// Builds the indexes of ssb-db2 from an existing log, in a fresh process. The argument is JSON:
+//   {"path", "lines"}              import a file of messages, and exit
+//   {"path", "questions", "words"} delete all indexes, open the log, run each query once, and search
+//                                  for the words if there are any; print the cost and the size of
+//                                  the indexes as one JSON object
 
 const fs = require("fs")
-const asking = require("./db2")
+const harness = require("./harness")
 const { ask, questions } = require("./questions")
 
 const asked = JSON.parse(process.argv[2])
@@ -22,8 +21,8 @@ function size (folder) {
 }
 
 async function load () {
-  const ssb = asking.open(asked)
-  await asking.load(ssb, asked.lines)
+  const ssb = harness.open(asked)
+  await harness.load(ssb, asked.lines)
   await new Promise((resolve) => ssb.close(true, resolve))
   return {}
 }
@@ -33,7 +32,7 @@ async function fold () {
   const before = process.cpuUsage()
   const began = Date.now()
   const plugins = asked.words ? ["ssb-search2"] : []
-  const ssb = asking.open(asked, "ssb-db2/full-mentions", ...plugins)
+  const ssb = harness.open(asked, "ssb-db2/full-mentions", ...plugins)
   await new Promise((resolve) => ssb.db.onDrain(resolve))
   let found = 0
   for (const question of Object.values(questions(asked.questions))) found += await ask(ssb, question)
@@ -51,4 +50,4 @@ async function fold () {
   }
 }
 
-asking.tell(asked.lines ? load : fold)
+harness.report(asked.lines ? load : fold)

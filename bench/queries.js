@@ -8,12 +8,12 @@
 // with ssb-friends to leave out the blocked and ssb-about-self for what somebody says of themselves.
 
 const pull = require("pull-stream")
-const asking = require("./db2")
+const harness = require("./harness")
 const { ask, questions } = require("./questions")
 
 const asked = JSON.parse(process.argv[2])
 const plugins = ["ssb-db2/full-mentions", "ssb-friends", "ssb-about-self", "ssb-threads"]
-const ssb = asking.open(asked, ...plugins)
+const ssb = harness.open(asked, ...plugins)
 
 const PAGE = 12
 const POSTS = { allowlist: ["post"] }
@@ -54,7 +54,7 @@ function told (call) {
   })
 }
 
-asking.tell(async () => {
+harness.report(async () => {
   const began = Date.now()
   await new Promise((resolve) => ssb.db.onDrain(resolve))
   const all = { ...PAGES }
@@ -63,7 +63,7 @@ asking.tell(async () => {
   const ready = Date.now()
   const answers = {}
   for (const [name, question] of Object.entries(all)) {
-    answers[name] = await asking.ask(question, asked.runs)
+    answers[name] = await harness.ask(question, asked.runs)
   }
   return {
     seconds: (ready - began) / 1000,

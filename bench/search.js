@@ -6,12 +6,12 @@
 
 const fs = require("fs")
 const { where, and, author, descending, paginate, toCallback } = require("ssb-db2/operators")
-const asking = require("./db2")
+const harness = require("./harness")
 
 const PAGE = 20
 
 const asked = JSON.parse(process.argv[2])
-const ssb = asking.open(asked, "ssb-search2")
+const ssb = harness.open(asked, "ssb-search2")
 
 function ask (question) {
   const words = ssb.search2.operator(question.words)
@@ -31,15 +31,15 @@ function size (folder) {
   }, 0)
 }
 
-asking.tell(async () => {
+harness.report(async () => {
   const began = Date.now()
-  await asking.load(ssb, asked.lines)
+  await harness.load(ssb, asked.lines)
   const loaded = Date.now()
   await new Promise((resolve) => ssb.db.onDrain("search2", resolve))
   const indexed = Date.now()
   const answers = {}
   for (const [name, question] of Object.entries(asked.questions)) {
-    answers[name] = await asking.ask(() => ask(question), asked.runs)
+    answers[name] = await harness.ask(() => ask(question), asked.runs)
   }
   return {
     load_s: (loaded - began) / 1000,

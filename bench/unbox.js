@@ -1,21 +1,20 @@
 "use strict"
 
-// ssb-db2 goes through a log that is there for private messages, as a fresh process does that has no
-// index yet. Reads its argument, one JSON object:
-//   {"path", "lines"}  take a file of messages in, and end
-//   {"path"}           throw the indexes away, open the log, and wait until it was gone through;
-//                      answers one JSON object: what that took
+// ssb-db2 scans an existing log for private messages, in a fresh process. The argument is JSON:
+//   {"path", "lines"}  import a file of messages, and exit
+//   {"path"}           delete the indexes, open the log, wait for the scan, and print its cost as
+//                      one JSON object
 
 const fs = require("fs")
-const asking = require("./db2")
+const harness = require("./harness")
 
 const asked = JSON.parse(process.argv[2])
 
 const ended = (ssb) => new Promise((resolve) => ssb.close(true, resolve))
 
 async function load () {
-  const ssb = asking.open(asked)
-  await asking.load(ssb, asked.lines)
+  const ssb = harness.open(asked)
+  await harness.load(ssb, asked.lines)
   await ended(ssb)
   return {}
 }
@@ -24,7 +23,7 @@ async function tryAll () {
   fs.rmSync(`${asked.path}/db2/indexes`, { recursive: true, force: true })
   const before = process.cpuUsage()
   const began = process.hrtime.bigint()
-  const ssb = asking.open(asked)
+  const ssb = harness.open(asked)
   await new Promise((resolve) => ssb.db.onDrain("base", resolve))
   const seconds = Number(process.hrtime.bigint() - began) / 1e9
   const { user, system } = process.cpuUsage(before)
@@ -32,4 +31,4 @@ async function tryAll () {
   return { seconds, cpu_s: (user + system) / 1e6 }
 }
 
-asking.tell(asked.lines ? load : tryAll)
+harness.report(asked.lines ? load : tryAll)

@@ -143,7 +143,7 @@ class Probe:
     def give(self, connection: ConnectionId, *items: bytes, call: int = 1) -> list[Effect]:
         return self.receive(connection, ItemsReceived(call, BodyType.JSON, list(items)))
 
-    def show_life(self, connection: ConnectionId) -> list[Effect]:
+    def answer_probe(self, connection: ConnectionId) -> list[Effect]:
         """Answer the last whoami with a refusal, as most peers do."""
         (asked,) = [
             each.command

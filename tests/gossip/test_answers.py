@@ -90,7 +90,7 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
     assert (answer.call, json.loads(answer.body)) == (-2, {"id": probe.own})
 
 
-def test_the_clock_tells_only_of_feeds_that_are_exchanged(make_probe: Any) -> None:
+def test_the_clock_lists_only_exchanged_feeds(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     probe.hold(1, 3)
     probe.hold(50, 7)
@@ -106,7 +106,7 @@ def pings(probe: Any, found: list[Any], call: int) -> int:
     return len([each for each in probe.commands(SendItems, found) if each.call == call])
 
 
-def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any) -> None:
+def test_we_ping_first_and_answer_their_ping_after_the_interval(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
     assert pings(probe, probe.out, 2) == 1
@@ -121,7 +121,7 @@ def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any)
     assert pings(probe, probe.wait(20.0, step_s=10.0), 2) == 1, "and ours comes after the interval"
 
 
-def test_a_ball_that_never_comes_back_is_served_again(make_probe: Any) -> None:
+def test_an_unanswered_ping_is_repeated(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
     probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
@@ -129,7 +129,7 @@ def test_a_ball_that_never_comes_back_is_served_again(make_probe: Any) -> None:
 
 
 @pytest.mark.parametrize("name", [("gossip", "ping"), ("conn", "ping")])
-def test_a_caller_of_ping_gets_its_ball_back_but_not_in_a_hurry(
+def test_pings_of_a_caller_are_answered_at_a_limited_rate(
     make_probe: Any, name: tuple[str, str]
 ) -> None:
     probe = make_probe()

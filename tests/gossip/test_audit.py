@@ -54,7 +54,7 @@ def test_all_of_a_peer_that_was_distrusted_before_is_checked_at_once(make_probe:
     assert probe.node.snapshot().distrusted == (probe.ids[1],)
 
 
-def test_who_was_distrusted_can_be_trusted_again(make_probe: Any) -> None:
+def test_a_distrusted_peer_can_be_trusted_again(make_probe: Any) -> None:
     probe = make_probe(follows=2, distrusted=(1, 2))
     for number in (1, 2, 9):
         probe.dispatch(events.PeerTrusted(probe.ids[number]))
@@ -64,7 +64,7 @@ def test_who_was_distrusted_can_be_trusted_again(make_probe: Any) -> None:
     assert [each.verifies_all for each in probe.of(effects.Ingest)] == [False]
 
 
-def test_what_is_not_audited_is_told_to_nobody_and_then_to_all(make_probe: Any) -> None:
+def test_messages_are_announced_only_after_their_audit(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     source = probe.connect_ebt(1, {0: 0, 1: 10})
     silent = probe.connect_ebt(2, {1: 1})
@@ -83,7 +83,7 @@ def test_what_is_not_audited_is_told_to_nobody_and_then_to_all(make_probe: Any) 
     assert probe.runs(found) == [(1, 4, 5)]
 
 
-def test_messages_that_were_checked_on_receipt_are_told_of_at_once(make_probe: Any) -> None:
+def test_messages_verified_on_receipt_are_announced_at_once(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     source = probe.connect_ebt(1, {1: 10})
     other = probe.connect_ebt(2, {1: 1})
@@ -91,7 +91,7 @@ def test_messages_that_were_checked_on_receipt_are_told_of_at_once(make_probe: A
     assert asked(probe, probe.ingest(chain_first=True)) == {other: {1: 3}}
 
 
-def test_the_source_is_told_what_was_received_and_others_what_was_audited(make_probe: Any) -> None:
+def test_the_source_gets_the_received_sequence_and_others_the_audited(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     first = probe.connect_ebt(1, {1: 10})
     receive(probe, first, 1, 1, 5)
@@ -186,7 +186,7 @@ def test_what_a_forked_feed_has_lost_is_asked_for_again(make_probe: Any) -> None
     assert probe.node.snapshot().feeds_forked == 0
 
 
-def test_who_did_not_send_it_goes_on_and_is_told_what_is_lost(make_probe: Any) -> None:
+def test_an_innocent_source_stays_and_is_asked_for_the_lost_messages(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     behaviour = probe.connect_ebt(2, {1: 10})
     receive(probe, behaviour, 1, 1, 5, wrong=3)
@@ -222,7 +222,7 @@ def test_a_feed_left_out_of_the_notes_is_refused_all_the_same(make_probe: Any) -
     assert probe.notes(call=-1) == {}
 
 
-def test_a_crook_that_is_gone_is_remembered(make_probe: Any) -> None:
+def test_a_faulty_peer_is_remembered_after_it_disconnects(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     behaviour = probe.connect_ebt(2, {1: 10})
     receive(probe, behaviour, 1, 1, 5, wrong=3)

@@ -52,7 +52,7 @@ def test_many_wants_are_bounded(peer: Any) -> None:
     "item",
     [b"[]", b"7", b"null", b'"x"', b"{", b"", b"\xff", b'{"&x":-1' + b" " * 2_000_000 + b"}"],
 )
-def test_items_that_are_no_objects_end_the_connection_in_the_end(peer: Any, item: bytes) -> None:
+def test_too_many_items_that_are_not_objects_close_the_connection(peer: Any, item: bytes) -> None:
     one = peer.connect(1)
     for number in range(101):
         assert peer.probe.closed(peer.probe.everything) == [], number
@@ -70,7 +70,7 @@ def test_other_keys_and_values_are_ignored(peer: Any) -> None:
     assert peer.notices() == [(one, {BLOB: -2})]
 
 
-def test_beginning_wants_anew_all_the_time_ends_the_connection(peer: Any) -> None:
+def test_repeated_create_wants_calls_close_the_connection(peer: Any) -> None:
     one = peer.connect(1)
     for number in range(100, 130):
         peer.probe.call(one, "blobs", "createWants", kind=CallKind.SOURCE, number=-number)
@@ -94,7 +94,7 @@ steps = st.one_of(
 
 @given(story=st.lists(steps, max_size=40))
 @settings(max_examples=150, deadline=None)
-def test_whatever_peers_do_the_books_agree(
+def test_the_state_stays_consistent_whatever_peers_do(
     make_probe: Any, make_blob_probe: Any, story: list[Any]
 ) -> None:
     peer = make_blob_probe(make_probe(follows=3, keeps_blobs=True))

@@ -50,7 +50,7 @@ def test_the_first_object_is_all_that_is_wanted_even_if_nothing(peer: Any) -> No
     assert peer.want(BLOB) == [], "wanting twice says nothing new"
 
 
-def test_what_is_here_is_told_to_who_wants_it_and_not_wanted(peer: Any) -> None:
+def test_a_want_of_a_stored_blob_is_answered_and_not_forwarded(peer: Any) -> None:
     blob = peer.probe.blobs.add(DATA)
     peer.probe.dispatch(events.BlobsNamed((blob,), {}))
     stranger = peer.connect(STRANGER)
@@ -130,7 +130,7 @@ def test_an_echo_does_not_keep_a_want_alive(peer: Any) -> None:
     assert BLOB not in peer.probe.node._state.blobs.wants, "the oldest was forgotten"
 
 
-def test_a_blob_that_came_is_told_to_those_who_wanted_it(peer: Any) -> None:
+def test_a_new_blob_is_announced_to_the_peers_that_wanted_it(peer: Any) -> None:
     one, two, three = peer.connect(1), peer.connect(2), peer.connect(STRANGER)
     peer.probe.dispatch(events.BlobsOffered("test", (BLOB,)))
     peer.say(one, {BLOB: -1})
@@ -143,7 +143,7 @@ def test_a_blob_that_came_is_told_to_those_who_wanted_it(peer: Any) -> None:
     assert peer.probe.node.snapshot().blobs_wanted == 0
 
 
-def test_what_a_person_wanted_is_noticed(peer: Any) -> None:
+def test_the_user_is_notified_of_a_wanted_blob(peer: Any) -> None:
     one = peer.connect(1)
     peer.want(BLOB)
     peer.say(one, {BLOB: len(DATA)})
@@ -163,7 +163,7 @@ def test_a_get_names_key_and_limit_as_javascript_peers_do(peer: Any) -> None:
     assert orjson.loads(opened.args) == [{"key": BLOB, "max": 5242880}]
 
 
-def test_a_peer_that_listens_later_is_told_everything(peer: Any) -> None:
+def test_a_peer_that_listens_later_gets_all_wants(peer: Any) -> None:
     one = peer.connect(1, listens=False)
     held = peer.probe.blobs.add(b"late")
     peer.want(BLOB)
@@ -175,7 +175,7 @@ def test_a_peer_that_listens_later_is_told_everything(peer: Any) -> None:
     assert peer.notices() == [(one, {held: 4})]
 
 
-def test_a_blob_added_after_it_was_wanted_by_a_silent_peer_is_told_when_it_listens(
+def test_a_blob_wanted_by_a_silent_peer_is_announced_once_it_listens(
     peer: Any,
 ) -> None:
     one = peer.connect(1, listens=False)

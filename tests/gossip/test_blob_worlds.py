@@ -63,7 +63,7 @@ def test_a_push_ends_when_three_friends_have_it_also_over_restarts() -> None:
     assert centre.pushes == {}
 
 
-def test_a_crash_in_the_middle_of_a_blob_is_got_over() -> None:
+def test_a_download_recovers_from_a_crash() -> None:
     world = World(seed=3)
     world.bytes_per_s = 100_000.0
     source, other, reader = [world.add_peer(hops_max=1) for _ in range(3)]

@@ -85,7 +85,7 @@ def test_only_followed_people_and_members_learn(peer: Any, number: int, expected
 
 
 @pytest.mark.parametrize("source", [events.FROM_ADDRESS, events.FROM_INVITE])
-def test_a_peer_whose_address_a_person_gave_learns(peer: Any, source: str) -> None:
+def test_a_peer_whose_address_the_user_entered_learns(peer: Any, source: str) -> None:
     peer.probe.dispatch(events.AddressAdded(address(peer.probe, source)))
     assert learnt(peer, OTHER) == ALL
 
@@ -135,7 +135,7 @@ def test_what_a_mirror_keeps_is_no_secret(peer: Any) -> None:
     assert learnt(peer, OTHER) == ALL - HAVE
 
 
-def test_a_waiting_stranger_is_told_once_a_blob_is_offered(peer: Any) -> None:
+def test_a_waiting_stranger_is_notified_once_a_blob_is_offered(peer: Any) -> None:
     connection = peer.connect(OTHER)
     assert peer.notices(peer.say(connection, {HELD: -1})) == []
     assert peer.notices(peer.probe.dispatch(events.BlobPushed(HELD))) == []
@@ -145,7 +145,7 @@ def test_a_waiting_stranger_is_told_once_a_blob_is_offered(peer: Any) -> None:
     assert answer(peer.probe, connection, "blobs", "has", argument=HELD) is False
 
 
-def test_a_waiting_stranger_is_told_of_a_pushed_blob_that_a_message_names_twice(peer: Any) -> None:
+def test_a_waiting_stranger_learns_of_a_pushed_blob_that_a_message_links_twice(peer: Any) -> None:
     connection = peer.connect(OTHER)
     peer.say(connection, {HELD: -1})
     peer.probe.dispatch(events.BlobPushed(HELD))

@@ -165,7 +165,7 @@ def test_a_silent_source_is_replaced_after_three_seconds(make_probe: Any) -> Non
     assert asked == [second]
 
 
-def test_only_a_feed_that_is_behind_has_the_core_woken_to_look_over_it(make_probe: Any) -> None:
+def test_only_a_feed_that_is_behind_arms_the_stall_timer(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     peer = probe.connect_ebt(2, {1: 4})
     probe.give(peer, probe.message(1, 1))
@@ -186,7 +186,7 @@ def test_a_source_that_sends_other_feeds_keeps_those_that_wait_their_turn(make_p
         assert 2 not in probe.notes(probe.wait(1.0))
 
 
-def test_an_unfaithful_source_is_left_after_three_promises(make_probe: Any) -> None:
+def test_a_source_is_dropped_after_three_unmet_claims(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     liar = probe.connect_ebt(2, {1: 2_000_000})
     asked = probe.notes()
@@ -218,7 +218,7 @@ def test_our_own_slow_store_is_not_blamed_on_the_peer(make_probe: Any) -> None:
     assert probe.log.received(probe.ids[1]) == 4
 
 
-def test_messages_are_sent_from_where_the_peer_stands(make_probe: Any) -> None:
+def test_messages_are_sent_from_the_peers_sequence_on(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     probe.hold(1, 450)
     probe.connect_ebt(2, {1: 20, 0: 0})
@@ -327,7 +327,7 @@ def test_unfollowing_says_so(make_probe: Any) -> None:
     assert probe.notes(probe.wait(0.2, step_s=0.2)) == {2: 8}
 
 
-def test_a_feed_is_kept_from_a_peer_that_its_author_blocks(make_probe: Any) -> None:
+def test_a_feed_is_withheld_from_a_peer_that_its_author_blocks(make_probe: Any) -> None:
     block = Contact(make_probe().ids[1], make_probe().ids[2], -1, 5)
     probe = make_probe(follows=2, contacts=(block,))
     probe.hold(1, 3)

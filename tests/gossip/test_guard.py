@@ -120,7 +120,7 @@ def test_a_peer_of_an_earlier_run_may_claim_more_now(make_probe: Any) -> None:
     assert probe.node.is_guarded
 
 
-def test_a_person_lifts_it_at_once(make_probe: Any) -> None:
+def test_the_user_can_lift_it_at_once(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     probe.dispatch(events.GuardLifted())
     assert not probe.node.is_guarded
@@ -137,7 +137,7 @@ def test_own_messages_that_were_lost_raise_the_guard(make_probe: Any) -> None:
     assert guards(probe) == [effects.SaveGuard(True, (probe.ids[1],))]
 
 
-def test_a_guard_that_goes_up_hears_those_who_are_connected_already(make_probe: Any) -> None:
+def test_a_raised_guard_counts_the_peers_that_are_already_connected(make_probe: Any) -> None:
     probe = make_probe()
     probe.hold(0, 1)
     old = probe.connect(2)

@@ -182,7 +182,7 @@ def test_a_refused_client_asks_for_every_feed(make_probe: Any, error: str) -> No
     ]
 
 
-def test_a_peer_that_does_not_answer_ebt_is_asked_the_old_way(make_probe: Any) -> None:
+def test_a_peer_that_does_not_answer_ebt_is_asked_feed_by_feed(make_probe: Any) -> None:
     for is_client in (True, False):
         probe = make_probe(follows=2)
         probe.connect(9, is_client=is_client)
@@ -216,7 +216,7 @@ def test_messages_of_a_history_stream_are_taken(make_probe: Any) -> None:
     assert (peer.messages_duplicate, peer.messages_ignored) == (1, 2)
 
 
-def test_a_peer_that_refuses_history_too_is_left_in_peace(make_probe: Any) -> None:
+def test_a_peer_that_refuses_history_too_is_not_asked_again(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     connection = probe.connect(9)
     probe.end(connection, 1, NOT_ALLOWED.format("ebt,replicate"))
@@ -238,7 +238,7 @@ def test_an_invalid_message_ends_its_stream_only(make_probe: Any) -> None:
     assert len(probe.of(effects.Ingest)) == 1
 
 
-def test_a_gap_in_a_stream_opens_it_anew(make_probe: Any) -> None:
+def test_a_gap_in_a_stream_reopens_it(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     connection = probe.connect(9)
     probe.end(connection, 1, "no")
@@ -249,7 +249,7 @@ def test_a_gap_in_a_stream_opens_it_anew(make_probe: Any) -> None:
     assert json.loads(call.args)[0]["seq"] == 2
 
 
-def test_more_feeds_than_streams_are_gone_round(make_probe: Any) -> None:
+def test_streams_rotate_when_there_are_more_feeds(make_probe: Any) -> None:
     probe = make_probe(follows=400)
     connection = probe.connect(900)
     probe.end(connection, 1, "no")

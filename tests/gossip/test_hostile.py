@@ -184,7 +184,7 @@ def test_a_failed_batch_no_longer_counts_as_waiting(make_probe: Any) -> None:
     assert probe.of(effects.ResumeReading, probe.everything) != []
 
 
-def test_one_run_of_messages_at_a_time_and_only_while_there_is_room(make_probe: Any) -> None:
+def test_one_run_at_a_time_and_only_while_the_buffer_has_space(make_probe: Any) -> None:
     probe = make_probe(follows=3)
     for feed in (1, 2, 3):
         probe.hold(feed, 1000)
@@ -204,7 +204,7 @@ def test_one_run_of_messages_at_a_time_and_only_while_there_is_room(make_probe: 
     assert len(probe.runs()) == 1
 
 
-def test_news_overtake_a_long_feed_every_other_time(make_probe: Any) -> None:
+def test_new_messages_overtake_a_long_feed_every_other_run(make_probe: Any) -> None:
     probe = make_probe(follows=3)
     probe.hold(1, 2_000)
     probe.hold(2, 10)

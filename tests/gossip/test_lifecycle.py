@@ -108,7 +108,7 @@ def test_blocked_and_connected_peers_are_not_dialled(make_probe: Any) -> None:
     probe.dispatch(events.AddressAdded(address(5)))
     connection = probe.connect(6)
     probe.dispatch(events.AddressAdded(address(6)))
-    probe.show_life(connection)
+    probe.answer_probe(connection)
     assert probe.of(effects.Dial, probe.wait(100.0)) == []
 
 

@@ -141,7 +141,7 @@ def test_scarce_feeds_count_and_not_many_feeds() -> None:
     assert scene.node.snapshot().addresses == ()
 
 
-def test_who_was_never_met_is_judged_by_the_follow_graph() -> None:
+def test_an_unknown_peer_is_judged_by_the_follow_graph() -> None:
     scene = Scene(dict.fromkeys(FEEDS, ()), follows={117: [ABSENT]})
     scene.offer(FEEDS)
     assert scene.dials[0] == 117
@@ -182,7 +182,7 @@ def test_a_clock_that_jumps_causes_no_burst(jump_s: float) -> None:
     assert len(scene.links) == 8
 
 
-def test_a_friend_keeps_a_place_however_little_it_carries() -> None:
+def test_a_friend_keeps_a_slot_however_little_it_carries() -> None:
     scene = among_strangers(1, 2)
     scene.up[1] = ()
     scene.offer([1, 2])
@@ -217,7 +217,7 @@ def test_of_equal_peers_the_local_one_is_taken() -> None:
     assert len(scene.links) == 8
 
 
-def test_what_a_person_asks_for_is_beyond_the_limit() -> None:
+def test_links_that_the_user_asks_for_may_exceed_the_limit() -> None:
     scene = among_strangers()
     asked = range(50, 60)
     scene.up |= dict.fromkeys(asked, ())
@@ -229,7 +229,7 @@ def test_what_a_person_asks_for_is_beyond_the_limit() -> None:
     assert len(scene.links) == len(asked) + limits.CHOSEN_LINKS_MIN
 
 
-def test_rooms_take_no_place_and_one_exchange_reaches_all_saved() -> None:
+def test_rooms_take_no_slot_and_one_exchange_reaches_all_saved() -> None:
     scene = Scene(dict.fromkeys(STRANGERS, ()), saved=STRANGERS)
     scene.dispatch(events.RoomsChanged((feed(min(set(STRANGERS) - set(scene.links))),)))
     assert len(scene.links) == 9
@@ -242,7 +242,7 @@ def test_rooms_take_no_place_and_one_exchange_reaches_all_saved() -> None:
 
 
 @pytest.mark.parametrize("are_friends", [True, False])
-def test_who_cannot_be_replaced_and_has_no_place_gets_turns(are_friends: bool) -> None:
+def test_irreplaceable_peers_without_a_slot_take_turns(are_friends: bool) -> None:
     peers = range(1, 13)
     up = dict.fromkeys(peers, ())
     scene = Scene(up, friends=peers) if are_friends else Scene(up, saved=peers)
@@ -274,7 +274,7 @@ def test_a_friend_who_returns_is_heard_although_others_carry_its_feed() -> None:
     assert scene.opened > opened
 
 
-def test_who_brought_news_gets_its_place_back() -> None:
+def test_a_peer_that_brought_messages_gets_its_slot_back() -> None:
     scene = among_strangers()
     bringer = min(scene.links)
     scene.dispatch(scene.says(bringer, encode_message(feed(100), 1, {"type": "post"})))
@@ -302,7 +302,7 @@ def test_a_flapping_friend_or_network_does_not_multiply_other_dials() -> None:
     assert len(scene.dials) < 2 * limits.SCOUTS_BURST_MAX
 
 
-def test_who_answers_too_late_gets_no_place() -> None:
+def test_a_peer_that_answers_too_late_gets_no_slot() -> None:
     scene = Scene(dict.fromkeys(STRANGERS, ()))
     scene.silent.add(20)
     scene.offer([20])
@@ -350,7 +350,7 @@ def test_after_all_are_gone_nobody_waits_and_friends_come_first() -> None:
     assert set(scene.links) == {1, 50}
 
 
-def test_after_sleep_silent_links_do_not_hold_their_places() -> None:
+def test_after_sleep_silent_links_do_not_hold_their_slots() -> None:
     scene = among_strangers()
     scene.silent = set(scene.links)
     scene.dispatch(events.Resumed())

@@ -71,7 +71,7 @@ def test_step_by_step_equals_all_at_once(edges: list[Contact], hops_max: int, pa
             assert stepwise.is_shared(author, peer) == whole.is_shared(author, peer)
 
 
-def test_who_comes_nearer_may_push_others_out() -> None:
+def test_a_feed_that_comes_nearer_may_push_others_out() -> None:
     replication = Replication(FeedId("A"))
     replication.set_hops_max(6)
     for number, (source, target) in enumerate(["AP", "PQ", "QT", "AR", "RS", "SY", "YZ"]):

@@ -48,7 +48,7 @@ def test_a_stranger_is_shown_and_not_dialled(make_probe: Any) -> None:
     assert shown.seen_at == probe.now - 5.0
 
 
-def test_who_is_unseen_is_gone(make_probe: Any) -> None:
+def test_an_unseen_peer_expires(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(STRANGER))
     probe.dispatch(seen(STRANGER), after_s=6.0)
@@ -59,7 +59,7 @@ def test_who_is_unseen_is_gone(make_probe: Any) -> None:
     assert probe.node._state.timers.next_at() is None
 
 
-def test_the_timer_alone_lets_go(make_probe: Any) -> None:
+def test_the_timer_alone_expires_a_peer(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(STRANGER))
     (wake,) = probe.of(effects.WakeAt)
@@ -68,7 +68,7 @@ def test_the_timer_alone_lets_go(make_probe: Any) -> None:
     assert topics(probe) == [("nearby-gone", probe.ids[STRANGER])]
 
 
-def test_whom_we_follow_is_dialled_and_not_kept(make_probe: Any) -> None:
+def test_a_followed_peer_is_dialled_and_not_saved(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(FRIEND))
     assert probe.of(effects.Dial) == [effects.Dial(address(FRIEND), probe.ids[FRIEND])]
@@ -85,7 +85,7 @@ def test_every_part_of_an_announced_address_counts(make_probe: Any) -> None:
     assert {dial.address for dial in dialled} == set(places)
 
 
-def test_a_person_who_asks_for_somebody_nearby_means_all_their_addresses(make_probe: Any) -> None:
+def test_asking_for_a_nearby_peer_dials_all_its_addresses(make_probe: Any) -> None:
     probe = make_probe()
     places = [address(STRANGER, host=host) for host in ("10.0.0.1", "10.0.0.2")]
     for place in places:
@@ -96,7 +96,7 @@ def test_a_person_who_asks_for_somebody_nearby_means_all_their_addresses(make_pr
     assert [dial.address for dial in probe.of(effects.Dial)] == [places[0]]
 
 
-def test_whom_others_follow_is_a_stranger(make_probe: Any) -> None:
+def test_a_peer_that_only_others_follow_is_a_stranger(make_probe: Any) -> None:
     ids = make_probe().ids
     probe = make_probe(hops_max=3, contacts=(Contact(ids[1], ids[STRANGER], 1, 1),))
     assert ids[STRANGER] in probe.node.hops()
@@ -137,7 +137,7 @@ def test_announcements_do_not_cut_the_back_off_short(make_probe: Any) -> None:
     assert probe.node.snapshot().addresses == (), "who has left is not dialled any more"
 
 
-def test_who_is_connected_is_not_shown_and_is_shown_afterwards(make_probe: Any) -> None:
+def test_a_peer_is_listed_only_while_it_is_not_connected(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(STRANGER, is_client=False)
     probe.dispatch(seen(STRANGER))
@@ -148,7 +148,7 @@ def test_who_is_connected_is_not_shown_and_is_shown_afterwards(make_probe: Any) 
     assert staged(probe) == [probe.ids[STRANGER]]
 
 
-def test_consent_is_a_persons_word(make_probe: Any) -> None:
+def test_only_the_user_gives_consent_to_dial(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(STRANGER))
     asked = events.Address(address(STRANGER), probe.ids[STRANGER])
@@ -160,7 +160,7 @@ def test_consent_is_a_persons_word(make_probe: Any) -> None:
     assert [each.source for each in probe.node.snapshot().peers] == ["lan"]
 
 
-def test_own_blocked_and_early_announcements_are_nothing(make_probe: Any) -> None:
+def test_own_blocked_and_early_announcements_are_ignored(make_probe: Any) -> None:
     ids = make_probe().ids
     probe = make_probe(contacts=(Contact(ids[0], ids[STRANGER], -1, 90),))
     probe.dispatch(seen(0))
@@ -183,7 +183,7 @@ def test_a_block_takes_a_peer_away(make_probe: Any) -> None:
     assert staged(probe) == []
 
 
-def test_who_is_dismissed_stays_away_until_asked_for(make_probe: Any) -> None:
+def test_a_dismissed_peer_is_not_dialled_until_asked_for(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(seen(FRIEND))
     probe.dispatch(events.Connected(1, probe.ids[FRIEND], True, address(FRIEND), {}))
@@ -247,7 +247,7 @@ def test_what_the_peer_signed_comes_before_what_others_say(make_probe: Any) -> N
     assert hosts == [f"10.0.0.{last}" for last in range(60, 64)]
 
 
-def test_a_flood_of_strangers_leaves_room_for_friends(make_probe: Any) -> None:
+def test_a_flood_of_strangers_does_not_displace_friends(make_probe: Any) -> None:
     probe = make_probe()
     for number in range(100, 100 + STAGED_PEERS_MAX + 50):
         probe.dispatch(seen(number))
@@ -273,7 +273,7 @@ def test_only_addresses_of_a_local_network_count(make_probe: Any, host: str) -> 
 @pytest.mark.parametrize(
     "host", ["10.1.2.3", "172.16.0.1", "192.168.0.9", "169.254.3.4", "fd00::7"]
 )
-def test_private_addresses_are_told_in_one_spelling(host: str) -> None:
+def test_private_addresses_are_normalised(host: str) -> None:
     peer = lab_feed_id(STRANGER)
     assert local_address(address(STRANGER, host=host), peer) == address(STRANGER, host=host)
     assert local_address(f"{host}:8008:{peer}", peer) == address(STRANGER, host=host)
@@ -281,7 +281,7 @@ def test_private_addresses_are_told_in_one_spelling(host: str) -> None:
     assert local_address(address(STRANGER, host=host, port=0), peer) is None
 
 
-def test_last_error_is_told_and_cleared(make_probe: Any) -> None:
+def test_last_error_is_reported_and_cleared(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(events.AddressAdded(events.Address("lab:5", probe.ids[5])))
 

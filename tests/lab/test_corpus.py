@@ -111,7 +111,7 @@ def test_a_secret_that_lies_there_already_is_never_replaced(tmp_path: Path) -> N
     assert (tmp_path / "secret").read_text() == "precious"
 
 
-def test_the_awkward_part_has_its_share(folder: Path, messages: list[Message]) -> None:
+def test_edge_cases_have_their_share(folder: Path, messages: list[Message]) -> None:
     non_ascii = sum(not message.content.isascii() for message in messages)
     fractional = sum(message.timestamp % 1 != 0 for message in messages)
     odd = [message for message in messages if b'"type":"odd-' in message.content]

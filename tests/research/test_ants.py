@@ -29,7 +29,7 @@ def test_without_a_floor_that_matters_the_law_is_the_filter_that_the_page_derive
     assert np.abs(law - filtered).max() < 0.01
 
 
-def test_no_number_of_runs_meets_the_gate_of_the_plateau() -> None:
+def test_no_number_of_runs_meets_the_tolerance_of_the_plateau() -> None:
     rows = {row.label: row for row in load("ants/open-loop").rows(Effort(1, 0.25))}
     by_law = rows["plateau by law, q = 0.1, change 2"].ours
     assert by_law == pytest.approx(0.1061, abs=0.0001)
@@ -74,7 +74,7 @@ def test_one_flow_that_came_first_shares_with_one_that_comes_later() -> None:
 
 
 @pytest.mark.campaign
-def test_the_closed_loop_meets_what_its_gates_say_of_a_colony() -> None:
+def test_the_colony_meets_the_tolerances_of_the_closed_loop() -> None:
     rows = {row.label: row for row in load("ants/closed-loop").rows(Effort(1, 0.1))}
     for label in (
         "utilisation, AIMD, buffer 50",
@@ -98,7 +98,7 @@ def test_colonies_share_a_link() -> None:
         assert index >= 0.98
 
 
-def test_a_table_and_what_it_misses_are_told_in_german() -> None:
+def test_a_table_and_its_misses_are_translated() -> None:
     done = subprocess.run(
         [sys.executable, "-m", "lichen", "lab", "reproduce", "ants/open-loop", "--jobs", "1"],
         capture_output=True,

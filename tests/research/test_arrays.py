@@ -107,7 +107,7 @@ def test_greedy_routing_without_useful_long_links_walks_the_grid() -> None:
     assert far < 100
 
 
-def test_mending_respects_the_number_of_links_and_finds_nobody_dead() -> None:
+def test_repair_respects_the_number_of_links_and_links_no_dead_peer() -> None:
     graph = random_regular(400, 5, ArrayRng(1, "mend"))
     views = ArrayRng(1, "views").others(400, np.repeat(np.arange(400)[:, None], 30, axis=1))
     is_gone = random_peers(graph, 280, ArrayRng(1, "gone"))
@@ -236,7 +236,7 @@ def test_settled_sources_are_the_tree_of_shortest_delays() -> None:
     assert told.notes == 4
 
 
-def test_a_note_is_spared_where_the_other_side_has_told_before() -> None:
+def test_a_note_is_omitted_if_the_other_side_noted_first() -> None:
     triangle = Graph(3, np.array([0, 1, 0]), np.array([1, 2, 2]))
     speakers = np.repeat(np.arange(3), triangle.degrees)
     is_slow = (speakers != 1) & (triangle.ends != 1)

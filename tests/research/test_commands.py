@@ -143,7 +143,7 @@ def test_a_peer_and_every_help_need_no_library_of_the_lab() -> None:
     subprocess.run([sys.executable, "-c", script], check=True, capture_output=True)
 
 
-def test_reproduce_tells_paper_ours_tolerance_and_pass(lichen: Lichen) -> None:
+def test_reproduce_prints_paper_ours_tolerance_and_pass(lichen: Lichen) -> None:
     command = ("lab", "reproduce", "stigmergy/traces", "beeps/threshold", "--jobs", "1")
     ended = lichen(*command)
     assert ended.code == 0
@@ -158,7 +158,7 @@ def test_reproduce_tells_paper_ours_tolerance_and_pass(lichen: Lichen) -> None:
     assert all(row.passes for row in rows)
 
 
-def test_a_gate_that_is_missed_is_said_and_fails_the_command(
+def test_a_missed_tolerance_is_reported_and_fails_the_command(
     lichen: Lichen, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     missed = Row("stigmergy/traces", "made up", 1.0, "S", None, 2.0, "± 0", False, "known why")
@@ -173,7 +173,7 @@ def test_a_gate_that_is_missed_is_said_and_fails_the_command(
     assert tables.MARKS in ended.err
 
 
-def test_a_life_is_lived_again_from_its_seed(lichen: Lichen) -> None:
+def test_a_run_is_replayed_from_its_seed(lichen: Lichen) -> None:
     first, again, other = (lichen("lab", "replay", seed) for seed in ("7", "7", "8"))
     assert first.code == 0
     assert first.out == again.out != other.out
@@ -185,7 +185,7 @@ def test_a_life_is_lived_again_from_its_seed(lichen: Lichen) -> None:
     assert told["plan"]["seed"] == told["seed"] == 7
 
 
-def test_lives_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> None:
+def test_runs_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> None:
     ended = lichen("lab", "replay", "1,2")
     assert ended.code == 3
     assert "Nothing to check in any run: " in ended.err
@@ -194,7 +194,7 @@ def test_lives_in_which_a_checker_never_fired_prove_nothing(lichen: Lichen) -> N
     assert all(name in ended.err for name in told["idle"])
 
 
-def test_a_checker_that_objects_is_said_and_its_life_made_small(
+def test_a_violation_is_reported_and_its_plan_shrunk(
     lichen: Lichen, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     def forget(_core: Any, _event: Any, _now: float) -> list[Any]:

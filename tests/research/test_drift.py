@@ -36,7 +36,7 @@ def test_late_beeps_must_count_for_the_next_slot() -> None:
     assert clashes[0] == 0 < sum(clashes)
 
 
-def test_the_table_meets_its_gate() -> None:
+def test_the_table_meets_its_tolerance() -> None:
     rows = load("beeps/drift").rows(Effort(1, 0.1))
     assert all(row.passes for row in rows if row.passes is not None)
     for row in rows:

@@ -44,7 +44,7 @@ def by(rows: list[ResultRow], name: str) -> dict[object, ResultRow]:
 
 
 @pytest.mark.parametrize("name", EXPERIMENTS)
-def test_a_seed_is_the_whole_story(name: str) -> None:
+def test_a_seed_determines_the_result(name: str) -> None:
     first, again, other = (perform(EXPERIMENTS[name], seed, SMALL[name]) for seed in (7, 7, 8))
     assert first.line() == again.line()
     assert first.hash != other.hash

@@ -41,7 +41,7 @@ from lichen.research.reproduce.table import (
         (at_least(1), 0.0, 1.0, math.inf),
     ],
 )
-def test_gates(gate: Tolerance, reference: float, good: float, bad: float) -> None:
+def test_tolerances(gate: Tolerance, reference: float, good: float, bad: float) -> None:
     assert gate.passes(reference, good)
     assert not gate.passes(reference, bad)
     assert gate.words
@@ -135,14 +135,14 @@ SHOWN = {"gossip/ssb-connectivity": 0.2, "stigmergy/evaporation": 0.2, "stigmerg
     "name",
     [pytest.param(name, marks=pytest.mark.campaign) if name in SLOW else name for name in MEETS],
 )
-def test_tables_meet_their_gates(name: str) -> None:
+def test_tables_meet_their_tolerances(name: str) -> None:
     rows = load(name).rows(Effort(1, MEETS[name]))
     missed = [f"{row.label}: {row.ours}" for row in rows if row.passes is False]
     assert not missed
 
 
 @pytest.mark.parametrize("name", SHOWN)
-def test_tables_without_gates_come_near_what_was_computed_before(name: str) -> None:
+def test_tables_without_tolerances_come_near_the_earlier_values(name: str) -> None:
     rows = load(name).rows(Effort(1, SHOWN[name]))
     assert all(row.passes is None for row in rows)
     assert all(math.isfinite(row.ours) for row in rows)
@@ -151,7 +151,7 @@ def test_tables_without_gates_come_near_what_was_computed_before(name: str) -> N
             assert row.ours == pytest.approx(row.before, abs=0.15), row.label
 
 
-def test_rounds_of_gossip_meet_their_gates_up_to_ten_thousand() -> None:
+def test_rounds_of_gossip_meet_their_tolerances_up_to_ten_thousand() -> None:
     table = load("gossip/rounds")
     rows = table.rows(Effort(1, 0.1))
     small = [row for row in rows if "100000" not in row.label]
@@ -171,7 +171,7 @@ def test_the_same_seed_gives_the_same_rows_and_another_seed_others() -> None:
     assert first != other
 
 
-def test_a_wrong_rule_misses_the_gate() -> None:
+def test_a_wrong_rule_misses_the_tolerance() -> None:
     # Demers' table with a counter that is too high by one.
     def patient(peers: int, k: int, runs: int, rng: gossip.ArrayRng) -> gossip.Rumour:
         return gossip.push_feedback(peers, k + 1, runs, rng)

@@ -101,7 +101,7 @@ def test_a_file_that_is_no_result_is_refused(tmp_path: Path) -> None:
         Results(tmp_path)
 
 
-def test_a_run_that_cannot_be_is_told_and_the_others_are_kept(
+def test_an_impossible_run_is_reported_and_the_others_are_saved(
     lichen: Lichen, tmp_path: Path
 ) -> None:
     ended = lichen(
@@ -190,7 +190,7 @@ def cluster(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[bytes]]]:
             process.wait(30)
 
 
-def test_a_cluster_gives_the_same_bytes_and_its_loss_is_told(
+def test_a_cluster_gives_the_same_bytes_and_its_loss_is_reported(
     cluster: tuple[str, subprocess.Popen[bytes]],
     lichen: Lichen,
     tmp_path: Path,

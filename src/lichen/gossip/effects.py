@@ -7,7 +7,7 @@ effect             comes back as
 ``AwaitDrain``     ``Drained``, at once if the send buffer has space
 ``ReadBlob``       ``BlobRead``
 ``FinishBlob``     ``BlobStored`` or ``BlobFailed``
-``Dial``           ``Connected`` or ``DialFailed``; nothing once its address is dialled anew, or
+``Dial``           ``Connected`` or ``DialFailed``; nothing once its address is redialled, or
                    another dial has reached the same peer
 ``Close``          ``Disconnected``
 ``Ingest``         ``Ingested`` or ``IngestFailed``; perhaps later ``Audited``, ``AuditFailed``

@@ -142,7 +142,7 @@ async def until_all_hold(calls: list[Any], count: int) -> None:
                 await asyncio.sleep(0.05)
 
 
-def live_in_the_lab() -> Counter[str]:
+def run_in_the_lab() -> Counter[str]:
     world = World(1, latency=Steady(0.0005))
     world.ingest_s = (0.001, 0.01)
     peers = [world.add_peer() for _ in range(PEERS)]
@@ -177,7 +177,7 @@ def test_eight_processes_and_eight_peers_in_the_lab_send_the_same(
     real: Counter[str] = Counter()
     for peer in peers:
         real.update(peer.end())
-    lab = live_in_the_lab()
+    lab = run_in_the_lab()
     with capsys.disabled():
         for name in real:
             share = lab[name] / real[name] - 1

@@ -57,7 +57,7 @@ class Trace:
         return self._hash.hexdigest()
 
 
-def live(world: World) -> tuple[Trace, World]:
+def play(world: World) -> tuple[Trace, World]:
     """Let peers follow, write, push a blob, part, and meet again."""
     trace = Trace(world)
     world.watcher = trace
@@ -86,8 +86,8 @@ def live(world: World) -> tuple[Trace, World]:
 
 
 def test_real_connections_and_stand_ins_leave_the_same_trace() -> None:
-    sealed_trace, sealed = live(World(7))
-    wired_trace, wired = live(WiredWorld(7))
+    sealed_trace, sealed = play(World(7))
+    wired_trace, wired = play(WiredWorld(7))
     assert wired.message_count == sealed.message_count > PEERS * PEERS
     assert wired.byte_count == sealed.byte_count
     assert wired.event_count == sealed.event_count

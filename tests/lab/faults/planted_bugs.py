@@ -47,7 +47,7 @@ def no_wake_up_is_asked_for(patch: Patch) -> None:
     patch.setattr(Timers, "next_at", _nothing)
 
 
-def stalls_are_not_looked_at(patch: Patch) -> None:
+def stalls_are_not_checked(patch: Patch) -> None:
     patch.setattr(Sources, "check_stalls", _nothing)
 
 
@@ -80,7 +80,7 @@ def the_hash_of_a_blob_is_not_checked(patch: Patch) -> None:
 # What is audited later
 
 
-class _Rash:
+class _AllAudited:
     """A log that reports all its messages as audited."""
 
     def __init__(self, log: Any) -> None:
@@ -88,17 +88,17 @@ class _Rash:
         self.clock = log.clock
 
 
-def what_is_received_is_told_to_all(patch: Patch) -> None:
+def unaudited_messages_are_announced(patch: Patch) -> None:
     begin = Ebt.__init__
 
     def init(self: Ebt, own: Any, log: Any, replication: Any) -> None:
         begin(self, own, log, replication)
-        self._log = self.sources._log = _Rash(log)  # type: ignore[assignment]
+        self._log = self.sources._log = _AllAudited(log)  # type: ignore[assignment]
 
     patch.setattr(Ebt, "__init__", init)
 
 
-def a_replaced_source_is_told_what_was_received(patch: Patch) -> None:
+def a_replaced_source_gets_the_received_sequence(patch: Patch) -> None:
     def stop(self: Sources, session: EbtSession, feed: Any) -> None:
         slot = session.slots.get(feed)
         if slot is not None and slot.is_asked:
@@ -115,11 +115,11 @@ def a_peer_with_less_is_asked_before_the_audit(patch: Patch) -> None:
 def what_is_received_is_served_as_history(patch: Patch) -> None:
     take = Session._take_run
     patch.setattr(
-        Session, "_take_run", lambda self, out, ebt, log: take(self, out, ebt, _Rash(log))
+        Session, "_take_run", lambda self, out, ebt, log: take(self, out, ebt, _AllAudited(log))
     )
 
 
-def what_was_audited_is_not_told(patch: Patch) -> None:
+def audited_messages_are_not_announced(patch: Patch) -> None:
     patch.setattr(IngestResults, "on_audited", _nothing)
 
 
@@ -156,11 +156,11 @@ def an_audit_finds_nothing(patch: Patch) -> None:
 def what_waits_for_its_audit_is_forgotten_with_the_run(patch: Patch) -> None:
     start = LabPeer.start
 
-    def start_anew(self: LabPeer) -> None:
+    def restart(self: LabPeer) -> None:
         self.log.unaudited.clear()
         start(self)
 
-    patch.setattr(LabPeer, "start", start_anew)
+    patch.setattr(LabPeer, "start", restart)
 
 
 # What a crash leaves
@@ -286,7 +286,7 @@ def nothing_is_handed_over(patch: Patch) -> None:
     patch.setattr(EbtSession, "can_send", lambda *_: False)
 
 
-def a_replaced_source_is_not_told_to_stop(patch: Patch) -> None:
+def a_replaced_source_is_not_stopped(patch: Patch) -> None:
     patch.setattr(Sources, "_stop", _nothing)
 
 
@@ -317,7 +317,7 @@ def a_run_is_never_confirmed(patch: Patch) -> None:
     patch.setattr(Node, "_on_messages_sent", _nothing)
 
 
-def room_in_the_pipe_is_not_noticed(patch: Patch) -> None:
+def a_drained_pipe_is_not_noticed(patch: Patch) -> None:
     patch.setattr(Node, "_on_drained", _nothing)
 
 
@@ -339,7 +339,7 @@ def a_blocked_peer_is_sent_what_was_ready(patch: Patch) -> None:
     patch.setattr(Ebt, "refuse", _nothing)
 
 
-def old_peers_are_not_told_of_news(patch: Patch) -> None:
+def old_peers_get_no_new_messages(patch: Patch) -> None:
     patch.setattr(HistoryServer, "grew", lambda *_: False)
 
 
@@ -352,7 +352,7 @@ def a_failed_write_is_forgotten(patch: Patch) -> None:
     )
 
 
-def a_dropped_connection_is_kept_in_mind(patch: Patch) -> None:
+def a_dropped_connection_is_not_forgotten(patch: Patch) -> None:
     forget = Lifecycle._forget
 
     def keep(self: Lifecycle, session: Session, reason: str, now: float) -> None:
@@ -365,8 +365,8 @@ def a_dropped_connection_is_kept_in_mind(patch: Patch) -> None:
 # Blobs
 
 
-def wants_are_not_told(patch: Patch) -> None:
-    patch.setattr(BlobExchange, "tell", _nothing)
+def wants_are_not_sent(patch: Patch) -> None:
+    patch.setattr(BlobExchange, "queue_notice", _nothing)
 
 
 def a_stalled_blob_is_waited_for(patch: Patch) -> None:

@@ -12,7 +12,7 @@ FAULTS_MAX = 10
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.json")), ids=lambda path: path.stem)
-def test_a_life_that_failed_ends_well(path: Path) -> None:
+def test_a_plan_that_once_failed_passes(path: Path) -> None:
     plan = read_plan(path)
     assert len(plan.faults) <= FAULTS_MAX
     outcome = run_plan(plan)

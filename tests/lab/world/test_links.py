@@ -105,7 +105,7 @@ def test_a_clogged_pipe_gives_everything_at_once_in_order() -> None:
     assert came == [(15.0, 1), (15.0, 2), (15.0, 3)]
 
 
-def test_what_is_not_read_waits_and_room_is_told_afterwards() -> None:
+def test_unread_data_waits_and_the_drain_is_reported_afterwards() -> None:
     world, end = linked()
     came: list[int] = []
     rooms: list[float] = []

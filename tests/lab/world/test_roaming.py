@@ -27,7 +27,7 @@ def leave_network(peer: LabPeer) -> None:
 
 @pytest.mark.parametrize("seed", range(10))
 @pytest.mark.parametrize("event", [events.Resumed(), events.NetworkChanged(is_online=True)])
-def test_news_come_soon_after_a_change_that_was_noticed(seed: int, event: events.Event) -> None:
+def test_new_messages_arrive_soon_after_a_noticed_change(seed: int, event: events.Event) -> None:
     world, (roamer, *others) = friends(seed)
     leave_network(roamer)
     for other in others:
@@ -52,7 +52,7 @@ def test_an_hour_without_network_costs_no_time_afterwards() -> None:
     assert roamer.has(others[0]) == 3
 
 
-def test_who_is_still_there_is_not_disturbed() -> None:
+def test_working_links_are_not_disturbed() -> None:
     world, peers = friends(2)
     before = [set(peer.ends) for peer in peers]
     for peer in peers:

@@ -51,7 +51,7 @@ def test_a_clock_that_jumps_forward_fires_its_deadlines() -> None:
     assert delay_s(second, first) < 60.0
 
 
-def test_nobody_is_told_that_a_peer_has_vanished() -> None:
+def test_nobody_is_notified_when_a_peer_vanishes() -> None:
     world, first, second = pair()
     second.vanish()
     third = world.add_peer()

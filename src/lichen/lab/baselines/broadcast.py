@@ -63,7 +63,7 @@ class Flood:
 
     def _receive_item(self, connection: ConnectionId, item: bytes, now: float) -> list[Effect]:
         raw = self._peer.world.feed_format.parse(item)
-        assert isinstance(raw, RawMessage), "rivals meet honest peers only"
+        assert isinstance(raw, RawMessage), "baselines meet honest peers only"
         return self._receive_message(connection, raw)
 
     def _receive_message(self, connection: ConnectionId, raw: RawMessage) -> list[Effect]:

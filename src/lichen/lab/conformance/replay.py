@@ -148,8 +148,8 @@ class _LabReplay:
         self._steps = recording.steps
         self._replayer = _Replayer(recording)
         self._step: Step | None = None
-        self._heard: list[Event] = []
-        self._said = self._effects = 0
+        self._reported: list[Event] = []
+        self._received = self._effects = 0
         self._reports: dict[str, int] = {}
         self.world = World(0, latency=Steady(0.0), is_sealed=False)
         self.world.jitter = 0.0
@@ -165,7 +165,7 @@ class _LabReplay:
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Handle a recorded event, or retain one of the lab's own for comparison."""
         if self._step is None:
-            self._heard.append(event)
+            self._reported.append(event)
             return []
         assert now == self._step.now, "the world's clock is that of the recording"
         return self._replayer.handle(self._step, event)
@@ -182,7 +182,7 @@ class _LabReplay:
                 self._play(step, event_of(step.event))
             except DeviationError as error:
                 raise DeviationError(f"step {number}, {step.event['is']}: {error}") from None
-        return Compared(self._effects, self._said, self._reports)
+        return Compared(self._effects, self._received, self._reports)
 
     def _play(self, step: Step, event: Event) -> None:
         self.world.run(until=step.now)
@@ -248,26 +248,28 @@ class _LabReplay:
             end.pipe = Pipe(self.world, end, _lose, 0.0, _WIDE_BYTES_PER_S)
             end.owner.ends[event.connection] = end
 
-    def _receive(self, end: End | None, said: MuxrpcEvent) -> None:
+    def _receive(self, end: End | None, recorded: MuxrpcEvent) -> None:
         """Pass the remote peer's command through the lab's call table, and compare the event."""
-        if end is None or isinstance(said, FrameArriving):  # the lab's links carry whole frames
+        if end is None or isinstance(recorded, FrameArriving):  # the lab's links carry whole frames
             return
-        heard, answer = end.calls.receive(_command(said))
-        if heard != said:
-            raise DeviationError(f"the lab's calls heard {heard!r:.300} in place of {said!r:.300}")
+        heard, answer = end.calls.receive(_command(recorded))
+        if heard != recorded:
+            raise DeviationError(
+                f"the lab's calls heard {heard!r:.300} in place of {recorded!r:.300}"
+            )
         if answer is not None:
             end.pipe.put(answer)
-        self._said += 1
+        self._received += 1
 
     def _expect(self, event: Event) -> None:
         """Find the lab's own report of this event, and compare it."""
         wanted = _timeless(event)
-        for place, heard in enumerate(self._heard):
+        for place, heard in enumerate(self._reported):
             if type(heard) is type(event) and _of(heard) == _of(event):
-                del self._heard[place]
+                del self._reported[place]
                 self._same(wanted, _timeless(heard))
                 return
-        raise DeviationError(f"the lab reports no {wanted!r:.300}, but {self._heard[:3]!r:.300}")
+        raise DeviationError(f"the lab reports no {wanted!r:.300}, but {self._reported[:3]!r:.300}")
 
     def _same(self, before: Event, now: Event) -> None:
         if plain(before) != plain(now):
@@ -297,14 +299,16 @@ def _timeless(event: Event) -> Event:
     return event
 
 
-def _command(said: CallReceived | ItemsReceived | AnswerReceived | CallEnded) -> Command:
+def _command(recorded: CallReceived | ItemsReceived | AnswerReceived | CallEnded) -> Command:
     """Return the remote command that causes this event, with the remote call number."""
-    match said:
+    match recorded:
         case CallReceived():
-            return OpenCall(-said.call, said.name, said.args, said.kind)
+            return OpenCall(-recorded.call, recorded.name, recorded.args, recorded.kind)
         case ItemsReceived():
-            return SendItems(-said.call, said.body_type, said.items)
+            return SendItems(-recorded.call, recorded.body_type, recorded.items)
         case AnswerReceived():
-            return Answer(-said.call, said.body_type, said.body)
+            return Answer(-recorded.call, recorded.body_type, recorded.body)
         case _:
-            return EndCall(-said.call, said.error, said.error_name, said.error_details)
+            return EndCall(
+                -recorded.call, recorded.error, recorded.error_name, recorded.error_details
+            )

@@ -167,7 +167,7 @@ class _Generator:
         filling = self._rng.pick("xé日")
         content: Content = {"type": "post", "text": ""}
         empty = self._create(author, _draft_of(content))
-        assert empty is not None, "an empty post has room"
+        assert empty is not None, "an empty post fits"
         indented = canonicalize(empty.data).indented.decode()
         content["text"] = filling * (units - len(indented.encode("utf-16-le")) // 2)
         return _Draft(_draft_of(content).text, "odd")

@@ -57,11 +57,6 @@ def fuzz(
     return Fuzzed(runs, events, virtual_s, tuple(failures), dict(tally.counts), fault)
 
 
-def shrink_seed(seed: int) -> Plan:
-    """Return the smallest failing plan of a seed that fails."""
-    return shrink(draw_plan(seed))
-
-
 class Shrinker:
     """Shrinks a plan by delta debugging (Zeller and Hildebrandt 2002).
 

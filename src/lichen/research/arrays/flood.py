@@ -71,7 +71,7 @@ def flood(
     is_open: Flags = _ALL if is_gone is None else np.asarray(~is_gone[graph.ends])
     is_heard = is_open
     if loss > 0:
-        assert rng is not None, "losing messages takes chance"
+        assert rng is not None, "losing messages needs a random generator"
         is_kept = ~rng.flags(loss, len(graph.ends))
         is_heard = is_kept if is_gone is None else is_kept & is_open
     is_fast = (engine or best_engine()) is Engine.NUMBA

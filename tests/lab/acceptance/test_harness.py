@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from lichen.gossip.effects import Dial, Effect
-from lichen.gossip.events import Event
+from lichen.gossip.events import Event, Woke
 from lichen.gossip.node import Node
 from lichen.lab.acceptance import community, laptop
 from lichen.lab.acceptance.harness import (
@@ -17,12 +17,15 @@ from lichen.lab.acceptance.harness import (
     Baseline,
     Figure,
     FriendWatch,
+    Gate,
     Meter,
     Scenario,
     populate,
 )
 from lichen.lab.baselines.neighbours import RandomNeighbours, SsbConn
+from lichen.lab.faults.byzantine import Mute
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.world import World
 
 BENCH = Path(__file__).parents[3] / "bench" / "network.py"
 
@@ -51,7 +54,7 @@ def test_a_figure_passes_only_within_its_bounds() -> None:
 
 
 @pytest.mark.parametrize("scenario", [community.carriers, community.crash, laptop.friend])
-def test_a_gate_tells_the_deployed_core_from_one_that_never_dials(scenario: Scenario) -> None:
+def test_a_scenario_fails_a_core_that_never_dials(scenario: Scenario) -> None:
     assert [figure for figure in scenario(1, 30, None) if not figure.passes] == []
     assert not scenario(1, 30, NeverDials)[0].passes
 
@@ -103,8 +106,26 @@ def test_ssb_conn_keeps_two_links_and_tries_three_dead_addresses_in_five_minutes
     assert before.isdisjoint(first.ends)
 
 
-def test_the_benchmark_runs_a_gate_with_its_rivals() -> None:
+def test_the_benchmark_runs_a_scenario_with_its_baselines() -> None:
     command = [sys.executable, str(BENCH), "carriers", "--seeds", "4", "--scale", "0.04", "--json"]
     run = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
     assert (run["seed"], run["size"], run["passes"]) == (4, 20, True)
     assert set(run["figures"][0]["rivals"]) == {"random", "ssb-conn"}
+
+
+def test_a_scenario_written_with_the_released_names_runs() -> None:
+    def measure(seed: int, size: int) -> list[Figure]:
+        world = World(seed)
+        peer, *others = (world.add_peer(make_brain=NeverDials) for _ in range(size))
+        assert isinstance(peer.brain, NeverDials)
+        assert (peer.chance, peer.audit_chance) == (peer.rng, peer.audit_rng)
+        assert (world.chance, peer.untold) == (world.rng, 0)
+        peer.crook = mute = Mute()
+        assert peer.behaviour is mute
+        peer.offer(*others)
+        before = world.event_count
+        world.tell(peer, Woke())
+        return [Figure("events", "", world.event_count - before, at_least=1, rivals={})]
+
+    gate = Gate(name="released", measure=measure, size=3)
+    assert gate.measure(1, gate.size)[0].passes

@@ -1,7 +1,7 @@
 "use strict"
 
-// What the benches that ask ssb-db2 questions share: a peer with plugins, a file of messages taken
-// in, a question asked again and again. Written as its documentation does it.
+// Shared by the ssb-db2 benchmarks: start a peer with plugins, import a file of messages, and time
+// a query. It follows the documentation of ssb-db2.
 
 const fs = require("fs")
 const zlib = require("zlib")
@@ -9,7 +9,7 @@ const readline = require("readline")
 
 const BATCH = 1000
 
-// A peer of its own, or that of the secret's file, in the folder asked.path.
+// Start a peer in the folder asked.path, with a new key or that of the secret file.
 function open (asked, ...plugins) {
   const ssbKeys = require("ssb-keys")
   const stack = require("secret-stack")({ caps: require("ssb-caps") })
@@ -50,8 +50,8 @@ async function ask (question, runs) {
   return { found, taken, cpu_ms: (used.user + used.system) / 1e3 / runs }
 }
 
-// Runs the whole, writes what it returns as one JSON object, and ends the process.
-function tell (main) {
+// Run a benchmark, print its result as one JSON object, and exit.
+function report (main) {
   console.log = console.info = console.error
   main().then(
     (told) => process.stdout.write(JSON.stringify(told) + "\n", () => process.exit(0)),
@@ -62,4 +62,4 @@ function tell (main) {
   )
 }
 
-module.exports = { open, load, ask, tell }
+module.exports = { open, load, ask, report }

@@ -49,7 +49,7 @@ def test_a_long_feed_returns_from_a_slow_neighbour_to_a_quick_one() -> None:
     assert seconds < 8, "the slow link needs 17 s for one feed"
 
 
-def test_news_come_once_and_about_as_quickly_as_by_flood() -> None:
+def test_new_messages_arrive_once_and_about_as_fast_as_by_flood() -> None:
     ours, flood, tree = (
         Mesh(1, 24, core, receipts=False).spread(2) for core in (None, Flood, Plumtree)
     )

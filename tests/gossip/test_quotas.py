@@ -18,8 +18,8 @@ ONE, TWO = (BlobId(f"&{letter * 43}=.sha256") for letter in "AE")
 def test_a_feed_pauses_at_its_quota(make_probe: Any, is_total: bool) -> None:
     probe = make_probe()
     messages = [probe.message(9, sequence) for sequence in range(1, 9)]
-    room = 3 * len(messages[0])
-    kept = FeedsSought("a", {FAR: inf}, room) if is_total else FeedsSought("a", {FAR: room}, inf)
+    quota = 3 * len(messages[0])
+    kept = FeedsSought("a", {FAR: inf}, quota) if is_total else FeedsSought("a", {FAR: quota}, inf)
     probe.dispatch(kept)
     connection = probe.connect_ebt(1, {9: 16})
     probe.give(connection, *messages)
@@ -50,7 +50,7 @@ def test_a_history_stream_pauses_too(make_probe: Any) -> None:
     assert FAR in probe.node.wanted()
 
 
-def test_nothing_is_fetched_for_the_author_of_a_further_feed(peer: Any) -> None:
+def test_nothing_is_fetched_for_the_author_of_an_extra_feed(peer: Any) -> None:
     peer.probe.dispatch(FeedsSought("a", {FAR: inf}, inf))
     peer.say(peer.connect(9), {ONE: -1})
     assert peer.probe.node.snapshot().blobs_wanted == 0
@@ -67,11 +67,11 @@ def test_a_holder_withdraws_only_its_own_wants(peer: Any) -> None:
 
 
 @pytest.mark.parametrize(("room", "total"), [(9, inf), (inf, 9)])
-def test_a_blob_is_fetched_only_if_it_fits(peer: Any, room: float, total: float) -> None:
+def test_a_blob_is_fetched_only_if_it_fits(peer: Any, quota: float, total: float) -> None:
     first, second = peer.connect(1), peer.connect(2)
-    peer.probe.dispatch(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: room}, total))
+    peer.probe.dispatch(BlobsSought("a", {ONE: FAR, TWO: FAR}, {FAR: quota}, total))
     assert len(peer.gets(peer.say(first, {ONE: 5}))) == 1
     assert peer.gets(peer.say(second, {TWO: 5})) == []
-    assert peer.gets(peer.probe.dispatch(BlobsSought("a", {TWO: FAR}, {FAR: room}, total))) == []
+    assert peer.gets(peer.probe.dispatch(BlobsSought("a", {TWO: FAR}, {FAR: quota}, total))) == []
     assert peer.gets(peer.probe.dispatch(BlobStored(ONE, 5))) == []
     assert [blob for *_, blob in peer.gets(peer.want(TWO))] == [TWO]

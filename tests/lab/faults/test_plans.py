@@ -17,21 +17,21 @@ from lichen.lab.faults.run import CHECKS
 SEEDS = int(os.environ.get("LICHEN_LAB_SEEDS", sized("30", "75")))
 
 
-def test_all_lives_end_well_and_every_checker_had_something_to_check() -> None:
+def test_all_plans_pass_and_every_checker_had_something_to_check() -> None:
     done = fuzz(range(SEEDS))
     assert done.fault is None, done.fault
     assert done.runs == SEEDS
     assert set(done.looks) == set(CHECKS)
 
 
-def test_a_run_in_which_a_checker_never_looked_fails_in_words() -> None:
+def test_a_campaign_in_which_a_checker_never_ran_fails() -> None:
     done = fuzz(range(1))
     assert not done.failures
     assert done.fault is not None
     assert done.fault.startswith("These checkers never had anything to check")
 
 
-def test_a_tally_counts_looks_and_raises_what_does_not_hold() -> None:
+def test_a_tally_counts_checks_and_raises_on_a_violation() -> None:
     tally = Tally()
     tally.hold("one", True, "fine")
     with pytest.raises(InvariantError, match="two: not fine"):

@@ -54,7 +54,7 @@ def serve(peer: Any, found: list[Any], queued_bytes: int = 0) -> list[Any]:
 
 
 @pytest.mark.parametrize("form", ["text", "id", "hash", "key"])
-def test_a_blob_is_served_in_runs_when_there_is_room(peer: Any, form: str) -> None:
+def test_a_blob_is_served_in_runs_as_the_buffer_drains(peer: Any, form: str) -> None:
     offer(peer)
     one = peer.connect(STRANGER)
     found = get(peer, one, -1, BLOB if form == "text" else {form: BLOB, "max": len(DATA)})
@@ -183,7 +183,7 @@ def test_has_of_nonsense_is_refused(peer: Any, argument: Any) -> None:
     assert error.startswith(("invalid id:", "too many ids"))
 
 
-def test_changes_are_told_to_friends_only(peer: Any) -> None:
+def test_changes_are_sent_to_friends_only(peer: Any) -> None:
     one, stranger = peer.connect(1), peer.connect(STRANGER)
     for connection in (one, stranger):
         peer.probe.call(connection, "blobs", "changes", kind=CallKind.SOURCE, number=-7)
@@ -218,7 +218,7 @@ def test_a_peer_without_wants_is_asked_by_has_and_changes(peer: Any) -> None:
     assert probe.opened() == [], "this too is refused: it is left alone"
 
 
-def test_an_end_without_an_error_or_after_data_is_no_sign_of_the_old_way(peer: Any) -> None:
+def test_an_end_without_an_error_or_after_data_starts_no_fallback(peer: Any) -> None:
     one, two = peer.connect(1), peer.connect(2)
     peer.probe.end(one, peer.wants_calls[one])
     assert peer.probe.opened() == []

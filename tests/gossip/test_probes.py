@@ -20,14 +20,16 @@ OCCASIONS = (events.Resumed(), events.NetworkChanged(is_online=True))
 
 
 @pytest.mark.parametrize("occasion", OCCASIONS)
-def test_who_shows_no_life_is_closed_and_dialled_at_once(make_probe: Any, occasion: Any) -> None:
+def test_a_peer_that_fails_its_probe_is_closed_and_redialled(
+    make_probe: Any, occasion: Any
+) -> None:
     probe = make_probe()
     probe.dispatch(events.AddressAdded(address(5)))
     probe.dispatch(events.AddressAdded(address(6)))
     dead, alive = probe.connect(5), probe.connect(6)
     probe.wait(100.0)
     probe.dispatch(occasion)
-    probe.show_life(alive)
+    probe.answer_probe(alive)
     assert not probe.of(effects.Close, probe.wait(TEST_S_MAX - 1.0))
     found = probe.wait(1.0)
     assert [(each.connection, each.reason) for each in probe.of(effects.Close, found)] == [
@@ -37,16 +39,16 @@ def test_who_shows_no_life_is_closed_and_dialled_at_once(make_probe: Any, occasi
     assert not probe.of(effects.Close, probe.wait(100.0)), "the other one is in no doubt"
 
 
-def test_a_refusal_is_a_sign_of_life_and_no_fault(make_probe: Any) -> None:
+def test_a_refusal_answers_the_probe_and_is_no_error(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5)
     probe.dispatch(events.Resumed())
-    probe.show_life(connection)
+    probe.answer_probe(connection)
     (peer,) = probe.node.snapshot().peers
     assert peer.last_error is None
 
 
-def test_who_sends_or_takes_much_may_answer_later(make_probe: Any) -> None:
+def test_a_busy_peer_may_answer_its_probe_later(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5)
     probe.dispatch(events.Resumed())
@@ -61,13 +63,13 @@ def test_who_sends_or_takes_much_may_answer_later(make_probe: Any) -> None:
 
 
 @pytest.mark.parametrize("asks_for_life", [True, False])
-def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, asks_for_life: bool) -> None:
+def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, is_probed: bool) -> None:
     """Rounding must not make a core wake itself forever at one instant."""
     for step in range(200):
         probe = make_probe()
         probe.now += step / 7 + 0.001
         probe.connect(5)
-        if asks_for_life:
+        if is_probed:
             probe.dispatch(events.Resumed())
         while not probe.of(effects.Close):
             before = probe.now
@@ -77,13 +79,15 @@ def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, asks_for_lif
             assert probe.now > before
 
 
-def test_a_person_who_asks_for_a_connected_peer_waits_for_a_sign_of_life(make_probe: Any) -> None:
+def test_asking_for_a_connected_peer_waits_for_a_probe(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5)
     assert probe.node.is_reached(probe.ids[5])
     probe.dispatch(events.AddressAdded(address(5)))
     assert not probe.node.is_reached(probe.ids[5])
-    assert probe.of(effects.Reached, probe.show_life(connection)) == [effects.Reached(probe.ids[5])]
+    assert probe.of(effects.Reached, probe.answer_probe(connection)) == [
+        effects.Reached(probe.ids[5])
+    ]
     assert probe.node.is_reached(probe.ids[5])
     probe.dispatch(events.AddressAdded(address(5)))
     assert probe.of(effects.Dial, probe.wait(TEST_S_MAX)) != [], "dead: dialled at once"
@@ -109,7 +113,7 @@ def test_being_offline_is_no_failure_of_a_peer(make_probe: Any) -> None:
     assert [dial.address for dial in probe.of(effects.Dial)] == ["lab:5"]
 
 
-def test_no_way_there_does_not_grow_the_wait() -> None:
+def test_a_dial_without_a_network_does_not_grow_the_backoff() -> None:
     schedule = Schedule(random.Random(1))
     schedule.add(address(1), 0.0)
     now = 0.0
@@ -121,7 +125,7 @@ def test_no_way_there_does_not_grow_the_wait() -> None:
     assert entry.failures == 0
 
 
-def test_a_dial_that_began_in_another_network_begins_anew(make_probe: Any) -> None:
+def test_a_dial_restarts_after_a_change_of_network(make_probe: Any) -> None:
     probe = make_probe()
     probe.dispatch(events.AddressAdded(address(5)))
     probe.wait(3.0)
@@ -129,7 +133,7 @@ def test_a_dial_that_began_in_another_network_begins_anew(make_probe: Any) -> No
     assert [dial.address for dial in probe.of(effects.Dial)] == ["lab:5"]
 
 
-def test_what_a_person_asks_for_waits_for_nothing(make_probe: Any) -> None:
+def test_a_dial_that_the_user_asks_for_starts_at_once(make_probe: Any) -> None:
     probe = make_probe()
     book = tuple(address(number) for number in range(1, 101))
     found = probe.dispatch(events.Started((), book, 1, is_guarded=False))
@@ -141,7 +145,7 @@ def test_what_a_person_asks_for_waits_for_nothing(make_probe: Any) -> None:
     assert not probe.of(effects.Dial), "the others have no more room than before"
 
 
-def test_who_was_there_last_time_is_dialled_first(make_probe: Any) -> None:
+def test_peers_that_answered_last_time_are_dialled_first(make_probe: Any) -> None:
     probe = make_probe(follows=0)
     dead = [Address(f"lab:{n}", lab_feed_id(n), failures=7) for n in range(1, 101)]
     found = probe.dispatch(events.Started((), (*dead, address(200)), 1, is_guarded=False))
@@ -158,7 +162,7 @@ def test_a_silent_address_does_not_hold_up_the_next_one_of_its_peer(make_probe: 
     assert not any(each.is_dialling for each in probe.node.snapshot().addresses)
 
 
-def test_pings_tell_the_time_of_a_clock_that_was_set(make_probe: Any) -> None:
+def test_pings_carry_the_time_of_a_clock_that_was_set(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5, is_client=False)
     probe.call(connection, "gossip", "ping")

@@ -30,7 +30,7 @@ RARE = {
     "a_failed_write_is_forgotten",
     "a_stalled_blob_is_waited_for",
     "another_peer_is_not_asked_after_a_failed_audit",
-    "old_peers_are_not_told_of_news",
+    "old_peers_get_no_new_messages",
     "the_hash_of_a_blob_is_not_checked",
     "what_was_sent_counts_as_received",
 }
@@ -43,8 +43,8 @@ LIKELY_SEEDS = {
     "distrust_is_forgotten_with_the_run": 5,
     "an_audit_finds_nothing": 5,
     "nothing_is_handed_over": 44,
-    "stalls_are_not_looked_at": 9,
-    "a_replaced_source_is_told_what_was_received": 11,
+    "stalls_are_not_checked": 9,
+    "a_replaced_source_gets_the_received_sequence": 11,
     "blocks_are_ignored_when_feeds_are_shared": 20,
     "a_new_block_changes_nothing": 20,
     "blocked_peers_are_let_in": 20,
@@ -55,7 +55,7 @@ LIKELY_SEEDS = {
 """Late seeds that once found a bug, which are tried first. A stale one only costs time."""
 
 
-def lives_until_found(seeds: int) -> int | None:
+def plans_until_found(seeds: int) -> int | None:
     """Return how many plans it takes until one fails."""
     return next((seed + 1 for seed in range(seeds) if run_plan(draw_plan(seed)).failure), None)
 
@@ -83,7 +83,7 @@ def test_nearly_all_planted_bugs_are_found_in_a_campaign() -> None:
     for name, plant in BUGS.items():
         with pytest.MonkeyPatch.context() as patch:
             plant(patch)
-            found[name] = lives_until_found(SEEDS)
+            found[name] = plans_until_found(SEEDS)
         print(f"{name}: {found[name] or 'not found'}", flush=True)
     missed = [name for name, runs in found.items() if runs is None]
     assert len(missed) <= (1 - FOUND_SHARE) * len(BUGS), missed
@@ -108,7 +108,7 @@ def test_a_claim_that_was_taken_back_and_is_still_believed_shows(
     assert (run_plan(plan).check or "").startswith("same")
 
 
-def test_a_failing_life_is_made_small(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_failing_plan_is_shrunk(monkeypatch: pytest.MonkeyPatch) -> None:
     BUGS["what_was_sent_counts_as_received"](monkeypatch)
     plan = failing_plan("what_was_sent_counts_as_received", 200)
     assert plan is not None

@@ -179,7 +179,7 @@ def test_silence_while_we_do_not_read_is_no_stall(peer: Any) -> None:
     assert peer.probe.errors(peer.probe.wait(DOWNLOAD_STALL_S * 2)) == ["stalled"]
 
 
-def test_a_blob_that_drips_is_given_up_in_the_end(peer: Any) -> None:
+def test_a_download_that_trickles_is_abandoned(peer: Any) -> None:
     one = peer.connect(1)
     peer.want(BLOB)
     peer.say(one, {BLOB: len(DATA)})

@@ -39,7 +39,7 @@ def test_the_small_world_is_praised_only_where_it_wins() -> None:
     assert "is slower than the random regular net and more robust" in mixed
 
 
-def test_nets_that_never_tell_are_named() -> None:
+def test_networks_that_never_deliver_are_named() -> None:
     said = summary([topology(tree=(None, 0.3, 1.0), small_world=(11.0, 0.9, 6.0))], ENGLISH)
     assert "tree never tells 90 %" in said
     assert "The small world needs 6 steps of links a peer" in said
@@ -48,7 +48,7 @@ def test_nets_that_never_tell_are_named() -> None:
     assert nobody.endswith("The small world is not among those that do.")
 
 
-def test_faults_under_loss_are_said_and_no_others() -> None:
+def test_only_errors_that_occur_under_loss_are_mentioned() -> None:
     quiet = summary([perform(EXPERIMENTS["election"], 1, {"peers": 100})], ENGLISH)
     assert quiet.endswith("every way ends without a fault.")
     values: Values = {"peers": 300, "net": "random", "loss": 0.1, "silent": 0.1}
@@ -58,13 +58,13 @@ def test_faults_under_loss_are_said_and_no_others() -> None:
     assert re.search(r"acknowledged tree reaches \d\d\.\d %, flooding reaches 100\.0 %", tree)
 
 
-def test_the_page_has_the_reading_and_experiments_without_one_have_none() -> None:
+def test_the_page_has_a_summary_only_if_the_experiment_has_one() -> None:
     run = perform(EXPERIMENTS["broadcast"], 1, {"peers": 100})
     assert f"<p>{summary([run], ENGLISH)}</p>" in report([run], ENGLISH)
     assert summary([perform(EXPERIMENTS["flood"], 1, {"peers": 100})], ENGLISH) == ""
 
 
-def test_page_picture_and_reading_speak_the_language_of_the_reader() -> None:
+def test_page_plot_and_summary_use_the_readers_language() -> None:
     run = perform(EXPERIMENTS["broadcast"], 1, {"peers": 100, "loss": 0.0, "gone": 0.1})
     page = report([run], GERMAN)
     assert '<html lang="de">' in page
@@ -75,7 +75,7 @@ def test_page_picture_and_reading_speak_the_language_of_the_reader() -> None:
         assert english not in re.sub(r"<title>.*</h1>", "", page, flags=re.DOTALL), english
 
 
-def test_every_reading_is_told_in_german() -> None:
+def test_every_summary_is_translated() -> None:
     wins = [
         topology(regular=(18.0, 0.7, 17.0), small_world=(11.0, 0.9, 6.0), tree=(None, 0.1, 1.0))
     ]
