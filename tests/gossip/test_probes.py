@@ -62,7 +62,7 @@ def test_a_busy_peer_may_answer_its_probe_later(make_probe: Any) -> None:
     assert probe.of(effects.Close, probe.wait(TEST_S_MAX))
 
 
-@pytest.mark.parametrize("asks_for_life", [True, False])
+@pytest.mark.parametrize("is_probed", [True, False])
 def test_a_deadline_is_over_when_its_time_has_come(make_probe: Any, is_probed: bool) -> None:
     """Rounding must not make a core wake itself forever at one instant."""
     for step in range(200):

@@ -48,8 +48,8 @@ def test_real_signatures_change_nothing_but_themselves() -> None:
 def test_the_trace_does_not_depend_on_how_python_hashes(hash_seed: str) -> None:
     program = (
         "from lichen.lab.faults.plan import draw_plan\n"
-        "from lichen.lab.faults.run import live\n"
-        "print(*(live(draw_plan(seed)).trace_hash for seed in (5, 6, 7)))\n"
+        "from lichen.lab.faults.run import run_plan\n"
+        "print(*(run_plan(draw_plan(seed)).trace_hash for seed in (5, 6, 7)))\n"
     )
     done = subprocess.run(
         [sys.executable, "-c", program],
