@@ -4,11 +4,9 @@ from collections.abc import Sequence
 
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Connected, Event, ReceiptRecalled, ReceiptsWanted
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
-from lichen.lab.world.world import World
-from lichen.wire.events import Command
+from lichen.lab.world.world import Watcher, World
 from twins import scenario
 from twins.records import Record
 from twins.scenario import PEERS, Phase, Scenario
@@ -24,7 +22,7 @@ class Delays:
         return scenario.delay_s(sender, receiver)
 
 
-class Recorder:
+class Recorder(Watcher):
     """A ``Watcher`` that records each peer, and has it ask for receipts as a shell does."""
 
     def __init__(self) -> None:
@@ -34,9 +32,6 @@ class Recorder:
         self.records[peer.number].add(event, peer.world.now)
         if isinstance(event, Connected):
             peer.world.after(0.0, peer.world.dispatch, peer, ReceiptRecalled(event.connection, 0))
-
-    def delivered(self, end: End, command: Command) -> None:
-        """Do nothing: the core gets an event for it."""
 
     def published(self, peer: LabPeer, _sequence: int, _data: bytes, _branch: int) -> None:
         peer.world.after(0.0, peer.world.dispatch, peer, ReceiptsWanted())

@@ -16,9 +16,9 @@ def test_first_draws_of_a_seed_never_change() -> None:
 
 def test_streams_do_not_disturb_each_other() -> None:
     first = ArrayRng(1, "a")
-    before = ArrayRng(1, "a").stream("b").fractions(5).tolist()
+    before = ArrayRng(1, "a", "b").fractions(5).tolist()
     first.fractions(1000)
-    assert first.stream("b").fractions(5).tolist() == before
+    assert ArrayRng(1, "a", "b").fractions(5).tolist() == before
     assert ArrayRng(1, "c").fractions(5).tolist() != ArrayRng(2, "c").fractions(5).tolist()
 
 

@@ -24,20 +24,12 @@ _COUNT_MAX = 1_000
 class ArrayRng:
     """A stream of random arrays, identified by a seed and names."""
 
-    __slots__ = ("_name", "_words")
+    __slots__ = ("_words",)
 
     def __init__(self, seed: int, *names: str | int) -> None:
-        self._name = "/".join(["lichen lab", str(seed), *map(str, names)])
-        digest = hashlib.sha256(self._name.encode()).digest()
+        name = "/".join(["lichen lab", str(seed), *map(str, names)])
+        digest = hashlib.sha256(name.encode()).digest()
         self._words = np.random.PCG64(int.from_bytes(digest[:16], "big"))
-
-    def stream(self, *names: str | int) -> "ArrayRng":
-        """Return an independent substream."""
-        made = ArrayRng.__new__(ArrayRng)
-        made._name = "/".join([self._name, *map(str, names)])
-        digest = hashlib.sha256(made._name.encode()).digest()
-        made._words = np.random.PCG64(int.from_bytes(digest[:16], "big"))
-        return made
 
     def fractions(self, *shape: int) -> Floats:
         """Return numbers in [0, 1)."""

@@ -10,11 +10,9 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Event
 from lichen.lab.conformance.wired import WiredWorld
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
-from lichen.lab.world.world import World
-from lichen.wire.events import Command
+from lichen.lab.world.world import Watcher, World
 
 PEERS = int(os.environ.get("LICHEN_WIRED_PEERS", "12"))
 """The campaign runs 50."""
@@ -32,7 +30,7 @@ def unsigned(value: object, world: World) -> object:
     return "%" if isinstance(value, str) and value.startswith("%") else value
 
 
-class Trace:
+class Trace(Watcher):
     """A hash of all events and effects, except for what depends on signatures."""
 
     def __init__(self, world: World) -> None:
@@ -46,12 +44,6 @@ class Trace:
         for value in (event, *answer):
             said = (peer.number, self._world.now, type(value), unsigned(value, self._world))
             self._hash.update(repr(said).encode())
-
-    def delivered(self, end: End, command: Command) -> None:
-        """Do nothing: the world's own trace covers it."""
-
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Do nothing: the core gets an event for it."""
 
     def digest(self) -> str:
         return self._hash.hexdigest()

@@ -5,6 +5,7 @@
 
 import os
 
+import msgspec
 import pytest
 from sizes import sized
 
@@ -45,3 +46,9 @@ def test_plans_use_every_role_and_every_kind_of_fault() -> None:
     kinds = {fault.kind for plan in plans for fault in plan.faults}
     assert kinds == {name for name in vars(Injector) if name[0] != "_" and name != "perform"}
     assert all(len(plan.roles) <= max(1, plan.peers // 3) for plan in plans)
+
+
+def test_the_json_of_a_drawn_plan_has_its_times_even_if_they_are_the_defaults() -> None:
+    plans = [msgspec.to_builtins(draw_plan(seed)) for seed in range(20)]
+    assert {plan["sync_s"] for plan in plans} == {1.0, 20.0}
+    assert {plan["audit_s"] for plan in plans} == {0.05, 1.0, 5.0}

@@ -12,7 +12,7 @@ import orjson
 
 from lichen.feed.message import RawMessage
 from lichen.gossip.calls.history import HistoryCalls
-from lichen.gossip.calls.part import CallPart, Method, first_option
+from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import SaveClock
 from lichen.gossip.events import ConnectionId
@@ -32,6 +32,7 @@ from lichen.gossip.limits import (
     MALFORMED_MAX,
     SAVE_CLOCK_S,
 )
+from lichen.gossip.payloads import first_option
 from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     BodyType,

@@ -7,8 +7,6 @@ open call of either side, it puts a ``Listener`` into ``Session.calls``.
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-import orjson
-
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.state import CoreState
@@ -44,14 +42,3 @@ class CallPart:
 
     def disconnected(self, session: Session, now: float) -> None:
         """Drop the state of a closed connection."""
-
-
-def first_option(args: bytes) -> Mapping[str, object]:
-    """Return the first argument of a call if it is an object, else an empty one."""
-    try:
-        values = orjson.loads(args)
-    except orjson.JSONDecodeError:
-        return {}
-    if isinstance(values, list) and values and isinstance(values[0], dict):
-        return values[0]
-    return {}

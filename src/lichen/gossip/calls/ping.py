@@ -3,11 +3,12 @@
 As in pull-ping (npm), the receiver of a ping replies, waits an interval and sends the next.
 """
 
-from lichen.gossip.calls.part import CallPart, Method, first_option
+from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ClockSet, ConnectionId
 from lichen.gossip.exchange.ping import PingAction, PingCall
 from lichen.gossip.limits import PING_S
+from lichen.gossip.payloads import first_option
 from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     BodyType,

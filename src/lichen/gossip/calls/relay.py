@@ -5,10 +5,11 @@ effects. Only a joined room may open a tunnel or request a sign-in.
 """
 
 from lichen.feed.refs import is_feed_id
-from lichen.gossip.calls.part import CallPart, Method, first_option
+from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.effects import CallOpened, Relay
 from lichen.gossip.events import CallDropped, CallRequested
+from lichen.gossip.payloads import first_option
 from lichen.gossip.state import CoreState
 from lichen.wire.events import CallKind, CallReceived, MuxrpcEvent
 

@@ -15,6 +15,7 @@ from lichen.feed.canonical import encode_compact
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
 from lichen.gossip.limits import BLOB_FRAME_BYTES, BLOBS_PER_HAS_MAX, WANTS_BYTES_MAX
+from lichen.gossip.payloads import first_argument, parse_json
 
 NOT_HERE = "could not get blob"
 
@@ -46,10 +47,7 @@ def parse_wants(item: bytes) -> dict[BlobId, int] | None:
     """Parse a createWants item: blob to hops (negative) or size. None if it is no object."""
     if len(item) > WANTS_BYTES_MAX:
         return None
-    try:
-        members = orjson.loads(item)
-    except orjson.JSONDecodeError:
-        return None
+    members = parse_json(item)
     if not isinstance(members, dict):
         return None
     wants: dict[BlobId, int] = {}
@@ -68,7 +66,7 @@ def encode_wants(wants: Mapping[BlobId, int]) -> bytes:
 
 def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
     """Parse the ids of blobs.has or blobs.size and whether they were a list, or an error."""
-    values = _first(args)
+    values = first_argument(args)
     if isinstance(values, dict):
         values = values.get("id")
     is_list = isinstance(values, list)
@@ -86,7 +84,7 @@ def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
 def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
     """Parse the options of blobs.get or blobs.getSlice, or return an error text."""
     name = "getSlice" if is_slice else "get"
-    options = _first(args)
+    options = first_argument(args)
     if isinstance(options, str):
         options = {"id": options}
     if not isinstance(options, dict):
@@ -109,10 +107,7 @@ def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
 
 def parse_haves(body: bytes, asked: int) -> list[bool]:
     """Parse the answer to a blobs.has call with ``asked`` ids; empty if it is invalid."""
-    try:
-        values = orjson.loads(body)
-    except orjson.JSONDecodeError:
-        return []
+    values = parse_json(body)
     if not isinstance(values, list) or len(values) != asked:
         return []
     return [bool(value) for value in values]
@@ -127,14 +122,6 @@ def parse_change(item: bytes) -> BlobId | None:
 def split_blob(data: bytes) -> tuple[bytes, ...]:
     """Split bytes into frame-sized items."""
     return tuple(data[at : at + BLOB_FRAME_BYTES] for at in range(0, len(data), BLOB_FRAME_BYTES))
-
-
-def _first(args: bytes) -> object:
-    try:
-        values = orjson.loads(args)
-    except orjson.JSONDecodeError:
-        return None
-    return values[0] if isinstance(values, list) and values else None
 
 
 def _number(value: object) -> float | None:

@@ -15,6 +15,7 @@ import orjson
 
 from lichen.feed.message import FeedId
 from lichen.gossip.limits import NOTE_BYTES_MAX
+from lichen.gossip.payloads import parse_json
 
 NOTE_SEQUENCE_MAX = 2**30 - 1
 """The highest sequence that a note can carry."""
@@ -83,10 +84,7 @@ def parse_notes(item: bytes) -> Mapping[str, object] | None:
         return _decode_numbers(item)
     except (msgspec.DecodeError, UnicodeDecodeError):
         pass
-    try:
-        value = orjson.loads(item)
-    except orjson.JSONDecodeError:
-        return None
+    value = parse_json(item)
     if isinstance(value, dict) and isinstance(value.get("clock"), dict):
         value = value["clock"]
     return value if isinstance(value, dict) else None

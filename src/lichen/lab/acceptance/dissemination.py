@@ -15,11 +15,9 @@ from lichen.gossip.effects import Effect
 from lichen.lab.acceptance.harness import AcceptanceTest, Figure
 from lichen.lab.baselines.broadcast import Flood, Plumtree
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import Core, LabPeer
 from lichen.lab.world.rng import Rng
-from lichen.lab.world.world import World
-from lichen.wire.events import Command
+from lichen.lab.world.world import Watcher, World
 
 MakeCore = Callable[[LabPeer], Core] | None
 """None: the deployed core."""
@@ -51,7 +49,7 @@ class _SameDelays:
         return Rng(self._seed, "delay", sender, receiver).lognormal(MEDIAN_DELAY_S)
 
 
-class _Stopwatch:
+class _Stopwatch(Watcher):
     """Measures how long each message takes from its author to each other log."""
 
     def __init__(self) -> None:
@@ -66,9 +64,6 @@ class _Stopwatch:
             for grown in event.progress:
                 for sequence in range(grown.first, grown.last + 1):
                     self.delays_s.append(peer.world.now - self._published_at[grown.feed, sequence])
-
-    def delivered(self, end: End, command: Command) -> None:
-        pass
 
 
 class Outcome(NamedTuple):

@@ -20,7 +20,7 @@ from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.latency import Lognormal
 from lichen.lab.world.links import End, frame_bytes
 from lichen.lab.world.peers import Core, LabPeer
-from lichen.lab.world.world import World
+from lichen.lab.world.world import Watcher, World
 from lichen.wire.events import Command
 
 HANDSHAKE_BYTES: Final = 64 + 64 + 112 + 80
@@ -113,7 +113,7 @@ def time_until(world: World, is_done: Callable[[], bool], wait_s_max: float) -> 
     return world.now - start
 
 
-class Meter:
+class Meter(Watcher):
     """Counts the dials of one peer from now on, and its bytes in both directions."""
 
     def __init__(self, peer: LabPeer) -> None:
@@ -136,9 +136,6 @@ class Meter:
         """Count frames."""
         if self._peer in (end.owner, end.other.owner):
             self.byte_count += frame_bytes(command)
-
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Count nothing: writing uses no network."""
 
 
 class FriendWatch:

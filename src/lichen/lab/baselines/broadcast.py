@@ -148,58 +148,26 @@ class Plumtree(Flood):
         return super()._offer(connection, grown)
 
 
-class EagerCore:
+class EagerCore(Flood):
     """A minimal flood, to check simulations against the array model of flooding.
 
     It dials every known address, sends no requests or notes, and never drops a link.
     """
 
-    __slots__ = ("_calls", "_peer", "_senders")
-
-    def __init__(self, peer: LabPeer) -> None:
-        self._peer = peer
-        self._calls: dict[ConnectionId, int] = {}
-        self._senders: dict[ConnectionId, FeedId] = {}
-
-    def may_connect(self, peer: FeedId) -> bool:
-        """Accept every other peer."""
-        return peer != self._peer.id
+    __slots__ = ()
 
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Dial all known addresses, store received messages, and forward the new ones."""
         match event:
             case events.Started():
                 return [Dial(each.address, each.peer) for each in event.addresses]
-            case events.Connected(is_client=False):
-                self._senders[event.connection] = event.peer
-            case events.Connected():
-                self._senders[event.connection] = event.peer
-                self._calls[event.connection] = _OPEN.call
-                return [Send(event.connection, _OPEN)]
-            case events.Disconnected():
-                self._calls.pop(event.connection, None)
-            case events.FromPeer():
-                return self._receive(event)
-            case events.Ingested():
-                return self._pass_on(event)
+            case events.FromPeer(connection, ItemsReceived(items=items)):
+                parsed = map(self._peer.world.feed_format.parse, items)
+                batch = tuple(raw for raw in parsed if isinstance(raw, RawMessage))
+                return [Ingest(connection, batch, self._peer.ends[connection].other.peer)]
             case _:
-                pass
+                return super().handle(event, now)
+
+    def _greet(self, connection: ConnectionId, call: int) -> list[Effect]:
+        self._calls[connection] = call
         return []
-
-    def _receive(self, event: events.FromPeer) -> list[Effect]:
-        received = event.event
-        if isinstance(received, CallReceived):
-            self._calls[event.connection] = received.call
-        if not isinstance(received, ItemsReceived):
-            return []
-        parsed = map(self._peer.world.feed_format.parse, received.items)
-        batch = tuple(raw for raw in parsed if isinstance(raw, RawMessage))
-        return [Ingest(event.connection, batch, self._senders[event.connection])]
-
-    def _pass_on(self, event: events.Ingested) -> list[Effect]:
-        return [
-            SendMessages(connection, call, grown.feed, grown.first, grown.last)
-            for grown in event.progress
-            for connection, call in self._calls.items()
-            if connection != event.connection
-        ]

@@ -30,6 +30,7 @@ from lichen.lab.checkers.ledger import Ledger
 from lichen.lab.checkers.tally import Tally
 from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
+from lichen.lab.world.world import Watcher
 from lichen.wire.events import BodyType, Command, SendItems
 
 FULL_CHECK_EVENTS: Final = 25
@@ -62,7 +63,7 @@ CHECKS: Final = (
 _NAMES = {message.partition(":")[0]: message for message in CHECKS}
 
 
-class Safety:
+class Safety(Watcher):
     """A watcher that checks the invariants."""
 
     def __init__(self, ledger: Ledger, *, faulty: frozenset[int] = frozenset()) -> None:

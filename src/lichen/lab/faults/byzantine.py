@@ -95,11 +95,15 @@ class Replayer:
         return SendItems(command.call, command.body_type, tuple(items))
 
 
-class Babbler:
-    """Replaces some items with garbage, and truncates others."""
+class _Random:
+    """A behaviour that draws random numbers."""
 
     def __init__(self, rng: Rng) -> None:
         self._rng = rng
+
+
+class Babbler(_Random):
+    """Replaces some items with garbage, and truncates others."""
 
     def say(self, end: End, command: Command) -> Command | None:
         """Corrupt some items."""
@@ -126,11 +130,8 @@ class Babbler:
         return SendItems(command.call, command.body_type, tuple(items))
 
 
-class Forger:
+class Forger(_Random):
     """Changes a letter in the messages that it relays."""
-
-    def __init__(self, rng: Rng) -> None:
-        self._rng = rng
 
     def say(self, end: End, command: Command) -> Command | None:
         """Forge some messages."""
@@ -143,14 +144,11 @@ class Forger:
         return SendItems(command.call, command.body_type, tuple(items))
 
 
-class Lowerer:
+class Lowerer(_Random):
     """Replaces letters in relayed messages with others that give the same message id.
 
     The last message of a run is left intact, because its signature is verified on receipt.
     """
-
-    def __init__(self, rng: Rng) -> None:
-        self._rng = rng
 
     def say(self, end: End, command: Command) -> Command | None:
         """Alter some messages."""
@@ -163,11 +161,8 @@ class Lowerer:
         return SendItems(command.call, command.body_type, (*lowered, *command.items[-1:]))
 
 
-class Splicer:
+class Splicer(_Random):
     """Rearranges the messages of a run."""
-
-    def __init__(self, rng: Rng) -> None:
-        self._rng = rng
 
     def say(self, end: End, command: Command) -> Command | None:
         """Swap, leave out, repeat or renumber a message between others."""

@@ -71,9 +71,11 @@ class Plan(msgspec.Struct, frozen=True, omit_defaults=True):
     faults: tuple[Fault, ...]
     lasts_s: float = 60.0
     """When the faults end and the world starts to settle."""
-    sync_s: float = 1.0
+    # Computed, because msgspec omits a value that is the very object of its default, and Python
+    # shares equal literals within a module. The JSON of a drawn plan always has both members.
+    sync_s: float = float("1.0")
     """How long messages of other feeds stay unflushed."""
-    audit_s: float = 0.05
+    audit_s: float = float("0.05")
     """How long a step of an audit may take."""
 
 

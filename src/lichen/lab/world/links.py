@@ -74,7 +74,6 @@ class Pipe:
         "_unread_bytes",
         "_world",
         "bytes_per_s",
-        "bytes_sent",
         "clogged_until",
         "delay_s",
         "is_read",
@@ -107,7 +106,7 @@ class Pipe:
         """The receiver is reading; otherwise commands queue up."""
         self.is_stuck = False
         """All data is silently dropped."""
-        self.queued_bytes_peak = self.bytes_sent = 0
+        self.queued_bytes_peak = 0
 
     @property
     def queued_bytes(self) -> int:
@@ -130,7 +129,6 @@ class Pipe:
     def put(self, command: Command) -> None:
         """Queue a command."""
         size = frame_bytes(command)
-        self.bytes_sent += size
         if self.is_stuck:
             self._unread_bytes += size
             self._note_peak()

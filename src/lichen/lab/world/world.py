@@ -17,7 +17,6 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from hashlib import blake2b
 from heapq import heappop, heappush
-from typing import Protocol
 
 from lichen.gossip import events
 from lichen.gossip.effects import Effect
@@ -44,20 +43,17 @@ class StepLimitError(Exception):
     """A world exceeded its step limit, because its peers never go quiet."""
 
 
-class Watcher(Protocol):
-    """Observes every step, and may raise an error."""
+class Watcher:
+    """Observes every step, and may raise an error. Subclasses override what they need."""
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
         """Observe an event and its effects, before they are performed."""
-        ...
 
     def delivered(self, end: End, command: Command) -> None:
         """Observe a delivered command."""
-        ...
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
         """Observe a message published on one branch of a feed."""
-        ...
 
 
 class World:

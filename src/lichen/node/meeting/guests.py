@@ -8,7 +8,7 @@ from typing import Protocol
 
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
-from lichen.gossip.calls.part import first_option
+from lichen.gossip.payloads import first_option
 from lichen.node import limits
 from lichen.node.errors import ApiError
 from lichen.node.net.links import Link, LinkOwner

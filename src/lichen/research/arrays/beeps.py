@@ -123,7 +123,7 @@ class _Channel:
         self._loss = loss
         self._rng = rng
         self._matrix = graph.matrix()
-        self._listeners = np.repeat(np.arange(graph.peers), graph.degrees)
+        self._listeners = graph.senders
 
     def hear(self, is_beeping: Flags) -> Flags:
         if not self._loss:

@@ -160,17 +160,17 @@ class Settled(msgspec.Struct, frozen=True):
 
 def settled(graph: Graph, delays_s: Floats, author: int, ingest_s: float) -> Settled:
     """Spread one message. ``delays_s`` is for each slot of ``graph.ends`` the delay to that end."""
-    speakers = np.repeat(np.arange(graph.peers), graph.degrees)
+    senders = graph.senders
     shape = (graph.peers, graph.peers)
     costs = sparse.csr_array((delays_s + ingest_s, graph.ends, graph.starts), shape=shape)
     at_s, before = csgraph.dijkstra(costs, indices=author, return_predecessors=True)
     hops = _hops(at_s, before, author)
-    is_tree = before[graph.ends] == speakers
-    is_back = before[speakers] == graph.ends
-    is_other = ~(is_tree | is_back) & np.isfinite(at_s[speakers])
+    is_tree = before[graph.ends] == senders
+    is_back = before[senders] == graph.ends
+    is_other = ~(is_tree | is_back) & np.isfinite(at_s[senders])
     # A note back is spared if the other's own note has come before the message was written.
     reverse = _reverse(graph, delays_s)
-    has_heard = at_s[graph.ends] + reverse <= at_s[speakers]
+    has_heard = at_s[graph.ends] + reverse <= at_s[senders]
     return Settled(hops, at_s, int(is_tree.sum()), int((is_other & ~has_heard).sum()))
 
 

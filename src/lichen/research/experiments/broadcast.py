@@ -114,10 +114,10 @@ def _tree(state: _Broadcast) -> None:
 
 
 def _flood(state: _Broadcast) -> None:
-    speakers = np.repeat(np.arange(state.graph.peers), state.graph.degrees)
+    senders = state.graph.senders
     now = 0
     while True:
-        is_sent = state.heard_at[speakers] == now
+        is_sent = state.heard_at[senders] == now
         if not is_sent.any():
             return
         now += 1

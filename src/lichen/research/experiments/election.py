@@ -83,56 +83,51 @@ def _row(way: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRo
 
 
 def _by_numbers(living: Graph, loss: float, rng: ArrayRng) -> _Outcome:
-    speakers, listeners = _ends(living)
+    senders, listeners = living.senders, living.ends
     is_active = np.ones(living.peers, dtype=bool)
     is_member = np.zeros(living.peers, dtype=bool)
     rounds, messages, bits = 0, 0, 0
     while is_active.any() and rounds < ROUNDS_MAX:
         rounds += 1
         numbers = np.floor(rng.fractions(living.peers) * 2**NUMBER_BITS)
-        is_sent = is_active[speakers] & is_active[listeners]
-        heard = is_sent & ~rng.flags(loss, len(speakers))
+        is_sent = is_active[senders] & is_active[listeners]
+        heard = is_sent & ~rng.flags(loss, len(senders))
         least: Floats = np.full(living.peers, np.inf)
-        np.minimum.at(least, listeners[heard], numbers[speakers[heard]])
+        np.minimum.at(least, listeners[heard], numbers[senders[heard]])
         joins = is_active & (numbers < least)
         is_member |= joins
         is_active &= ~joins
-        announced = joins[speakers] & is_active[listeners]
+        announced = joins[senders] & is_active[listeners]
         messages += int(is_sent.sum() + announced.sum())
         bits += int(is_sent.sum()) * NUMBER_BITS + int(announced.sum())
-        is_active[listeners[announced & ~rng.flags(loss, len(speakers))]] = False
+        is_active[listeners[announced & ~rng.flags(loss, len(senders))]] = False
     return _Outcome(is_member, rounds, messages, bits, int(is_active.sum()))
 
 
 def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, rng: ArrayRng) -> _Outcome:
-    speakers, listeners = _ends(graph)
-    is_greater = names[speakers] > names[listeners]
-    is_heard = np.zeros(len(speakers), dtype=bool)
+    senders, listeners = graph.senders, graph.ends
+    is_greater = names[senders] > names[listeners]
+    is_heard = np.zeros(len(senders), dtype=bool)
     is_answered = is_heard.copy()
-    tries = np.zeros(len(speakers), dtype=np.int64)
+    tries = np.zeros(len(senders), dtype=np.int64)
     is_decided, is_member = is_dead.copy(), np.zeros(graph.peers, dtype=bool)
-    messages, bits = 2 * len(speakers), len(speakers) * (NAME_BITS + 1)
+    messages, bits = 2 * len(senders), len(senders) * (NAME_BITS + 1)
     rounds = 1
     while True:
         waits = np.bincount(listeners[is_greater & ~is_heard], minlength=graph.peers) > 0
         is_covered = np.zeros(graph.peers, dtype=bool)
-        is_covered[listeners[is_heard & is_member[speakers]]] = True
+        is_covered[listeners[is_heard & is_member[senders]]] = True
         leads = ~is_decided & ~waits & ~is_covered
         is_member |= leads
         is_decided |= leads | is_covered
-        is_sent = is_decided[speakers] & ~is_dead[speakers] & ~is_answered & (tries < TRIES_MAX)
+        is_sent = is_decided[senders] & ~is_dead[senders] & ~is_answered & (tries < TRIES_MAX)
         if is_decided.all() or not is_sent.any():
             break
         rounds += 1
         tries += is_sent
-        arrives = is_sent & ~is_dead[listeners] & ~rng.flags(loss, len(speakers))
+        arrives = is_sent & ~is_dead[listeners] & ~rng.flags(loss, len(senders))
         is_heard |= arrives
-        is_answered |= arrives & ~rng.flags(loss, len(speakers))
+        is_answered |= arrives & ~rng.flags(loss, len(senders))
         messages += int(is_sent.sum() + arrives.sum())
         bits += int(is_sent.sum() + arrives.sum())
     return _Outcome(is_member, rounds, messages, bits, int((~is_decided).sum()))
-
-
-def _ends(graph: Graph) -> tuple[Ints, Ints]:
-    """Return sender and receiver of every link, in both directions."""
-    return np.repeat(np.arange(graph.peers), graph.degrees), graph.ends

@@ -17,16 +17,14 @@ from lichen.lab.faults.byzantine import TwoFaced, make_behaviour
 from lichen.lab.faults.plan import ROLES
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.latency import Latency, Lognormal, Square, Steady, Uniform
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import no_collections, rare_collections
-from lichen.lab.world.world import World
+from lichen.lab.world.world import Watcher, World
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
 from lichen.research.experiments.flooding import MAKERS
 from lichen.research.graphs.graph import Graph
 from lichen.research.rng import ArrayRng
-from lichen.wire.events import Command
 
 LATENCIES: Final[dict[str, Callable[[int], Latency]]] = {
     "lognormal": lambda _seed: Lognormal(),
@@ -44,7 +42,7 @@ SHARES: Final = 20
 """Points of the curve of delays."""
 
 
-class Watch:
+class Watch(Watcher):
     """Measures the delay and the hops of messages."""
 
     def __init__(self, world: World, honest: set[int]) -> None:
@@ -84,9 +82,6 @@ class Watch:
             if source in known:
                 known[peer.number] = known[source] + 1
                 self.hops.append(known[peer.number])
-
-    def delivered(self, end: End, command: Command) -> None:
-        """Do nothing: the world counts deliveries."""
 
 
 class Gossip:

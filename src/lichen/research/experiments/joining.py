@@ -17,13 +17,11 @@ from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, Event, Ingested
 from lichen.lab.world.formats import lab_identity
 from lichen.lab.world.latency import Steady
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
 from lichen.lab.world.rng import Rng
 from lichen.lab.world.tuning import rare_collections
-from lichen.lab.world.world import World
+from lichen.lab.world.world import Watcher, World
 from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
-from lichen.wire.events import Command
 
 WAY_S: Final = 0.05
 """The one-way delay of the link."""
@@ -34,7 +32,7 @@ TEXT_CHARACTERS: Final = (40, 600)
 WRITTEN_MS: Final = 1_700_000_000_000.0
 
 
-class Watch:
+class Watch(Watcher):
     """Measures when the newcomer has all of a feed."""
 
     def __init__(self, world: World, newcomer: LabPeer, lengths: dict[FeedId, int]) -> None:
@@ -50,12 +48,6 @@ class Watch:
         for grown in event.progress:
             if grown.last == self._lengths.get(grown.feed):
                 self.whole_s[grown.feed] = self._world.now
-
-    def delivered(self, end: End, command: Command) -> None:
-        """Do nothing."""
-
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Do nothing."""
 
 
 def run(seed: int, values: Values) -> list[ResultRow]:

@@ -26,11 +26,11 @@ def delivery_rounds(
     copies leave in one round. Lost copies are not resent. ``delays`` are added to the waiting time
     of each directed link, row by row.
     """
-    speakers = np.repeat(np.arange(graph.peers), graph.degrees)
-    turns = np.ones(len(speakers))
+    senders = graph.senders
+    turns = np.ones(len(senders))
     if uplink is not None:
-        order = np.lexsort((rng.fractions(len(speakers)), speakers))
-        places = np.arange(len(speakers)) - graph.starts[speakers]
+        order = np.lexsort((rng.fractions(len(senders)), senders))
+        places = np.arange(len(senders)) - graph.starts[senders]
         turns[order] = 1 + places // uplink
     if delays is not None:
         turns += delays

@@ -103,8 +103,7 @@ def _measure(graph: Graph, plane: Plane, values: Values, rng: ArrayRng) -> Resul
     count = round(float(values["gone"]) * graph.peers)
     uplink = None if values["cost"] == "free" else int(values["uplink"])
     sources = rng.below(graph.peers, SOURCES)
-    speakers = np.repeat(np.arange(graph.peers), graph.degrees)
-    delays = float(values["latency"]) * plane.distance(speakers, graph.ends)
+    delays = float(values["latency"]) * plane.distance(graph.senders, graph.ends)
     quiet, rounds = (
         delivery_rounds(graph, sources, rng, uplink=uplink, loss=share, delays=delays)
         for share in (0, loss)

@@ -56,6 +56,11 @@ class Graph:
         """The number of neighbours of each peer."""
         return np.diff(self.starts)
 
+    @property
+    def senders(self) -> Ints:
+        """The peer whose row holds each entry of ``ends``."""
+        return np.repeat(np.arange(self.peers), self.degrees)
+
     def matrix(self) -> sparse.csr_array:
         """Return the adjacency as a sparse matrix of ones."""
         return sparse.csr_array(

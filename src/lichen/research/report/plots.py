@@ -16,7 +16,7 @@ from matplotlib.figure import Figure
 
 from lichen.research.experiments.experiment import Run
 from lichen.research.experiments.topology import NETS
-from lichen.research.report.summaries import means, number
+from lichen.research.report.summaries import means, number, pareto_front
 from lichen.words import Words
 
 _STYLE: Any = {
@@ -65,12 +65,8 @@ def _topology(runs: Sequence[Run], figure: Figure, words: Words) -> None:
         left.scatter([noisy], [robustness], color=color, s=36, zorder=3)
         right.scatter([length], [quiet], **hollow)
         right.scatter([length], [noisy], color=color, s=36, zorder=3, label=name)
-    reached = [(row[0], row[2]) for row in found.values() if row[0] == row[0]]
-    front = sorted(
-        own
-        for own in reached
-        if not any(other != own and other[0] <= own[0] and other[1] >= own[1] for other in reached)
-    )
+    came = {name: [row[0], row[2]] for name, row in found.items() if row[0] == row[0]}
+    front = sorted(pareto_front(came).values())
     left.plot([x for x, _y in front], [y for _x, y in front], color="0.4", lw=1, zorder=2)
     left.set(
         xscale="log", xlabel=_("rounds until 90 % know (left is fast)"), ylabel=_("robustness")

@@ -40,7 +40,7 @@ def _topology(runs: Sequence[Run], words: Words) -> str:
     came = {name: row for name, row in found.items() if row[0] == row[0]}
     late = [name for name in found if name not in came]
     missing = [name for name in NETS if name not in found]
-    text = [_best(runs, _front(came), words)]
+    text = [_best(runs, pareto_front(came), words)]
     if late:
         text.append(
             words.ngettext("{nets} never tells 90 %.", "{nets} never tell 90 %.", len(late)).format(
@@ -135,7 +135,8 @@ def _small_world(came: dict[str, list[float]], words: Words) -> str:
     return verdict.format(figures=figures)
 
 
-def _front(came: dict[str, list[float]]) -> dict[str, list[float]]:
+def pareto_front(came: dict[str, list[float]]) -> dict[str, list[float]]:
+    """Return the networks that no other beats in rounds and robustness, fastest first."""
     rows: list[ResultRow] = [{"rounds_p90": row[0], "robustness": row[1]} for row in came.values()]
     chosen = dict(zip(came, best_of_both(rows), strict=True))
     return {name: came[name] for name in sorted(came, key=lambda n: came[n][0]) if chosen[name]}

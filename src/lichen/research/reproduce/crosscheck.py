@@ -44,8 +44,7 @@ class _Measured:
     """A latency model with the fixed delays of one graph."""
 
     def __init__(self, graph: Graph, delays_s: Floats) -> None:
-        speakers = np.repeat(np.arange(graph.peers), graph.degrees).tolist()
-        pairs = zip(speakers, graph.ends.tolist(), strict=True)
+        pairs = zip(graph.senders.tolist(), graph.ends.tolist(), strict=True)
         self._delays_s: dict[tuple[int, int], float] = dict(
             zip(pairs, delays_s.tolist(), strict=True)
         )

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 
 from lichen.feed.refs import is_feed_id
-from lichen.gossip.calls.part import first_option
 from lichen.gossip.exchange.ping import PingCall
+from lichen.gossip.payloads import first_option
 from lichen.node.errors import ApiError
 from lichen.rooms.policy import Mode
 from lichen.rooms.relay.visitor import Visitor
