@@ -1,11 +1,10 @@
-"""A first sync as a person lives it: how long until the home page can be read.
+"""Measure a first sync as the user sees it: the time until the home page is readable.
 
 python bench/firstpage.py                     100,000 messages, two processes on loopback
 
-The sender has a corpus. The receiver is new and follows its main author, as after an invitation,
-and dials. From there on its home page is opened again and again, until it shows a whole page of
-threads (``readable_s``), while messages pour in; then it is waited for the last message
-(``synced_s``) and for everything to be sorted in (``folded_s``).
+The sender has a corpus. The receiver is new, follows the main author as after an invite, and dials.
+Its home page is reloaded until it shows a full page of threads (``readable_s``). Then the benchmark
+waits for the last message (``synced_s``) and for all views to be folded (``folded_s``).
 """
 
 import argparse
@@ -31,8 +30,8 @@ MESSAGES = 100_000
 AUTHORS = 50
 SEED = 2020
 RUNS = 3
-LOOK_EVERY_S = 0.25
-CALM_S = 5.0
+POLL_S = 0.25
+SETTLE_S = 5.0
 HOPS = 8  # everybody of the corpus is that near
 THREADS = 12
 SYNC_S_MAX = 600
@@ -41,16 +40,16 @@ _THREAD = b'<section class="thread">'
 
 
 def main() -> None:
-    """Measure, and print what was found."""
+    """Measure and print the results."""
     parser = argparse.ArgumentParser(description="Measure when a first sync can be read.")
     parser.add_argument("--messages", type=int, default=MESSAGES)
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder:
-        tell(measure(Path(folder), chosen.messages, chosen.runs))
+        show(measure(Path(folder), chosen.messages, chosen.runs))
 
 
 def measure(folder: Path, messages: int, runs: int = RUNS) -> list[figures.Row]:
@@ -91,7 +90,7 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
                     break
                 if time.monotonic() - began > SYNC_S_MAX:
                     raise TimeoutError(f"{shown} threads are shown after {SYNC_S_MAX} s")
-                time.sleep(LOOK_EVERY_S)
+                time.sleep(POLL_S)
             readable_s, held = time.monotonic() - began, receiver.held()
             synced_s, received = _wait_for_calm(receiver, began)
             wait_until(lambda: receiver.call("lichen.folding") is None, SYNC_S_MAX)
@@ -112,11 +111,11 @@ def _run(sender: LichenPeer, main_author: str, home: Path) -> dict[str, float]:
 def _wait_for_calm(receiver: LichenPeer, began: float) -> tuple[float, int]:
     """Wait until nothing more comes; return when the last came, and how many there are.
 
-    Feeds that somebody near blocks do not come, so their number is not known before.
+    Feeds that a nearby author blocks never arrive, so the total is not known in advance.
     """
     held, grown_at = receiver.held(), time.monotonic()
-    while time.monotonic() - grown_at < CALM_S:
-        time.sleep(LOOK_EVERY_S)
+    while time.monotonic() - grown_at < SETTLE_S:
+        time.sleep(POLL_S)
         if (now := receiver.held()) != held:
             held, grown_at = now, time.monotonic()
     return grown_at - began, held

@@ -1,21 +1,20 @@
-"""Questions: warm, at two sizes of log, with ssb-db2 asked the same; then a start on the larger.
+"""Measure warm queries at two log sizes against ssb-db2, and a start on the larger log.
 
 python bench/queries.py                             100,000 messages, then 1,000,000
 python bench/queries.py --messages 20000 --large 0  smaller, and no second log
 python bench/queries.py --log DIR --lines FILE      a log that is there, and the file it came from
 
-Both logs are of the generator, with the same people: what one person has grows with the log.
-Questions for messages give the same messages on both sides, each read; ssb-db2 alone is asked. A
-page is asked of ssb-threads with ssb-friends and ssb-about-self, as Manyverse does it, and ours
-gives more: which threads are lifted by whom, what is unread and hidden, gaps and side threads, and
-of a profile names by others, whom one has in common, and look-alikes. "growth" is our median at the
-larger log by that at the smaller, "of theirs" ours at either by theirs at the smaller.
+Both logs are generated with the same people, so each person's feed grows with the log. Message
+queries return and parse the same messages on both sides, and use only ssb-db2. Page queries use
+ssb-threads with ssb-friends and ssb-about-self, as Manyverse does. Ours return more: who bumped a
+thread, what is unread and hidden, gaps and side threads, and for a profile the names given by
+others, mutual contacts and look-alikes. "growth" is our median at the larger log divided by that at
+the smaller; "of theirs" is ours at either size divided by theirs at the smaller.
 
-The one thing kept between two questions is whom the viewer follows and blocks, as long as no
-contact came in; "with the circle read anew" is without that. Theirs keep the bitmaps of each
-question. How long it takes to make views and indexes folding.py says. ssb-db2 is asked at the
-smaller log only, and ours at the larger held against that, too: with a million messages it runs out
-of 4 GB of memory before it answers, and with these plugins mostly of 10 GB.
+Between queries Lichen caches only whom the viewer follows and blocks, until a contact arrives; one
+row bypasses that cache. ssb-db2 caches the bitmaps of each query. folding.py measures building the
+views and indexes. ssb-db2 is queried only at the smaller log: with a million messages it exhausts 4
+GB of memory before it answers, and with these plugins usually 10 GB.
 """
 
 import argparse
@@ -39,8 +38,8 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 import figures
 import install
+from handshake import shake_hands
 from lichen_peer import LichenPeer
-from shaking import shake_hands
 
 from lichen.apps import all_apps
 from lichen.apps.social.content import parse_vote
@@ -70,7 +69,7 @@ REPLIES, LIKES = 5, 5
 
 
 class Subjects(msgspec.Struct, frozen=True):
-    """Whom and what is asked about."""
+    """The subjects of the queries."""
 
     own: FeedId
     author: FeedId
@@ -79,18 +78,20 @@ class Subjects(msgspec.Struct, frozen=True):
 
 
 def main() -> None:
-    """Measure what was asked for."""
+    """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure folding and questions.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="of the smaller log")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
-    parser.add_argument("--lines", type=Path, help="the same messages as JSON lines, for the rival")
+    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument(
+        "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
+    )
     parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
+    show = figures.print_json if chosen.json else figures.print_table
     install.main()
-    tell([figures.machine()])
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
         logs = [(chosen.log, chosen.lines)]
@@ -101,7 +102,7 @@ def main() -> None:
         elif chosen.large:
             logs.append((prepare(folder / "large", chosen.large)[0], None))
         for rows in tables(folder, logs):
-            tell(rows)
+            show(rows)
 
 
 def measure(folder: Path, messages: int, large: int) -> list[figures.Row]:
@@ -126,7 +127,7 @@ def prepare(folder: Path, messages: int) -> tuple[Path, Path | None]:
 
 
 def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[list[figures.Row]]:
-    """Yield the rows of folding, of each question, and of starting on the last log."""
+    """Yield the rows of folding, of each query, and of starting on the last log."""
     folded: list[figures.Row] = []
     answers: list[tuple[int, dict[str, list[float]], dict[str, Any]]] = []
     for log, lines in logs:
@@ -135,9 +136,9 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
         folded.append(figures.Row("logs", f"lichen, {size:,}", folding))
         theirs = {}
         if lines is not None:
-            told = ask_rival(folder / "rival", log, lines, subjects)
-            theirs = told.pop("answers")
-            folded.append(figures.Row("logs", f"ssb-db2, {size:,}", told, "asked each once"))
+            result = ask_baseline(folder / "rival", log, lines, subjects)
+            theirs = result.pop("answers")
+            folded.append(figures.Row("logs", f"ssb-db2, {size:,}", result, "asked each once"))
         answers.append((size, mine, theirs))
     yield folded
     for name in answers[0][1]:
@@ -146,10 +147,10 @@ def tables(folder: Path, logs: Sequence[tuple[Path, Path | None]]) -> Iterator[l
             row.figures["growth"] = row.figures["median_ms"] / rows[0].figures["median_ms"]
         size, _, theirs = answers[0]
         if name in theirs:
-            rival = row_of(name, f"ssb-db2, {size:,}", theirs[name]["taken"])
+            baseline = row_of(name, f"ssb-db2, {size:,}", theirs[name]["taken"])
             for row in rows:
-                row.figures["of_theirs"] = row.figures["median_ms"] / rival.figures["median_ms"]
-            rows.insert(1, rival)
+                row.figures["of_theirs"] = row.figures["median_ms"] / baseline.figures["median_ms"]
+            rows.insert(1, baseline)
         yield rows
     yield [measure_start(logs[-1][0], size)]
 
@@ -158,12 +159,12 @@ def measure_lichen(log: Path) -> tuple[dict[str, list[float]], dict[str, float],
     """Fold a log in a process of its own, then ask; return milliseconds, and what folding cost."""
     command = [sys.executable, str(Path(__file__)), "--fold", str(log)]
     done = subprocess.run(command, check=True, stdout=subprocess.PIPE)
-    told = json.loads(done.stdout)
-    return told["answers"], told["folding"], msgspec.convert(told["subjects"], Subjects)
+    result = json.loads(done.stdout)
+    return result["answers"], result["folding"], msgspec.convert(result["subjects"], Subjects)
 
 
 def fold_and_ask(log: Path) -> None:
-    """Do what ``measure_lichen`` wants, and print it."""
+    """Fold and query for ``measure_lichen``, and print the results."""
     delete_database(log / "views.db")
     own = parse_secret_file((log / "secret").read_text()).id
     with open_store(log) as store:
@@ -180,13 +181,13 @@ def fold_and_ask(log: Path) -> None:
             ask()
         answers = {name: timed(ask) for name, ask in questions.items()}
         total = store.log.last_no
-    # Once it is closed all is in the files themselves.
+    # After closing, all data is in the main database files.
     folding["messages"] = total
     folding["view_bytes_per_message"] = (log / "views.db").stat().st_size / total
     folding["log_bytes_per_message"] = (log / "log.db").stat().st_size / total
     folding["peak_memory_mib"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    told = {"answers": answers, "folding": folding, "subjects": msgspec.to_builtins(subjects)}
-    print(json.dumps(told))
+    result = {"answers": answers, "folding": folding, "subjects": msgspec.to_builtins(subjects)}
+    print(json.dumps(result))
 
 
 class open_store:  # noqa: N801 (used as a function)
@@ -208,7 +209,7 @@ class open_store:  # noqa: N801 (used as a function)
 
 
 def choose(store: Store, own: FeedId) -> Subjects:
-    """Choose whom and what to ask about: of one size in every log, as far as there is such."""
+    """Choose subjects of about the same size in every log."""
     others = [one for one in store.log.clock().items() if one[0] != own]
     author = max(others, key=lambda one: one[1])[0]
     cards = timeline.home_page(store, own, limit=50).cards
@@ -223,7 +224,7 @@ def choose(store: Store, own: FeedId) -> Subjects:
 
 
 def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object]]:
-    """Return what is asked, as pages and programs ask it."""
+    """Return the queries, as pages and programs make them."""
     views, own = store.views, about.own
     ten, fifty, thousand = Page(limit=10), Page(limit=50), Page(limit=1000)
     middle = store.log.last_no // 2
@@ -267,7 +268,7 @@ def questions_of(store: Store, about: Subjects) -> dict[str, Callable[[], object
 
 
 def reading(ask: Callable[[], Iterable[Stored]]) -> Callable[[], object]:
-    """Return what asks for messages and reads each."""
+    """Wrap a query so that it also parses each message."""
     return lambda: [read_entry(each) for each in ask()]
 
 
@@ -282,11 +283,11 @@ def timed(ask: Callable[[], object]) -> list[float]:
 
 
 def row_of(name: str, subject: str, taken: list[float]) -> figures.Row:
-    told = {
+    result = {
         "median_ms": round(statistics.median(taken), 3),
         "p99_ms": round(figures.percentile(taken, 0.99), 3),
     }
-    return figures.Row(f"question: {name}", subject, told)
+    return figures.Row(f"question: {name}", subject, result)
 
 
 def measure_start(home: Path, messages: int) -> figures.Row:
@@ -301,29 +302,29 @@ def measure_start(home: Path, messages: int) -> figures.Row:
         used.append(figures.cpu_s(peer.pid))
         memory = figures.memory_mib(peer.pid)
         peer.stop()
-    told = {
+    result = {
         "cold_start_ms": statistics.median(times) * 1000,
         "start_cpu_ms": statistics.median(used) * 1000,
         "memory_mib": memory,
     }
-    return figures.Row(f"start with {messages:,} messages", "lichen", told, "target: <= 1,000 ms")
+    return figures.Row(f"start with {messages:,} messages", "lichen", result, "target: <= 1,000 ms")
 
 
-def ask_rival(path: Path, log: Path, lines: Path, about: Subjects) -> dict[str, Any]:
+def ask_baseline(path: Path, log: Path, lines: Path, about: Subjects) -> dict[str, Any]:
     """Ask ssb-db2 for messages, and its plugins for pages."""
-    run_rival("folding.js", {"path": str(path), "lines": str(lines)})
+    run_baseline("folding.js", {"path": str(path), "lines": str(lines)})
     asked = {"path": str(path), "secret": str(log / "secret"), "runs": RUNS}
-    return run_rival("queries.js", asked | msgspec.to_builtins(about))
+    return run_baseline("queries.js", asked | msgspec.to_builtins(about))
 
 
-def run_rival(script: str, asked: dict[str, Any]) -> dict[str, Any]:
+def run_baseline(script: str, asked: dict[str, Any]) -> dict[str, Any]:
     """Run a script of ssb-db2, and return what it answers."""
     install.install("modern")
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     command = [str(install.NODE), str(Path(__file__).with_name(script)), json.dumps(asked)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
-    told: dict[str, Any] = json.loads(done.stdout)
-    return told
+    result: dict[str, Any] = json.loads(done.stdout)
+    return result
 
 
 if __name__ == "__main__":

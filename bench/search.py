@@ -2,12 +2,12 @@
 
 python bench/search.py                         100,000 messages beside ssb-search2, then 1,000,000
 python bench/search.py --log DIR --lines FILE  a log that is there, and the file it came from
-python bench/search.py --log DIR --large 0     one log, without the rival
+python bench/search.py --log DIR --large 0     one log, without the baseline
 
-Every question is asked as a page does it, from what was typed to excerpts with marks, titles of
-threads and notes, the first 20 newest. "messages alone" ends with the messages read, which is what
-ssb-search2 gives: the same 20, without the order of phrases or a wider count. "growth" is our
-median at the larger log, for the same words, by that at the smaller.
+Each query runs as on a page, from the typed text to the 20 newest results with highlighted
+excerpts, thread titles and notes. "messages alone" stops once the messages are read, which is what
+ssb-search2 returns: the same 20, without phrase order or a wider count. "growth" is our median at
+the larger log divided by that at the smaller, for the same words.
 """
 
 import argparse
@@ -57,18 +57,20 @@ _Timed = tuple[list[float], float, int]
 
 
 def main() -> None:
-    """Measure what was asked for."""
+    """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure full-text search.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are made anew")
-    parser.add_argument("--lines", type=Path, help="the same messages as JSON lines, for the rival")
+    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument(
+        "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
+    )
     parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
-    tell = figures.print_json if chosen.json else figures.print_table
-    tell([figures.machine()])
+    show = figures.print_json if chosen.json else figures.print_table
+    show([figures.machine()])
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as name:
         folder = Path(name)
         log, lines, large = chosen.log, chosen.lines, chosen.large_log
@@ -77,13 +79,13 @@ def main() -> None:
         if large is None and chosen.large:
             large, _ = queries.prepare(folder / "large", chosen.large)
         for rows in measure(folder, log, lines, large, chosen.runs):
-            tell(rows)
+            show(rows)
 
 
 def measure(
     folder: Path, log: Path, lines: Path | None, large: Path | None, runs: int
 ) -> list[list[figures.Row]]:
-    """Return the rows of folding, and those of each question."""
+    """Return the rows of folding, and those of each query."""
     with closing(open_store(log)) as store:
         total = store.log.last_no
         folding = fold(store)
@@ -91,10 +93,10 @@ def measure(
         mine = ask_all(store, me, questions, runs)
     theirs: dict[str, Any] = {}
     if lines is not None:
-        told = ask_rival(folder, lines, questions, runs)
-        theirs = told["answers"]
-        per_message = round(told["index_bytes"] / total, 1)
-        seconds = {"seconds": told["index_s"], "bytes_per_message": per_message}
+        result = ask_baseline(folder, lines, questions, runs)
+        theirs = result["answers"]
+        per_message = round(result["index_bytes"] / total, 1)
+        seconds = {"seconds": result["index_s"], "bytes_per_message": per_message}
         folding.append(figures.Row(folding[0].bench, "ssb-search2", seconds, "after loading"))
     grown: dict[tuple[str, str], _Timed] = {}
     if large is not None:
@@ -146,7 +148,7 @@ def open_store(log: Path) -> Store:
 
 
 def fold(store: Store) -> list[figures.Row]:
-    """Fold the search alone, in this process; tell what it cost and takes."""
+    """Fold only the search view, in this process; return its cost and size."""
     store.hold_folding()
     cpu, began = time.process_time(), time.perf_counter()
     store.wait_folded(SearchView.name).result()
@@ -168,7 +170,7 @@ def fold(store: Store) -> list[figures.Row]:
 
 
 def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
-    """Choose words by how frequent they are, of letters only: the rival parts words otherwise."""
+    """Choose words by frequency, of letters only, since ssb-search2 tokenises differently."""
     with apsw.Connection(str(store.directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY) as db:
         db.execute("CREATE VIRTUAL TABLE temp.frequency USING fts5vocab('main', 'search', 'row')")
         found = [
@@ -239,18 +241,18 @@ def timed(work: Callable[[], Answer | Matched], runs: int) -> _Timed:
 def row_of(
     bench: str, subject: str, taken: Sequence[float], cpu_ms: float, found: int
 ) -> figures.Row:
-    told = {
+    result = {
         "median_ms": round(statistics.median(taken), 2),
         "p99_ms": round(figures.percentile(taken, 0.99), 2),
         "cpu_ms": round(cpu_ms, 2),
         "first_ms": round(taken[0], 2),
         "found": float(found),
     }
-    return figures.Row(bench, subject, told)
+    return figures.Row(bench, subject, result)
 
 
-def ask_rival(folder: Path, lines: Path, questions: dict[str, str], runs: int) -> dict[str, Any]:
-    """Ask ssb-search2 what it can be asked."""
+def ask_baseline(folder: Path, lines: Path, questions: dict[str, str], runs: int) -> dict[str, Any]:
+    """Run the queries that ssb-search2 supports."""
     install.install("modern")
     plain: dict[str, dict[str, str]] = {
         name: {"words": text.strip('"').removesuffix("*")}
@@ -269,8 +271,8 @@ def ask_rival(folder: Path, lines: Path, questions: dict[str, str], runs: int) -
     environment = os.environ | {"NODE_PATH": str(install.modules("modern"))}
     command = [str(install.NODE), str(script), json.dumps(asked)]
     done = subprocess.run(command, env=environment, check=True, stdout=subprocess.PIPE)
-    told: dict[str, Any] = json.loads(done.stdout)
-    return told
+    result: dict[str, Any] = json.loads(done.stdout)
+    return result
 
 
 if __name__ == "__main__":

@@ -1,11 +1,11 @@
 """Initial sync: a peer that has nothing gets the log of another, two processes on loopback.
 
-The sender has a corpus of ASCII messages and follows all its authors; the receiver follows them and
-the sender, and dials. Measured until the receiver has every message, chain first; until every
-signature is checked (``audited``; what it folds meanwhile counts too); and until questions are
-answered at once (``ready``): Lichen has sorted in everything, and ssb-db2, which makes most of its
-indexes when it is first asked, has answered each question of questions.js. CPU seconds are those of
-both peers. The pairs take turns, so that a busy moment does not fall on one of them alone.
+The sender has a corpus of ASCII messages and follows all its authors. The receiver follows them and
+the sender, and dials. Three times are measured: until the receiver has every message, chain first;
+until every signature is verified (``audited``, including what it folds meanwhile); and until
+queries are answered at once (``ready``). For Lichen that means all views are folded; ssb-db2 builds
+most indexes on first use, so it must answer each query of questions.js. CPU seconds are those of
+both peers. The pairs alternate, so that load affects all alike.
 """
 
 import shutil
@@ -23,10 +23,10 @@ from lichen.store.origin import forget_origin
 
 RUNS = 3
 SYNC_S_MAX = 600
-LOOK_EVERY_S = 0.1
+POLL_S = 0.1
 NEARLY = 0.9
-LOOK_AT_THE_END_EVERY_S = 0.01
-CALM_S = 1.5
+FINAL_POLL_S = 0.01
+SETTLE_S = 1.5
 """Pause before dialling: the JavaScript peers let the follow graph settle for a while."""
 QUESTIONS = Path(__file__).with_name("questions.js")
 PAIRS = (
@@ -53,12 +53,12 @@ def measure(folder: Path, messages: int, pairs: tuple[tuple[str, str], ...] = PA
 
 
 def _rows(messages: int, runs: dict[tuple[str, str], list[dict[str, float]]]) -> Iterator[Row]:
-    rival = medians(runs[PAIRS[0]])
+    baseline = medians(runs[PAIRS[0]])
     for (sender, receiver), measured in runs.items():
         figures = medians(measured)
-        figures["ratio"] = figures["messages_per_s"] / rival["messages_per_s"]
+        figures["ratio"] = figures["messages_per_s"] / baseline["messages_per_s"]
         for cpu in ("both_cpu_s", "audited_cpu_s", "ready_cpu_s"):
-            figures[cpu.replace("_s", "_ratio")] = rival[cpu] / figures[cpu]
+            figures[cpu.replace("_s", "_ratio")] = baseline[cpu] / figures[cpu]
         yield Row(f"initial sync of {messages:,} messages", f"{sender} -> {receiver}", figures)
 
 
@@ -76,7 +76,7 @@ def _read_clock(file: Path) -> dict[str, int]:
 
 
 def _subjects(file: Path) -> dict[str, str]:
-    """Return whom and what to ask about; any will do, for indexes are made of all messages."""
+    """Return the subjects of the queries. Any will do, since indexes cover all messages."""
     with file.open("rb") as lines:
         first = orjson.loads(next(lines))
     author, key = first["value"]["author"], first["key"]
@@ -93,7 +93,7 @@ def _prepare_sender(kind: str, folder: Path, corpus: Path, clock: dict[str, int]
         peer.wait_for(clock, SYNC_S_MAX)
         if isinstance(peer, LichenPeer):
             peer.wait_until_ready(SYNC_S_MAX)
-        time.sleep(CALM_S)
+        time.sleep(SETTLE_S)
         peer.stop()
     finally:
         peer.kill()
@@ -116,7 +116,7 @@ def _run(
         receiver.start()
         wanted = clock | {sender.feed: len(clock)}
         receiver.publish_many([_follow(feed) for feed in wanted])
-        time.sleep(CALM_S)
+        time.sleep(SETTLE_S)
         with Usage(sender.pid) as sending, Usage(receiver.pid) as receiving:
             began = time.monotonic_ns()
             receiver.connect(sender.address)
@@ -152,11 +152,11 @@ def _run(
 
 def _wait_audited(peer: Peer) -> None:
     while isinstance(peer, LichenPeer) and peer.unaudited():
-        time.sleep(LOOK_EVERY_S)
+        time.sleep(POLL_S)
 
 
 def _wait_ready(peer: Peer, subjects: Mapping[str, str]) -> None:
-    """Wait until questions are answered at once. ``subjects``: whom and what they are about."""
+    """Wait until queries about ``subjects`` are answered at once."""
     if isinstance(peer, LichenPeer):
         peer.wait_until_ready(SYNC_S_MAX)
     elif isinstance(peer, JsPeer):
@@ -164,7 +164,7 @@ def _wait_ready(peer: Peer, subjects: Mapping[str, str]) -> None:
 
 
 def _wait_for(receiver: Peer, wanted: dict[str, int]) -> int:
-    """Return when the receiver had everything, without keeping it busy with questions."""
+    """Return when the receiver had everything, without loading it with queries."""
     if not isinstance(receiver, LichenPeer):
         return receiver.wait_for(wanted, SYNC_S_MAX)
     total = sum(wanted.values()) + len(wanted)
@@ -172,8 +172,8 @@ def _wait_for(receiver: Peer, wanted: dict[str, int]) -> int:
     while (held := receiver.held()) < total:
         if time.monotonic() > deadline:
             raise TimeoutError(f"{receiver.held()} of {total} messages after {SYNC_S_MAX} s")
-        # The JavaScript peers tell the moment by themselves.
-        time.sleep(LOOK_EVERY_S if held < total * NEARLY else LOOK_AT_THE_END_EVERY_S)
+        # The JavaScript peers report the time themselves.
+        time.sleep(POLL_S if held < total * NEARLY else FINAL_POLL_S)
     ended = time.monotonic_ns()
     receiver.wait_for(wanted, 1)
     return ended

@@ -90,7 +90,7 @@ def test_manifest_and_whoami(make_probe: Any) -> None:
     assert (answer.call, json.loads(answer.body)) == (-2, {"id": probe.own})
 
 
-def test_the_clock_tells_only_of_feeds_that_are_exchanged(make_probe: Any) -> None:
+def test_the_clock_lists_only_exchanged_feeds(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     probe.hold(1, 3)
     probe.hold(50, 7)
@@ -106,13 +106,13 @@ def pings(probe: Any, found: list[Any], call: int) -> int:
     return len([each for each in probe.commands(SendItems, found) if each.call == call])
 
 
-def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any) -> None:
+def test_we_ping_first_and_answer_their_ping_after_the_interval(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
     assert pings(probe, probe.out, 2) == 1
 
     def receive() -> list[Any]:
-        return list(probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1795355631332"])))
+        return list(probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1795355631332"])))
 
     assert pings(probe, receive(), 2) == 0, "the answer to our ball"
     probe.wait(290.0, step_s=10.0)
@@ -121,15 +121,15 @@ def test_we_serve_the_ball_and_volley_theirs_after_the_interval(make_probe: Any)
     assert pings(probe, probe.wait(20.0, step_s=10.0), 2) == 1, "and ours comes after the interval"
 
 
-def test_a_ball_that_never_comes_back_is_served_again(make_probe: Any) -> None:
+def test_an_unanswered_ping_is_repeated(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(1)
-    probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
+    probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
     assert pings(probe, probe.wait(365.0, step_s=5.0), 2) == 1
 
 
 @pytest.mark.parametrize("name", [("gossip", "ping"), ("conn", "ping")])
-def test_a_caller_of_ping_gets_its_ball_back_but_not_in_a_hurry(
+def test_pings_of_a_caller_are_answered_at_a_limited_rate(
     make_probe: Any, name: tuple[str, str]
 ) -> None:
     probe = make_probe()
@@ -137,7 +137,9 @@ def test_a_caller_of_ping_gets_its_ball_back_but_not_in_a_hurry(
     probe.call(connection, *name, args=b'[{"timeout":10000}]')
     sent = 0
     for _ in range(1000):
-        sent += pings(probe, probe.hear(connection, ItemsReceived(-1, BodyType.JSON, [b"1"])), -1)
+        sent += pings(
+            probe, probe.receive(connection, ItemsReceived(-1, BodyType.JSON, [b"1"])), -1
+        )
     assert sent == 1
     assert pings(probe, probe.wait(11.0), -1) == 1, "it is our turn after the interval"
 
@@ -165,6 +167,6 @@ def test_events_of_unknown_calls_and_connections_are_ignored(make_probe: Any) ->
     probe.give(connection, b"{}", call=77)
     probe.end(connection, 77, "what")
     probe.give(99, b"{}")
-    probe.tell(events.Drained(99, 0))
-    probe.tell(events.Disconnected(99, "x"))
+    probe.dispatch(events.Drained(99, 0))
+    probe.dispatch(events.Disconnected(99, "x"))
     assert probe.of(effects.Close, probe.everything) == []

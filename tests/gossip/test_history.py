@@ -1,4 +1,4 @@
-"""createHistoryStream: what is served to whom, and the way round EBT."""
+"""createHistoryStream: what is served to whom, and the fallback from EBT."""
 
 import json
 from typing import Any
@@ -134,7 +134,7 @@ def test_a_feed_is_not_served_to_whom_its_author_blocks(make_probe: Any) -> None
     assert (probe.runs(), probe.errors()) == ([], [None])
     ask(probe, connection, id=ids[2], live=True, number=-8)
     block = Contact(ids[2], ids[9], -1, 5)
-    probe.tell(events.Ingested(None, 0, (), contacts=(block,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
     ended = probe.commands(EndCall, probe.wait(0.2, step_s=0.2))
     assert [end.call < 0 for end in ended] == [True, False], "theirs, and ours of the same feed"
     probe.grow(2)
@@ -182,7 +182,7 @@ def test_a_refused_client_asks_for_every_feed(make_probe: Any, error: str) -> No
     ]
 
 
-def test_a_peer_that_does_not_answer_ebt_is_asked_the_old_way(make_probe: Any) -> None:
+def test_a_peer_that_does_not_answer_ebt_is_asked_feed_by_feed(make_probe: Any) -> None:
     for is_client in (True, False):
         probe = make_probe(follows=2)
         probe.connect(9, is_client=is_client)
@@ -216,7 +216,7 @@ def test_messages_of_a_history_stream_are_taken(make_probe: Any) -> None:
     assert (peer.messages_duplicate, peer.messages_ignored) == (1, 2)
 
 
-def test_a_peer_that_refuses_history_too_is_left_in_peace(make_probe: Any) -> None:
+def test_a_peer_that_refuses_history_too_is_not_asked_again(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     connection = probe.connect(9)
     probe.end(connection, 1, NOT_ALLOWED.format("ebt,replicate"))
@@ -238,7 +238,7 @@ def test_an_invalid_message_ends_its_stream_only(make_probe: Any) -> None:
     assert len(probe.of(effects.Ingest)) == 1
 
 
-def test_a_gap_in_a_stream_opens_it_anew(make_probe: Any) -> None:
+def test_a_gap_in_a_stream_reopens_it(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     connection = probe.connect(9)
     probe.end(connection, 1, "no")
@@ -249,7 +249,7 @@ def test_a_gap_in_a_stream_opens_it_anew(make_probe: Any) -> None:
     assert json.loads(call.args)[0]["seq"] == 2
 
 
-def test_more_feeds_than_streams_are_gone_round(make_probe: Any) -> None:
+def test_streams_rotate_when_there_are_more_feeds(make_probe: Any) -> None:
     probe = make_probe(follows=400)
     connection = probe.connect(900)
     probe.end(connection, 1, "no")
@@ -317,7 +317,7 @@ def test_a_peer_that_serves_nothing_is_asked_less_and_less(make_probe: Any) -> N
             probe.end(connection, call.call)
         calls = probe.opened(probe.wait(30.0, step_s=10.0))
         times += [probe.now - 1000.0] * bool(calls)
-        probe.hear(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
+        probe.receive(connection, ItemsReceived(2, BodyType.JSON, [b"1"]))
     assert len(times) == 5, times
     assert times[-1] > 1500.0
 
@@ -342,6 +342,6 @@ def test_streams_of_a_feed_end_when_it_is_replicated_no_longer(make_probe: Any) 
     connection = probe.connect(9, is_client=False)
     ask(probe, connection, id=probe.ids[2], live=True)
     contact = Contact(probe.own, probe.ids[2], -2, 99)
-    probe.tell(events.Ingested(None, 0, (), contacts=(contact,)))
+    probe.dispatch(events.Ingested(None, 0, (), contacts=(contact,)))
     ended = [end.call for end in probe.commands(EndCall, probe.wait(0.2, step_s=0.2))]
     assert -7 in ended

@@ -1,4 +1,4 @@
-"""The corpus: the same for the same seed, valid, connected, and as awkward as it promises."""
+"""The corpus is reproducible, valid and connected, and has the stated share of edge cases."""
 
 import gzip
 import json
@@ -13,9 +13,9 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import ChainedMessage, FeedState, Message, RawMessage, Rejected
 from lichen.lab.corpus import CorpusSummary, generate_corpus
-from lichen.lab.corpus.dice import Dice
+from lichen.lab.corpus.edge_cases import MAKERS
 from lichen.lab.corpus.generator import CORPUS_FILE
-from lichen.lab.corpus.odd import MAKERS
+from lichen.lab.corpus.rng import CorpusRng
 
 MESSAGES = 3000
 AUTHORS = 20
@@ -27,14 +27,14 @@ def read_lines(folder: Path) -> list[bytes]:
 
 
 def value_of(line: bytes) -> bytes:
-    """Cut the value out of a line as it stands."""
+    """Return the exact bytes of a line's value."""
     found = re.fullmatch(rb'\{"key":"%[^"]+","value":(.*),"timestamp":\d+\}', line, re.DOTALL)
     assert found is not None, line
     return found.group(1)
 
 
 def check(lines: list[bytes], hmac_key: bytes | None = None) -> list[Message | Rejected]:
-    """Believe a log as ingest does, each feed from its start."""
+    """Validate a log as ingest does, each feed from its start."""
     classic = ClassicFormat(hmac_key)
     states: dict[str, FeedState] = {}
     checked: list[Message | Rejected] = []
@@ -111,7 +111,7 @@ def test_a_secret_that_lies_there_already_is_never_replaced(tmp_path: Path) -> N
     assert (tmp_path / "secret").read_text() == "precious"
 
 
-def test_the_awkward_part_has_its_share(folder: Path, messages: list[Message]) -> None:
+def test_edge_cases_have_their_share(folder: Path, messages: list[Message]) -> None:
     non_ascii = sum(not message.content.isascii() for message in messages)
     fractional = sum(message.timestamp % 1 != 0 for message in messages)
     odd = [message for message in messages if b'"type":"odd-' in message.content]
@@ -188,9 +188,9 @@ def test_a_corpus_can_be_tiny(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("maker", sorted(set(MAKERS), key=lambda maker: maker.__name__))
-def test_every_odd_content_is_json_with_a_type(maker: Callable[[Dice], str]) -> None:
-    dice = Dice(3)
-    texts = {maker(dice) for _ in range(30)}
+def test_every_odd_content_is_json_with_a_type(maker: Callable[[CorpusRng], str]) -> None:
+    rng = CorpusRng(3)
+    texts = {maker(rng) for _ in range(30)}
     assert len(texts) > 1
     kinds = {json.loads(text)["type"] for text in texts}
     assert all(3 <= len(kind.encode("utf-16-le")) // 2 <= 52 for kind in kinds)

@@ -9,16 +9,16 @@ import pytest
 
 from lichen.research.arrays.ants import expected_rates, rates
 from lichen.research.arrays.bottleneck import STEP_S, Carried, Control, Rule, carry
-from lichen.research.chance import Chance
 from lichen.research.reproduce.ants import _fairness
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
+from lichen.research.rng import ArrayRng
 
 
 def test_the_law_is_the_mean_of_many_runs() -> None:
     means = np.repeat((0.5, 0.1), 60)
-    chance = Chance(1, "law")
-    drawn = rates(chance.poisson(means[:, None] * np.ones((1, 8_000))), 0.1, 0.1, 0.01, chance)
+    rng = ArrayRng(1, "law")
+    drawn = rates(rng.poisson(means[:, None] * np.ones((1, 8_000))), 0.1, 0.1, 0.01, rng)
     assert np.abs(expected_rates(means, 0.1, 0.01) - drawn.mean(axis=1)).max() < 0.01
 
 
@@ -29,7 +29,7 @@ def test_without_a_floor_that_matters_the_law_is_the_filter_that_the_page_derive
     assert np.abs(law - filtered).max() < 0.01
 
 
-def test_no_number_of_runs_meets_the_gate_of_the_plateau() -> None:
+def test_no_number_of_runs_meets_the_tolerance_of_the_plateau() -> None:
     rows = {row.label: row for row in load("ants/open-loop").rows(Effort(1, 0.25))}
     by_law = rows["plateau by law, q = 0.1, change 2"].ours
     assert by_law == pytest.approx(0.1061, abs=0.0001)
@@ -39,7 +39,7 @@ def test_no_number_of_runs_meets_the_gate_of_the_plateau() -> None:
 
 def narrow(rule: Rule, *, buffer: float = 50, flows: int = 1, seconds: int = 30) -> Carried:
     capacity = np.full(round(seconds / STEP_S), 200.0)
-    return carry(Control(rule), capacity, buffer, np.zeros(flows), Chance(1, "narrow", rule))
+    return carry(Control(rule), capacity, buffer, np.zeros(flows), ArrayRng(1, "narrow", rule))
 
 
 @pytest.mark.parametrize("rule", Rule)
@@ -67,14 +67,14 @@ def test_the_raw_rule_drives_the_link_too_hard() -> None:
 def test_one_flow_that_came_first_shares_with_one_that_comes_later() -> None:
     capacity = np.full(round(40 / STEP_S), 200.0)
     begins = np.array([0.0, 20.0])
-    served = carry(Control(Rule.COLONY), capacity, 50, begins, Chance(1, "share")).served
+    served = carry(Control(Rule.COLONY), capacity, 50, begins, ArrayRng(1, "share")).served
     assert served[: round(20 / STEP_S), 1].sum() == 0
     late = served[-round(10 / STEP_S) :].sum(axis=0)
     assert late.min() / late.max() > 0.9
 
 
 @pytest.mark.campaign
-def test_the_closed_loop_meets_what_its_gates_say_of_a_colony() -> None:
+def test_the_colony_meets_the_tolerances_of_the_closed_loop() -> None:
     rows = {row.label: row for row in load("ants/closed-loop").rows(Effort(1, 0.1))}
     for label in (
         "utilisation, AIMD, buffer 50",
@@ -98,7 +98,7 @@ def test_colonies_share_a_link() -> None:
         assert index >= 0.98
 
 
-def test_a_table_and_what_it_misses_are_told_in_german() -> None:
+def test_a_table_and_its_misses_are_translated() -> None:
     done = subprocess.run(
         [sys.executable, "-m", "lichen", "lab", "reproduce", "ants/open-loop", "--jobs", "1"],
         capture_output=True,

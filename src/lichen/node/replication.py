@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsOffered
+from lichen.gossip.events import BlobsOffered, BlobsSought, FeedsSought
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.gossip.further.events import BlobsSought, FeedsKept
 from lichen.node.context import Context

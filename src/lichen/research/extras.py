@@ -1,7 +1,14 @@
-"""What the lab needs beside a peer, and whether it is there. Imports none of it."""
+"""The lab's optional libraries, which are detected without importing them.
 
+numba (extra ``lab-fast``) is used if it is installed, and numpy otherwise, with equal results.
+"""
+
+import functools
 import importlib.util
 import os
+from collections.abc import Callable
+from enum import StrEnum
+from typing import Any
 
 NEEDED = ("numpy", "scipy", "matplotlib")
 """A peer runs without them: they come with the extra ``lab``."""
@@ -15,10 +22,31 @@ def missing() -> list[str]:
 
 
 def one_thread_each() -> None:
-    """Keep linear algebra to one thread a process; call it before numpy is imported.
+    """Limit linear algebra to one thread per process. Call it before numpy is imported.
 
-    Our matrices are small: threads cost more than they bring, every core has a run of its own, and
-    sums come out the same whatever the number of cores.
+    The matrices are small, so threads cost more than they gain, and each core has its own run. Sums
+    also stay independent of the number of cores.
     """
     for name in _THREADS:
         os.environ.setdefault(name, "1")
+
+
+class Engine(StrEnum):
+    """The library that computes a model. The results are the same."""
+
+    NUMPY = "numpy"
+    NUMBA = "numba"
+
+
+def best_engine() -> Engine:
+    """Return the fastest engine that is installed."""
+    return Engine.NUMBA if importlib.util.find_spec("numba") else Engine.NUMPY
+
+
+@functools.cache
+def compiled(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Compile a function of arrays and numbers with numba."""
+    import numba  # noqa: PLC0415 (optional)
+
+    made: Callable[..., Any] = numba.njit(cache=False)(function)
+    return made

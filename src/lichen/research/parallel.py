@@ -1,7 +1,7 @@
 """Many independent computations at once: on all cores, or on a Dask cluster.
 
-Tasks and results are plain values; what a task gives does not depend on where or when it ran. Every
-result is handed on as soon as it is there, so that an interruption loses only what was under way.
+Tasks and results are plain values, and a result does not depend on where or when its task ran. Each
+result is yielded at once, so an interruption loses only the running tasks.
 """
 
 import logging
@@ -20,17 +20,17 @@ Task = TypeVar("Task")
 Result = TypeVar("Result")
 
 CONNECT_S_MAX = 5
-"""A scheduler that does not answer in this time is not there."""
+"""The timeout for connecting to a scheduler."""
 WORKERS_S_MAX = 10
-"""A cluster without any worker in this time does nothing."""
+"""The time to wait for a cluster's first worker."""
 
 
-class ClusterFault(Exception):  # noqa: N818 (it says what is the matter)
-    """The scheduler or the workers of a cluster cannot be used, or are lost; in words."""
+class ClusterError(Exception):
+    """A cluster's scheduler or workers are unavailable or were lost."""
 
 
-class WorkerLost(Exception):  # noqa: N818 (it says what is the matter)
-    """A process of this machine ended in the middle of its work."""
+class WorkerError(Exception):
+    """A local worker process died during its task."""
 
 
 def perform_here(
@@ -46,7 +46,7 @@ def perform_here(
         for future in as_completed(futures):
             yield futures[future], future.result()
     except BrokenProcessPool as error:
-        raise WorkerLost(N_("A process of the lab ended in the middle of its work")) from error
+        raise WorkerError(N_("A process of the lab ended in the middle of its work")) from error
     except BaseException:
         pool.shutdown(wait=False, cancel_futures=True)
         for process in multiprocessing.active_children():
@@ -61,7 +61,7 @@ def perform_on_cluster(
 ) -> Iterator[tuple[int, Result]]:
     """Yield number and result of each task, computed by the workers of a Dask scheduler.
 
-    Raises ClusterFault.
+    Raises ``ClusterError``.
     """
     import distributed  # noqa: PLC0415 (a second to import, and only for clusters)
 
@@ -73,9 +73,9 @@ def perform_on_cluster(
         for future in distributed.as_completed(list(numbers), loop=client.loop):
             yield numbers[future], future.result()
     except distributed.scheduler.KilledWorker as error:
-        raise ClusterFault(N_("Workers of the cluster die in the middle of their work")) from error
+        raise ClusterError(N_("Workers of the cluster die in the middle of their work")) from error
     except (OSError, CancelledError) as error:
-        raise ClusterFault(N_("The scheduler at {address} went away", address=address)) from error
+        raise ClusterError(N_("The scheduler at {address} went away", address=address)) from error
     finally:
         client.close(timeout=CONNECT_S_MAX)
 
@@ -83,7 +83,7 @@ def perform_on_cluster(
 def _connect(address: str) -> Any:
     import distributed  # noqa: PLC0415 (see above)
 
-    # A cluster that is lost is said once, by us; its own log would add a page of traces.
+    # We report a lost cluster once; Dask's own log would add a page of tracebacks.
     for name in list(logging.root.manager.loggerDict):
         if name.startswith("distributed"):
             logging.getLogger(name).setLevel(logging.CRITICAL)
@@ -91,25 +91,25 @@ def _connect(address: str) -> Any:
         client = distributed.Client(address, timeout=CONNECT_S_MAX, set_as_default=False)
     except (OSError, TimeoutError, ValueError, AssertionError) as error:
         # It asserts that its own thread begins within ten seconds, which a busy machine may not do.
-        raise ClusterFault(N_("No scheduler answers at {address}", address=address)) from error
+        raise ClusterError(N_("No scheduler answers at {address}", address=address)) from error
     try:
         client.wait_for_workers(1, timeout=WORKERS_S_MAX)
     except TimeoutError as error:
         client.close(timeout=CONNECT_S_MAX)
-        raise ClusterFault(
+        raise ClusterError(
             N_("The scheduler at {address} has no workers", address=address)
         ) from error
     return client
 
 
 def _begin_worker() -> None:
-    # Ctrl-C goes to the whole terminal; the parent alone decides what becomes of the work.
+    # Ctrl-C reaches the whole process group, but only the parent should handle it.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_leave_with_parent, daemon=True).start()
 
 
 def _leave_with_parent() -> None:
-    """End this process when its parent does: killed, a parent cannot tell its workers to stop."""
+    """Exit when the parent does, since a killed parent cannot stop its workers."""
     parent = multiprocessing.parent_process()
     assert parent is not None, "a worker has a parent"
     parent.join()

@@ -23,7 +23,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.feed.canonical import JsonValue
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.network import Steady
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.world import World
 from lichen.node.home import Home, Settings, make_private_directory, write_secret
 from lichen.node.service import Service
@@ -138,12 +138,12 @@ async def exchange(peers: list[Process]) -> None:
 async def until_all_hold(calls: list[Any], count: int) -> None:
     async with asyncio.timeout(WAIT_S_MAX):
         for call in calls:
-            # Nothing tells a program that a log has grown to a length.
+            # There is no notification that a log has reached a length.
             while (await call.call("status"))["messages"] < PEERS * count:  # noqa: ASYNC110
                 await asyncio.sleep(0.05)
 
 
-def live_in_the_lab() -> Counter[str]:
+def run_in_the_lab() -> Counter[str]:
     world = World(1, latency=Steady(0.0005))
     world.ingest_s = (0.001, 0.01)
     peers = [world.add_peer() for _ in range(PEERS)]
@@ -178,7 +178,7 @@ def test_eight_processes_and_eight_peers_in_the_lab_send_the_same(
     real: Counter[str] = Counter()
     for peer in peers:
         real.update(peer.end())
-    lab = live_in_the_lab()
+    lab = run_in_the_lab()
     with capsys.disabled():
         for name in real:
             share = lab[name] / real[name] - 1

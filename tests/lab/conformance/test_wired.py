@@ -10,18 +10,16 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Event
 from lichen.lab.conformance.wired import WiredWorld
-from lichen.lab.world.chance import Chance
-from lichen.lab.world.links import End
 from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.world import World
-from lichen.wire.events import Command
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.world import Watcher, World
 
 PEERS = int(os.environ.get("LICHEN_WIRED_PEERS", "12"))
 """The campaign runs 50."""
 
 
 def unsigned(value: object, world: World) -> object:
-    """Return a value as it is whoever has signed: messages by their stamp, without their ids."""
+    """Return a value without what depends on signatures: messages by stamp, without ids."""
     if isinstance(value, bytes):
         is_message = value.startswith((b'{"previous"', b'{"author"'))
         return world.feed_format.stamp(value) if is_message else value
@@ -32,8 +30,8 @@ def unsigned(value: object, world: World) -> object:
     return "%" if isinstance(value, str) and value.startswith("%") else value
 
 
-class Trace:
-    """The hash of all that cores are told and answer, but for what a signature makes different."""
+class Trace(Watcher):
+    """A hash of all events and effects, except for what depends on signatures."""
 
     def __init__(self, world: World) -> None:
         self._world = world
@@ -47,32 +45,26 @@ class Trace:
             said = (peer.number, self._world.now, type(value), unsigned(value, self._world))
             self._hash.update(repr(said).encode())
 
-    def delivered(self, end: End, command: Command) -> None:
-        """Look at nothing: the world's own trace has it."""
-
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Look at nothing: the core is told."""
-
     def digest(self) -> str:
         return self._hash.hexdigest()
 
 
-def live(world: World) -> tuple[Trace, World]:
+def play(world: World) -> tuple[Trace, World]:
     """Let peers follow, write, push a blob, part, and meet again."""
     trace = Trace(world)
     world.watcher = trace
-    chance = Chance(3, "wired")
+    rng = Rng(3, "wired")
     peers = [world.add_peer() for _ in range(PEERS)]
     for peer in peers:
-        peer.follow(*(other for other in peers if other is not peer and chance.happens(0.5)))
-        for _ in range(chance.between(1, 9)):
+        peer.follow(*(other for other in peers if other is not peer and rng.happens(0.5)))
+        for _ in range(rng.between(1, 9)):
             peer.publish()
     for number, peer in enumerate(peers):
         world.connect(peer, peers[(number + 1) % PEERS])
-        world.connect(peer, peers[(number + 1 + chance.between(1, PEERS - 3)) % PEERS])
+        world.connect(peer, peers[(number + 1 + rng.between(1, PEERS - 3)) % PEERS])
     world.run(10)
-    blob = peers[0].add_blob(chance.octets(150_000))
-    world.tell(peers[1], events.BlobWanted(blob))
+    blob = peers[0].add_blob(rng.octets(150_000))
+    world.dispatch(peers[1], events.BlobWanted(blob))
     peers[2].speaks_ebt = False
     peers[2].block(peers[3])
     peers[4].crash()
@@ -86,8 +78,8 @@ def live(world: World) -> tuple[Trace, World]:
 
 
 def test_real_connections_and_stand_ins_leave_the_same_trace() -> None:
-    sealed_trace, sealed = live(World(7))
-    wired_trace, wired = live(WiredWorld(7))
+    sealed_trace, sealed = play(World(7))
+    wired_trace, wired = play(WiredWorld(7))
     assert wired.message_count == sealed.message_count > PEERS * PEERS
     assert wired.byte_count == sealed.byte_count
     assert wired.event_count == sealed.event_count

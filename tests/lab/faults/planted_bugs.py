@@ -1,7 +1,7 @@
-"""Protocol bugs on purpose, to see whether the lab finds them. Each takes a ``MonkeyPatch``.
+"""Deliberate protocol bugs that the lab must find. Each takes a ``MonkeyPatch``.
 
-They are the mistakes that were made, or nearly made, in the peers that exist: a forgotten wake-up,
-a feed that is not handed over, a check that is skipped, a promise that is not written down.
+They are mistakes that existing peers made or nearly made: a forgotten wake-up, a feed that is not
+handed over, a skipped check, state that is not saved.
 """
 
 from collections.abc import Callable
@@ -11,10 +11,10 @@ import pytest
 
 from lichen.feed.message import ChainedMessage, Message, Rejected
 from lichen.gossip.calls.blob_downloads import BlobDownloads
-from lichen.gossip.connections import pipe
+from lichen.gossip.connections import flow_control
+from lichen.gossip.connections.ingest_results import IngestResults
 from lichen.gossip.connections.lifecycle import Lifecycle
 from lichen.gossip.connections.session import Session
-from lichen.gossip.connections.verdicts import Verdicts
 from lichen.gossip.events import Audited, BlobStored
 from lichen.gossip.exchange import ebt
 from lichen.gossip.exchange.blobs import BlobExchange
@@ -26,7 +26,7 @@ from lichen.gossip.exchange.replication import Replication
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.exchange.sources import Sources
 from lichen.gossip.node import Node
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.gossip.timers import Timers
 from lichen.lab.world.formats import SealedFormat
 from lichen.lab.world.memory import MemoryBlobs, MemoryLog
@@ -47,7 +47,7 @@ def no_wake_up_is_asked_for(patch: Patch) -> None:
     patch.setattr(Timers, "next_at", _nothing)
 
 
-def stalls_are_not_looked_at(patch: Patch) -> None:
+def stalls_are_not_checked(patch: Patch) -> None:
     patch.setattr(Sources, "check_stalls", _nothing)
 
 
@@ -80,25 +80,25 @@ def the_hash_of_a_blob_is_not_checked(patch: Patch) -> None:
 # What is audited later
 
 
-class _Rash:
-    """A log that takes all that it has for audited."""
+class _AllAudited:
+    """A log that reports all its messages as audited."""
 
     def __init__(self, log: Any) -> None:
         self.received = self.audited = log.received
         self.clock = log.clock
 
 
-def what_is_received_is_told_to_all(patch: Patch) -> None:
+def unaudited_messages_are_announced(patch: Patch) -> None:
     begin = Ebt.__init__
 
     def init(self: Ebt, own: Any, log: Any, replication: Any) -> None:
         begin(self, own, log, replication)
-        self._log = self.sources._log = _Rash(log)  # type: ignore[assignment]
+        self._log = self.sources._log = _AllAudited(log)  # type: ignore[assignment]
 
     patch.setattr(Ebt, "__init__", init)
 
 
-def a_replaced_source_is_told_what_was_received(patch: Patch) -> None:
+def a_replaced_source_gets_the_received_sequence(patch: Patch) -> None:
     def stop(self: Sources, session: EbtSession, feed: Any) -> None:
         slot = session.slots.get(feed)
         if slot is not None and slot.is_asked:
@@ -115,16 +115,16 @@ def a_peer_with_less_is_asked_before_the_audit(patch: Patch) -> None:
 def what_is_received_is_served_as_history(patch: Patch) -> None:
     take = Session._take_run
     patch.setattr(
-        Session, "_take_run", lambda self, out, ebt, log: take(self, out, ebt, _Rash(log))
+        Session, "_take_run", lambda self, out, ebt, log: take(self, out, ebt, _AllAudited(log))
     )
 
 
-def what_was_audited_is_not_told(patch: Patch) -> None:
-    patch.setattr(Verdicts, "on_audited", _nothing)
+def audited_messages_are_not_announced(patch: Patch) -> None:
+    patch.setattr(IngestResults, "on_audited", _nothing)
 
 
 def nobody_is_blamed_for_a_failed_audit(patch: Patch) -> None:
-    patch.setattr(Verdicts, "_distrust", _nothing)
+    patch.setattr(IngestResults, "_distrust", _nothing)
 
 
 def distrust_is_forgotten_with_the_run(patch: Patch) -> None:
@@ -132,7 +132,7 @@ def distrust_is_forgotten_with_the_run(patch: Patch) -> None:
 
     def on_started(self: Node, event: Any, now: float) -> None:
         started(self, event, now)
-        self._parts.distrusted = {}
+        self._state.distrusted = {}
 
     patch.setattr(Node, "_on_started", on_started)
 
@@ -142,7 +142,7 @@ def another_peer_is_not_asked_after_a_failed_audit(patch: Patch) -> None:
 
 
 def strangers_are_trusted(patch: Patch) -> None:
-    patch.setattr(Parts, "is_trusted", lambda self, peer: peer not in self.distrusted)
+    patch.setattr(CoreState, "is_trusted", lambda self, peer: peer not in self.distrusted)
 
 
 def an_audit_finds_nothing(patch: Patch) -> None:
@@ -156,11 +156,11 @@ def an_audit_finds_nothing(patch: Patch) -> None:
 def what_waits_for_its_audit_is_forgotten_with_the_run(patch: Patch) -> None:
     start = LabPeer.start
 
-    def start_anew(self: LabPeer) -> None:
+    def restart(self: LabPeer) -> None:
         self.log.unaudited.clear()
         start(self)
 
-    patch.setattr(LabPeer, "start", start_anew)
+    patch.setattr(LabPeer, "start", restart)
 
 
 # What a crash leaves
@@ -286,7 +286,7 @@ def nothing_is_handed_over(patch: Patch) -> None:
     patch.setattr(EbtSession, "can_send", lambda *_: False)
 
 
-def a_replaced_source_is_not_told_to_stop(patch: Patch) -> None:
+def a_replaced_source_is_not_stopped(patch: Patch) -> None:
     patch.setattr(Sources, "_stop", _nothing)
 
 
@@ -300,7 +300,7 @@ def a_lost_source_stays_in_the_table(patch: Patch) -> None:
     patch.setattr(Sources, "release", release)
 
 
-# The way out
+# Sending
 
 
 def the_first_message_of_a_run_is_left_out(patch: Patch) -> None:
@@ -317,18 +317,18 @@ def a_run_is_never_confirmed(patch: Patch) -> None:
     patch.setattr(Node, "_on_messages_sent", _nothing)
 
 
-def room_in_the_pipe_is_not_noticed(patch: Patch) -> None:
+def a_drained_pipe_is_not_noticed(patch: Patch) -> None:
     patch.setattr(Node, "_on_drained", _nothing)
 
 
 def a_pipe_is_filled_without_end(patch: Patch) -> None:
-    patch.setattr(pipe, "QUEUED_BYTES_LOW", 2**40)
+    patch.setattr(flow_control, "QUEUED_BYTES_LOW", 2**40)
 
-    def report_room(self: Session, queued_bytes: int, now: float) -> None:
+    def report_drained(self: Session, queued_bytes: int, now: float) -> None:
         self.in_flight = self.stuck_since = None
-        self.awaits_room = False
+        self.awaits_drain = False
 
-    patch.setattr(Session, "report_room", report_room)
+    patch.setattr(Session, "report_drained", report_drained)
 
 
 def the_rest_of_a_long_feed_is_forgotten(patch: Patch) -> None:
@@ -339,7 +339,7 @@ def a_blocked_peer_is_sent_what_was_ready(patch: Patch) -> None:
     patch.setattr(Ebt, "refuse", _nothing)
 
 
-def old_peers_are_not_told_of_news(patch: Patch) -> None:
+def old_peers_get_no_new_messages(patch: Patch) -> None:
     patch.setattr(HistoryServer, "grew", lambda *_: False)
 
 
@@ -348,11 +348,11 @@ def old_peers_are_not_told_of_news(patch: Patch) -> None:
 
 def a_failed_write_is_forgotten(patch: Patch) -> None:
     patch.setattr(
-        Verdicts, "on_ingest_failed", lambda self, event, _now: self._count_pending(event)
+        IngestResults, "on_ingest_failed", lambda self, event, _now: self._count_pending(event)
     )
 
 
-def a_dropped_connection_is_kept_in_mind(patch: Patch) -> None:
+def a_dropped_connection_is_not_forgotten(patch: Patch) -> None:
     forget = Lifecycle._forget
 
     def keep(self: Lifecycle, session: Session, reason: str, now: float) -> None:
@@ -365,8 +365,8 @@ def a_dropped_connection_is_kept_in_mind(patch: Patch) -> None:
 # Blobs
 
 
-def wants_are_not_told(patch: Patch) -> None:
-    patch.setattr(BlobExchange, "tell", _nothing)
+def wants_are_not_sent(patch: Patch) -> None:
+    patch.setattr(BlobExchange, "queue_notice", _nothing)
 
 
 def a_stalled_blob_is_waited_for(patch: Patch) -> None:

@@ -1,21 +1,21 @@
-"""What the lab has found once: each life failed before the core was mended, and must end well."""
+"""Regressions: each saved plan failed before a fix of the core, and must pass."""
 
 from pathlib import Path
 
 import pytest
 
-from lichen.lab.faults.life import live
 from lichen.lab.faults.plan import PLAN_BYTES_MAX, read_plan, write_plan
+from lichen.lab.faults.run import run_plan
 
 FOLDER = Path(__file__).parent.parent / "regressions"
 FAULTS_MAX = 10
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.json")), ids=lambda path: path.stem)
-def test_a_life_that_failed_ends_well(path: Path) -> None:
+def test_a_plan_that_once_failed_passes(path: Path) -> None:
     plan = read_plan(path)
     assert len(plan.faults) <= FAULTS_MAX
-    outcome = live(plan)
+    outcome = run_plan(plan)
     assert outcome.failure is None
 
 

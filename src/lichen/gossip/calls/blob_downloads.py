@@ -1,7 +1,7 @@
-"""Blobs on their way to us: asked of one peer at a time, cut off at the first byte too many.
+"""Blob downloads: from one peer at a time, aborted at the first byte over the expected size.
 
-What comes goes to the disk piece by piece; the disk has the word on the hash. A peer that gives
-nothing for a while, or something else than it said, loses the download to another one.
+Data is written to disk as it arrives, and the store checks the hash. If a peer stalls or sends
+something other than it announced, another peer is asked.
 """
 
 from lichen.gossip.calls.part import CallPart
@@ -15,34 +15,34 @@ from lichen.gossip.limits import (
     DOWNLOAD_S_MAX,
     DOWNLOAD_STALL_S,
 )
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import BodyType, CallEnded, CallKind, ItemsReceived, SendItems
 
 BLOBS_GET = ("blobs", "get")
 
 
 class BlobDownloads(CallPart):
-    """Deals with the blobs.get calls of ours."""
+    """Handles our blobs.get calls."""
 
     __slots__ = ("_blobs", "_listener")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
-        self._blobs = parts.blobs
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
+        self._blobs = state.blobs
         self._listener = Listener(items=self.receive, end=self.receive_end)
-        self.timers = {"blob": self.check_stall, "blobs": lambda _, _now: parts.blobs.retry()}
+        self.timers = {"blob": self.check_stall, "blobs": lambda _, _now: state.blobs.retry()}
         self.events = {BlobStored: self._on_stored, BlobFailed: self._on_failed}
 
     def start(self, now: float) -> None:
-        """Ask for what is wanted and somebody has."""
+        """Request the wanted blobs that a peer has."""
         for peer, blob, size in self._blobs.choose():
-            session = self._parts.sessions[peer.connection]
+            session = self._state.sessions[peer.connection]
             args = b'[{"key":"%s","max":%d}]' % (blob.encode(), self._blobs.limit)
             call = session.open_call(
-                self._parts.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
+                self._state.out, BLOBS_GET, args, CallKind.SOURCE, self._listener
             )
             self._blobs.begin(peer, Download(blob, peer.connection, call, size, now))
-            self._parts.timers.set("blob", now + DOWNLOAD_STALL_S, peer.connection)
+            self._state.timers.set("blob", now + DOWNLOAD_STALL_S, peer.connection)
 
     def _find(self, session: Session) -> Download:
         download = self._blobs.peers[session.connection].download
@@ -50,7 +50,7 @@ class BlobDownloads(CallPart):
         return download
 
     def receive(self, session: Session, event: ItemsReceived, now: float) -> None:
-        """Pass on what came of a blob; more than was said, or no bytes, is a lie."""
+        """Write received chunks. Excess or non-binary data counts as a lie."""
         download = self._find(session)
         download.received += sum(map(len, event.items))
         download.heard_at = now
@@ -59,73 +59,73 @@ class BlobDownloads(CallPart):
             self._give_up(session, download, "not the blob", now, is_lie=True)
             return
         items = tuple(event.items)
-        self._parts.out.append(WriteBlob(session.connection, download.call, download.blob, items))
+        self._state.out.append(WriteBlob(session.connection, download.call, download.blob, items))
 
     def receive_end(self, session: Session, event: CallEnded, now: float) -> None:
-        """Have a blob kept that has come to its end, if it has."""
+        """Finish a download whose stream has ended, or abandon it if it is incomplete."""
         download = self._find(session)
         is_short = download.received < (download.expected or 1)
         if event.error is not None or is_short:
             self._give_up(session, download, None, now, is_lie=event.error is None)
             return
         download.is_finishing = True
-        self._parts.out.append(FinishBlob(session.connection, download.call, download.blob))
+        self._state.out.append(FinishBlob(session.connection, download.call, download.blob))
 
     def _give_up(
         self, session: Session, download: Download, reason: str | None, now: float, *, is_lie: bool
     ) -> None:
-        """Drop a download; with a reason its call is still to be ended."""
-        parts = self._parts
+        """Abandon a download. With a ``reason``, also end its call."""
+        state = self._state
         if reason is not None:
-            session.end_call(parts.out, download.call, reason)
+            session.end_call(state.out, download.call, reason)
         if download.received:
-            parts.out.append(DropBlob(session.connection, download.call))
+            state.out.append(DropBlob(session.connection, download.call))
         self._blobs.fail(download, is_lie=is_lie)
-        parts.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
+        state.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
 
     def check_stall(self, connection: ConnectionId, now: float) -> None:
-        """Look whether a blob still comes."""
-        session = self._parts.sessions[connection]
+        """Abandon a download that has stalled or is taking too long."""
+        session = self._state.sessions[connection]
         peer = self._blobs.peers.get(connection)
         download = None if peer is None else peer.download
         if download is None or download.is_finishing:
             return
         if session.is_paused:
-            download.heard_at = now  # we do not read, so silence is no sign
+            download.heard_at = now  # reading is paused, so silence means nothing
         allowed_s = DOWNLOAD_S_MAX * (1 + download.received // BLOB_BYTES_MAX)
         due_at = min(download.heard_at + DOWNLOAD_STALL_S, download.since + allowed_s)
         if due_at <= now:
             self._give_up(session, download, "stalled", now, is_lie=False)
         else:
-            self._parts.timers.set("blob", due_at, connection)
+            self._state.timers.set("blob", due_at, connection)
 
     def _on_stored(self, event: BlobStored, now: float) -> None:
-        """Tell everybody who wants to know that a blob is here."""
-        parts = self._parts
+        """Notify interested peers and the user that a blob is stored."""
+        state = self._state
         download, is_wanted = self._blobs.stored(event.blob, event.size)
         if download is not None and not download.is_finishing:
-            session = parts.sessions[download.connection]
-            session.end_call(parts.out, download.call)
-            parts.out.append(DropBlob(download.connection, download.call))
+            session = state.sessions[download.connection]
+            session.end_call(state.out, download.call)
+            state.out.append(DropBlob(download.connection, download.call))
         for peer in self._blobs.peers.values():
             if peer.changes_call and peer.is_confidant:
                 item = SendItems(peer.changes_call, BodyType.TEXT, (event.blob.encode(),))
-                parts.sessions[peer.connection].send(parts.out, item)
+                state.sessions[peer.connection].send(state.out, item)
         if is_wanted:
-            parts.out.append(Notify("blob", detail=event.blob))
+            state.out.append(Notify("blob", detail=event.blob))
 
     def _on_failed(self, event: BlobFailed, now: float) -> None:
         """Try another peer, or wait for the disk."""
-        parts = self._parts
+        state = self._state
         download = self._blobs.find(event.blob, event.connection, event.call)
         if download is None:
             return
-        session = parts.sessions.get(event.connection)
+        session = state.sessions.get(event.connection)
         if session is not None and not download.is_finishing:
-            session.end_call(parts.out, event.call, "not now")
-            parts.out.append(DropBlob(event.connection, event.call))
+            session.end_call(state.out, event.call, "not now")
+            state.out.append(DropBlob(event.connection, event.call))
         if event.is_peers_fault:
             self._blobs.fail(download, is_lie=True)
         else:
             self._blobs.hold(download)
-        parts.timers.set_if_unset("blobs", now + BLOB_RETRY_S)
+        state.timers.set_if_unset("blobs", now + BLOB_RETRY_S)

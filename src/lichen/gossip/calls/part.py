@@ -1,57 +1,44 @@
-"""What a part of the protocol tells of itself: the calls it serves, its deadlines and its events.
+"""The base class of a protocol part, which declares its methods, timers and events.
 
-A part is one file with a subclass of ``CallPart``, and one line in ``table.Calls``. On calls that
-stay open, of either side, it is heard as the ``Listener`` that it puts into ``Session.calls``.
+A part is a module with a subclass of ``CallPart``, listed in ``table.Calls``. To receive data on an
+open call of either side, it puts a ``Listener`` into ``Session.calls``.
 """
 
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
-import orjson
-
 from lichen.gossip.connections.session import Session
 from lichen.gossip.events import ConnectionId
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallKind, CallReceived
 
 CallName = tuple[str, ...]
 
 
 class Method(NamedTuple):
-    """What remote peers may call: ``serve`` answers the call, ends it, or listens to it."""
+    """A method that remote peers may call. ``serve`` answers, ends or listens to the call."""
 
     kind: CallKind
     serve: Callable[[Session, CallReceived, float], None]
     is_sync: bool = False
-    """The manifest names it ``sync``, as JavaScript peers name what is answered at once."""
+    """Listed as ``sync`` in the manifest, as JavaScript peers do for immediate answers."""
 
 
 class CallPart:
     """One part of the protocol."""
 
-    __slots__ = ("_parts", "events", "methods", "timers")
+    __slots__ = ("_state", "events", "methods", "timers")
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState) -> None:
+        self._state = state
         self.methods: Mapping[CallName, Method] = {}
         self.timers: Mapping[str, Callable[[ConnectionId, float], None]] = {}
-        """What is done when a deadline of this name is due; those of a connection end with it."""
+        """Handlers by timer name. A connection's timers are cancelled when it closes."""
         self.events: Mapping[type, Callable[..., None]] = {}
-        """What is done when the core is told such an event."""
+        """Handlers by event type."""
 
     def connected(self, session: Session, now: float) -> None:
-        """Call a peer that has just connected, if there is something to ask."""
+        """Make the initial calls on a new connection, if any."""
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Drop what was exchanged on a connection that is closed."""
-
-
-def first_option(args: bytes) -> Mapping[str, object]:
-    """Return the first argument of a call if it is an object, else an empty one."""
-    try:
-        values = orjson.loads(args)
-    except orjson.JSONDecodeError:
-        return {}
-    if isinstance(values, list) and values and isinstance(values[0], dict):
-        return values[0]
-    return {}
+        """Drop the state of a closed connection."""

@@ -1,14 +1,14 @@
 """Receipts: how much of the own feed each connected peer has.
 
-No peer acknowledges messages, and a sequence does not say which branch of a forked feed a peer has.
-So a peer is asked for one message, ``createHistoryStream({id, seq, limit: 1})``: the newest, or, if
-it lacks that, the last one that it claims. The store compares the answer with the log. The same
-message is a receipt; another one with the owner's signature proves a fork. A peer that gives no
-answer counts by the sequence that it claims. The question is repeated at growing intervals while
-the peer wants the feed and lacks the newest message.
+Peers do not acknowledge messages, and a sequence does not identify the branch of a forked feed. So
+a peer is asked for one message with ``createHistoryStream({id, seq, limit: 1})``: the newest, or
+else the last one that it claims. The store compares the answer with the log. The same message is a
+receipt; a different one with the owner's signature proves a fork. If a peer does not answer, the
+sequence that it claims is used. The request is repeated at growing intervals while the peer wants
+the feed and lacks the newest message.
 
-Nobody is asked without need: ssb-replicate (npm) answers the first such call of a connection with
-one of its own for every feed.
+Requests are made only when needed, because ssb-replicate (npm) answers the first one on a
+connection by requesting every feed.
 """
 
 import msgspec
@@ -24,36 +24,36 @@ from lichen.gossip.events import (
     ReceiptRecalled,
     ReceiptsWanted,
 )
-from lichen.gossip.exchange.slots import UNTOLD
-from lichen.gossip.parts import Parts
+from lichen.gossip.exchange.slots import NOT_NOTED
+from lichen.gossip.state import CoreState
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived
 
 ASK_S_MIN = 0.3
-"""Time for a peer to store what it was sent; messages in quick succession cost one question."""
+"""Time for a peer to store what it was sent; a burst of messages costs one request."""
 ASK_S_MAX = 300.0
-"""The longest wait between two looks at a peer that lacks the newest message."""
+"""The longest interval between checks of a peer that lacks the newest message."""
 ANSWER_S_MAX = 15.0
-"""A question that is not answered in this time is ended: it says nothing about the peer."""
+"""An unanswered request is ended after this time and proves nothing about the peer."""
 
 _HISTORY = ("createHistoryStream",)
 
 
 class Exchange(msgspec.Struct, frozen=True):
-    """How far the exchange with one connected peer is."""
+    """The progress of replication with one connected peer."""
 
     connection: ConnectionId
     peer: FeedId
     confirmed: int
-    """Up to which message the peer has shown on this connection that it has the own feed."""
+    """The last own message that the peer has confirmed on this connection."""
     keeps_feeds: bool
     """It has offered or asked for some feed. A room never does."""
     wants_own: bool
     is_asked: bool
-    """A question waits for its answer."""
+    """A receipt request is outstanding."""
     has_begun: bool
-    """It is known how feeds are exchanged with it, or that they are not."""
+    """The way of replicating with it is settled, or it does not replicate."""
     is_busy: bool
-    """Messages or blobs are under way, or still to come."""
+    """Messages or blobs are in transit or expected."""
     received: int
     sent: int
     is_other_branch: bool = False
@@ -61,19 +61,19 @@ class Exchange(msgspec.Struct, frozen=True):
 
 
 class _Receipt(msgspec.Struct):
-    """What is known of one peer, and the question that is open."""
+    """The receipt state of one peer, with the outstanding request."""
 
     saved: int
     confirmed: int = 0
     call: int = 0
     asked: int = 0
-    """The sequence that was asked for last, until a message comes."""
+    """The sequence last requested; reset when a message arrives."""
     claimed: int = 0
     """How much of that the peer had claimed when it was asked."""
     answered: int = 0
     """The sequence of the answer that the store is comparing."""
     compared: int = 0
-    """Up to here no further question would tell more."""
+    """Requests up to this sequence would add no information."""
     is_refuted: bool = False
     """It has sent an own message that is not the one in the log."""
     is_other_branch: bool = False
@@ -81,100 +81,100 @@ class _Receipt(msgspec.Struct):
 
 
 class Receipts(CallPart):
-    """Finds out who has the own feed, on connections for which ``ReceiptRecalled`` was told."""
+    """Finds out who has the own feed, on connections for which ``ReceiptRecalled`` came."""
 
     __slots__ = ("_listener", "_receipts")
 
-    def __init__(self, parts: Parts) -> None:
-        super().__init__(parts)
+    def __init__(self, state: CoreState) -> None:
+        super().__init__(state)
         self._receipts: dict[ConnectionId, _Receipt] = {}
         self._listener = Listener(items=self._receive, end=self._ended, expects_error=True)
-        self.timers = {"receipt": self._look, "receipt-answer": self._give_up}
+        self.timers = {"receipt": self._check, "receipt-answer": self._give_up}
         self.events = {ReceiptRecalled: self._on_recalled, ReceiptsWanted: self._on_wanted}
 
     def _on_recalled(self, event: ReceiptRecalled, now: float) -> None:
-        if event.connection in self._parts.sessions:
+        if event.connection in self._state.sessions:
             self._receipts[event.connection] = _Receipt(event.sequence)
-            self._parts.timers.set("receipt", now + ASK_S_MIN, event.connection)
+            self._state.timers.set("receipt", now + ASK_S_MIN, event.connection)
 
     def _on_wanted(self, event: ReceiptsWanted, now: float) -> None:
         for connection in self._receipts:
             self.expect(connection, now)
-            session = self._parts.sessions[connection]
+            session = self._state.sessions[connection]
             if event.is_urgent and _has_begun(session):
-                self._ask(session, self._parts.log.received(self._parts.own), now)
+                self._ask(session, self._state.log.received(self._state.own), now)
 
     def expect(self, connection: ConnectionId, now: float) -> None:
-        """Look at a peer soon: it is about to have more of the own feed."""
+        """Check a peer soon, because it is about to have more of the own feed."""
         receipt = self._receipts.get(connection)
         if receipt is not None:
             if receipt.wait_s > ASK_S_MIN:
-                self._parts.timers.cancel("receipt", connection)
+                self._state.timers.cancel("receipt", connection)
             receipt.wait_s = ASK_S_MIN
-            self._parts.timers.set_if_unset("receipt", now + ASK_S_MIN, connection)
+            self._state.timers.set_if_unset("receipt", now + ASK_S_MIN, connection)
 
     def disconnected(self, session: Session, _now: float) -> None:
         """Forget a connection."""
         self._receipts.pop(session.connection, None)
 
-    def _look(self, connection: ConnectionId, now: float) -> None:
-        """Take what a peer has noted, and ask it if that is not all."""
-        parts, receipt = self._parts, self._receipts[connection]
-        session, newest = parts.sessions[connection], parts.log.received(parts.own)
+    def _check(self, connection: ConnectionId, now: float) -> None:
+        """Apply a peer's claim, and request a receipt if one is still missing."""
+        state, receipt = self._state, self._receipts[connection]
+        session, newest = state.sessions[connection], state.log.received(state.own)
         claim = self._claim(session)
         if claim is not None and claim <= receipt.saved:
             self._confirm(session, claim)
         if receipt.saved >= newest and (_has_begun(session) or not newest):
             return
-        is_returning = parts.own_feed.is_guarded and (claim or 0) > newest
+        is_returning = state.own_feed.is_guarded and (claim or 0) > newest
         if self._wants_own(session) and session.in_flight is None and not is_returning:
             self._ask(session, newest, now)
         receipt.wait_s = min(receipt.wait_s * 1.5, ASK_S_MAX)
-        parts.timers.set("receipt", now + receipt.wait_s, connection)
+        state.timers.set("receipt", now + receipt.wait_s, connection)
 
     def _claim(self, session: Session) -> int | None:
         """Return how much of the own feed a peer has claimed on this connection, if anything."""
-        own, ebt = self._parts.own, session.ebt
-        if ebt is None or own not in ebt.slots or ebt.slots[own].sent == UNTOLD:
+        own, ebt = self._state.own, session.ebt
+        if ebt is None or own not in ebt.slots or ebt.slots[own].sent == NOT_NOTED:
             return session.own_claim
         return ebt.claims.get(own)
 
     def _wants_own(self, session: Session) -> bool:
-        own, ebt = self._parts.own, session.ebt
+        own, ebt = self._state.own, session.ebt
         if ebt is not None and ebt.has_heard:
             return ebt.claims.get(own, -1) >= 0
         return own in session.server.live
 
     def _ask(self, session: Session, sequence: int, now: float) -> None:
-        parts, receipt = self._parts, self._receipts[session.connection]
+        state, receipt = self._state, self._receipts[session.connection]
         if receipt.call or receipt.answered or receipt.is_refuted:
             return
         session.is_asked_for_receipt = True
         receipt.asked = max(1, sequence)
         receipt.claimed = min(self._claim(session) or 0, sequence)
         args = b'[{"id":"%s","seq":%d,"limit":1,"keys":false}]' % (
-            parts.own.encode(),
+            state.own.encode(),
             receipt.asked,
         )
-        receipt.call = session.open_call(parts.out, _HISTORY, args, CallKind.SOURCE, self._listener)
-        parts.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
+        receipt.call = session.open_call(state.out, _HISTORY, args, CallKind.SOURCE, self._listener)
+        state.timers.set("receipt-answer", now + ANSWER_S_MAX, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        """Have the store compare the answer. Its place in the feed is taken, so it is not kept."""
-        parts, receipt = self._parts, self._receipts[session.connection]
-        raw = parts.parse(event.items[0]) if event.items and receipt.asked else None
+        """Pass the answer to the store, which only compares it: its sequence is taken."""
+        state, receipt = self._state, self._receipts[session.connection]
+        raw = state.parse(event.items[0]) if event.items and receipt.asked else None
         if (
             isinstance(raw, RawMessage)
-            and raw.author == parts.own
-            and 0 < raw.sequence <= parts.log.received(parts.own)
+            and raw.author == state.own
+            and 0 < raw.sequence <= state.log.received(state.own)
         ):
             receipt.asked, receipt.answered = 0, raw.sequence
-            session.ingest(parts.out, [raw], session.peer, verifies_all=True)
+            session.ingest(state.out, [raw], session.peer, verifies_all=True)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
         receipt = self._receipts[session.connection]
         receipt.call = 0
-        self._parts.timers.cancel("receipt-answer", session.connection)
+        self._state.timers.cancel("receipt-answer", session.connection)
         if not receipt.asked:
             return
         if event.error is None and receipt.compared < receipt.claimed < receipt.asked:
@@ -183,8 +183,8 @@ class Receipts(CallPart):
             self._count_claim(session)  # 0 if it has lost what it once had
 
     def _give_up(self, connection: ConnectionId, _now: float) -> None:
-        session, receipt = self._parts.sessions[connection], self._receipts[connection]
-        session.end_call(self._parts.out, receipt.call)
+        session, receipt = self._state.sessions[connection], self._receipts[connection]
+        session.end_call(self._state.out, receipt.call)
         receipt.call = 0
         if receipt.asked and receipt.claimed > 0:
             self._count_claim(session)
@@ -195,8 +195,8 @@ class Receipts(CallPart):
         self._confirm(session, receipt.claimed)
 
     def ingested(self, session: Session, event: Ingested | IngestFailed) -> None:
-        """Learn what the store found of the own messages that a peer sent, asked for or not."""
-        own, receipt = self._parts.own, self._receipts.get(session.connection)
+        """Handle the store's result for own messages from a peer, requested or not."""
+        own, receipt = self._state.own, self._receipts.get(session.connection)
         if receipt is None:
             return
         if isinstance(event, IngestFailed):
@@ -221,24 +221,24 @@ class Receipts(CallPart):
 
     def _confirm(self, session: Session, sequence: int) -> None:
         """Save what a peer has; it replaces what was known from earlier connections."""
-        parts, receipt = self._parts, self._receipts[session.connection]
+        state, receipt = self._state, self._receipts[session.connection]
         if not receipt.is_refuted:
-            receipt.confirmed = min(max(receipt.confirmed, sequence), parts.log.received(parts.own))
+            receipt.confirmed = min(max(receipt.confirmed, sequence), state.log.received(state.own))
         if receipt.confirmed != receipt.saved:
             receipt.saved = receipt.confirmed
-            parts.out.append(SaveReceipt(session.peer, receipt.saved))
+            state.out.append(SaveReceipt(session.peer, receipt.saved))
 
     def exchanges(self) -> list[Exchange]:
-        """Describe the exchange with each connected peer."""
-        return [self._exchange(self._parts.sessions[each]) for each in self._receipts]
+        """Return the progress of replication with each connected peer."""
+        return [self._exchange(self._state.sessions[each]) for each in self._receipts]
 
     def _exchange(self, session: Session) -> Exchange:
         receipt = self._receipts[session.connection]
-        blobs = self._parts.blobs.peers.get(session.connection)
+        blobs = self._state.blobs.peers.get(session.connection)
         has_noted = session.ebt is not None and session.ebt.has_heard
         has_streamed = session.server.streams or session.received_count or session.sent_count
         is_storing = session.pending > bool(receipt.answered)
-        is_moving = bool(is_storing or session.in_flight or session.awaits_room)
+        is_moving = bool(is_storing or session.in_flight or session.awaits_drain)
         moves_blobs = blobs is not None and bool(blobs.served or blobs.download)
         return Exchange(
             connection=session.connection,
@@ -255,11 +255,11 @@ class Receipts(CallPart):
         )
 
     def _may_have_more(self, session: Session) -> bool:
-        """Tell whether a peer claims more than is here, or was not asked for every feed yet."""
+        """Return whether a peer claims more than is here, or was not asked for every feed yet."""
         if session.caller is not None:
             return 0.0 in session.caller.queue.values()
         claims = {} if session.ebt is None else session.ebt.claims
-        sources, received = self._parts.ebt.sources, self._parts.log.received
+        sources, received = self._state.ebt.sources, self._state.log.received
         return any(
             claims.get(feed, 0) > received(feed) and sources.is_behind(feed)
             for feed in sources.behind

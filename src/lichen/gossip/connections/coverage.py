@@ -1,8 +1,8 @@
 """Which of the wanted feeds each peer carries. A feed travels only between peers that carry it.
 
-Notes tell it of a connected peer, the saved clock of an earlier one. A peer that never sent notes
-is taken to carry what is within two hops of it. A set of feeds is an integer with one bit for each
-feed: 10,000 feeds take 1.3 kB, and two sets are compared in a microsecond.
+This is known from a peer's notes or its saved clock. A peer that never sent notes is assumed to
+carry the feeds within two hops of it. A set of feeds is an integer with one bit per feed: 10,000
+feeds take 1.3 kB, and two sets are compared in a microsecond.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,18 +13,18 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.session import Session
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.limits import CLOCKS_KEPT_MAX, ESTIMATE_FEEDS_MAX
-from lichen.gossip.parts import Parts
+from lichen.gossip.state import CoreState
 
 
 class Cover(NamedTuple):
-    """The feeds that at least one, two and three of some peers carry."""
+    """The feeds carried by at least one, two and three peers of a set."""
 
     once: int = 0
     twice: int = 0
     thrice: int = 0
 
     def plus(self, feeds: int) -> "Cover":
-        """Return the cover with a further peer."""
+        """Return the cover with one more peer."""
         once, twice, thrice = self
         return Cover(once | feeds, twice | once & feeds, thrice | twice & feeds)
 
@@ -34,19 +34,19 @@ class Cover(NamedTuple):
         return Cover(once & ~feeds | twice, twice & ~feeds | thrice)
 
     def scarce(self, feeds: int) -> int:
-        """Count those of some feeds that fewer than two of the peers carry."""
+        """Count the given feeds that fewer than two of the peers carry."""
         return (feeds & ~self.twice).bit_count()
 
 
 class Coverage:
-    """What one node knows of the feeds of others. Sets are made when they are first needed."""
+    """Tracks the feeds that other peers carry. Sets are built on first use."""
 
-    __slots__ = ("_bits", "_estimates", "_follows", "_parts", "_told", "_wanted", "_wanted_of")
+    __slots__ = ("_bits", "_estimates", "_follows", "_reported", "_state", "_wanted", "_wanted_of")
 
-    def __init__(self, parts: Parts) -> None:
-        self._parts = parts
+    def __init__(self, state: CoreState) -> None:
+        self._state = state
         self._bits: dict[FeedId, int] = {}
-        self._told: dict[FeedId, int] = {}
+        self._reported: dict[FeedId, int] = {}
         self._estimates: dict[FeedId, int] = {}
         self._follows: dict[FeedId, int] = {}
         self._wanted = 0
@@ -61,7 +61,7 @@ class Coverage:
         return int.from_bytes(data, "little")
 
     def has(self, feeds: int, feed: FeedId) -> bool:
-        """Tell whether a feed is in a set."""
+        """Return whether a feed is in a set."""
         return feed in self._bits and bool(feeds >> self._bits[feed] & 1)
 
     def in_clock(self, clock: Mapping[FeedId, int]) -> int:
@@ -69,11 +69,11 @@ class Coverage:
         return self._set_of(feed for feed, claim in clock.items() if claim >= 0)
 
     def remember(self, peer: FeedId, feeds: int) -> None:
-        """Keep what a peer has said that it carries."""
-        self._told.pop(peer, None)
-        self._told[peer] = feeds
-        if len(self._told) > CLOCKS_KEPT_MAX:
-            del self._told[next(iter(self._told))]
+        """Record the feeds that a peer has reported."""
+        self._reported.pop(peer, None)
+        self._reported[peer] = feeds
+        if len(self._reported) > CLOCKS_KEPT_MAX:
+            del self._reported[next(iter(self._reported))]
 
     def of_link(self, session: Session) -> int:
         """Return the wanted feeds that a connected peer carries."""
@@ -87,31 +87,31 @@ class Coverage:
         return self._believed(session.peer, session.carried)
 
     def is_met(self, peer: FeedId) -> bool:
-        """Tell whether a peer said on an earlier connection what it carries."""
-        return peer in self._told
+        """Return whether a peer reported its feeds on an earlier connection."""
+        return peer in self._reported
 
     def forget_estimates(self) -> None:
-        """Have estimates made anew, because the follow graph has changed."""
+        """Discard the estimates, after the follow graph has changed."""
         self._estimates.clear()
         self._follows.clear()
 
     def of(self, peer: FeedId) -> int:
         """Return the wanted feeds that a peer is expected to carry."""
-        feeds = self._told.get(peer, self._estimates.get(peer))
+        feeds = self._reported.get(peer, self._estimates.get(peer))
         if feeds is None:
             feeds = self._estimate(peer)
-            if feeds:  # strangers come and go, and leave nothing here
+            if feeds:  # do not cache strangers, who come and go
                 self._estimates[peer] = feeds
         return self._believed(peer, feeds)
 
     def _believed(self, peer: FeedId, feeds: int) -> int:
-        wanted = self._parts.replication.wanted
+        wanted = self._state.replication.wanted
         if wanted is not self._wanted_of:
             self._wanted_of, self._wanted = wanted, self._set_of(wanted)
-        return 0 if peer in self._parts.distrusted else feeds & self._wanted
+        return 0 if peer in self._state.distrusted else feeds & self._wanted
 
     def _estimate(self, peer: FeedId) -> int:
-        replication = self._parts.replication
+        replication = self._state.replication
         if peer not in replication.wanted:
             return 0
         is_small = len(replication.wanted) <= ESTIMATE_FEEDS_MAX
@@ -127,6 +127,6 @@ class Coverage:
         return self._follows[peer]
 
     def _followed_by(self, peer: FeedId) -> list[FeedId]:
-        replication = self._parts.replication
+        replication = self._state.replication
         edges = replication.graph.edges(peer).items()
         return [feed for feed, value in edges if value == FOLLOW and feed in replication.wanted]

@@ -1,9 +1,9 @@
-"""What blob calls carry: objects of wants and haves, ids, and what a get asks for.
+"""The payloads of blob calls: wants and haves, ids, and the options of a get.
 
-Forms and error texts are those of ssb-blobs and multiblob (npm), which JavaScript peers send and
-compare. In an object of wants a number below 0 is a want, so many hops from who wants it; one
-above is the size of a blob that the sender has. Other keys and values are ignored, an item that is
-no object at all is not. Refused: ids that are none, more of them than a call may have.
+Formats and error texts are those of ssb-blobs and multiblob (npm), which JavaScript peers send and
+compare. In a wants object, a negative number is a want at that many hops, and a positive one is the
+size of a blob that the sender has. Other keys and values are ignored. An item that is not an
+object, an invalid id and too many ids are refused.
 """
 
 from collections.abc import Mapping
@@ -15,6 +15,7 @@ from lichen.feed.canonical import encode_compact
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
 from lichen.gossip.limits import BLOB_FRAME_BYTES, BLOBS_PER_HAS_MAX, WANTS_BYTES_MAX
+from lichen.gossip.payloads import first_argument, parse_json
 
 NOT_HERE = "could not get blob"
 
@@ -22,7 +23,7 @@ _SIZE_MAX = 2**53
 
 
 class BlobRequest(msgspec.Struct, frozen=True):
-    """What blobs.get or blobs.getSlice asks for; ``end`` None: to the last byte."""
+    """The options of blobs.get or blobs.getSlice. ``end`` None means to the last byte."""
 
     blob: BlobId
     start: int = 0
@@ -30,7 +31,7 @@ class BlobRequest(msgspec.Struct, frozen=True):
     size: float | None = None
     """Serve only a blob of this size."""
     bytes_max: float | None = None
-    """Serve no bigger one."""
+    """Serve only a blob of at most this size."""
 
     def find_objection(self, size: int) -> str | None:
         """Return why a blob of this size is not served, None if it is."""
@@ -43,13 +44,10 @@ class BlobRequest(msgspec.Struct, frozen=True):
 
 
 def parse_wants(item: bytes) -> dict[BlobId, int] | None:
-    """Read an item of createWants: blob to hops (negative) or size (positive); None: no object."""
+    """Parse a createWants item: blob to hops (negative) or size. None if it is no object."""
     if len(item) > WANTS_BYTES_MAX:
         return None
-    try:
-        members = orjson.loads(item)
-    except orjson.JSONDecodeError:
-        return None
+    members = parse_json(item)
     if not isinstance(members, dict):
         return None
     wants: dict[BlobId, int] = {}
@@ -62,13 +60,13 @@ def parse_wants(item: bytes) -> dict[BlobId, int] | None:
 
 
 def encode_wants(wants: Mapping[BlobId, int]) -> bytes:
-    """Return the item of createWants that says this."""
+    """Encode a createWants item."""
     return orjson.dumps(wants)
 
 
 def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
-    """Read the ids of blobs.has or blobs.size, and whether they were a list; a text: refused."""
-    values = _first(args)
+    """Parse the ids of blobs.has or blobs.size and whether they were a list, or an error."""
+    values = first_argument(args)
     if isinstance(values, dict):
         values = values.get("id")
     is_list = isinstance(values, list)
@@ -84,9 +82,9 @@ def parse_ids(args: bytes) -> tuple[list[BlobId], bool] | str:
 
 
 def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
-    """Read what blobs.get or blobs.getSlice asks for; a text says why it is refused."""
+    """Parse the options of blobs.get or blobs.getSlice, or return an error text."""
     name = "getSlice" if is_slice else "get"
-    options = _first(args)
+    options = first_argument(args)
     if isinstance(options, str):
         options = {"id": options}
     if not isinstance(options, dict):
@@ -108,33 +106,22 @@ def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
 
 
 def parse_haves(body: bytes, asked: int) -> list[bool]:
-    """Read the answer to blobs.has with a list of so many ids; empty if it is none."""
-    try:
-        values = orjson.loads(body)
-    except orjson.JSONDecodeError:
-        return []
+    """Parse the answer to a blobs.has call with ``asked`` ids; empty if it is invalid."""
+    values = parse_json(body)
     if not isinstance(values, list) or len(values) != asked:
         return []
     return [bool(value) for value in values]
 
 
 def parse_change(item: bytes) -> BlobId | None:
-    """Read an item of blobs.changes: an id, as text or as JSON."""
+    """Parse a blobs.changes item: an id, as text or as JSON."""
     text = item.decode("utf-8", "replace").strip('"')
     return text if is_blob_id(text) else None
 
 
 def split_blob(data: bytes) -> tuple[bytes, ...]:
-    """Cut bytes into the items in which a blob travels."""
+    """Split bytes into frame-sized items."""
     return tuple(data[at : at + BLOB_FRAME_BYTES] for at in range(0, len(data), BLOB_FRAME_BYTES))
-
-
-def _first(args: bytes) -> object:
-    try:
-        values = orjson.loads(args)
-    except orjson.JSONDecodeError:
-        return None
-    return values[0] if isinstance(values, list) and values else None
 
 
 def _number(value: object) -> float | None:

@@ -1,10 +1,10 @@
-"""A core that writes down everything it is told, everything it looks at, and what it answers.
+"""A core that records its events, its lookups and its effects.
 
-``Recorder`` takes the place of a ``Node`` in a running peer; nothing else in the peer changes. What
-it writes down is whole: with it a fresh core can be brought through the same run again, on another
-machine, without network, disk or clock (``lichen.lab.conformance.replay``).
+``Recorder`` replaces the ``Node`` of a running peer, and nothing else changes. The recording is
+complete: ``lichen.lab.conformance.replay`` can take a fresh core through the same run on another
+machine, without network, disk or clock.
 
-A recording is text, a step in a line: plain JSON, bytes in base64, times to the last digit.
+The format is one JSON line per step, with bytes in base64 and times at full precision.
 """
 
 from collections.abc import Callable
@@ -17,29 +17,29 @@ from lichen.gossip import events
 from lichen.gossip.effects import Effect, Send
 from lichen.gossip.events import Event, FromPeer
 from lichen.gossip.node import Node
-from lichen.gossip.parts import Parse
 from lichen.gossip.ports import Blobs, Log, Random
+from lichen.gossip.state import Parse
 from lichen.wire import events as wire_events
 from lichen.wire.events import MuxrpcEvent
 
 RECORDING_BYTES_MAX: Final = 100_000_000
-"""A longer file is none of ours: a second of a busy peer takes a megabyte."""
+"""The size limit of a recording. A second of a busy peer takes a megabyte."""
 
 Plain = dict[str, object]
-"""A value as JSON holds it, with the name of its type under ``is``."""
-Sight = tuple[str, str, int | float | None]
-"""What a core looked at, of whom, and what it saw."""
+"""A value as JSON, with the name of its type under ``is``."""
+Lookup = tuple[str, str, int | float | None]
+"""One read of a port by the core: method, argument and result."""
 
 
 class Step(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One event: when it was told, what the core looked at, what it answered."""
+    """One event with its time, the core's lookups and the resulting effects."""
 
     now: float
     event: Plain
-    sights: tuple[Sight, ...] = ()
+    sights: tuple[Lookup, ...] = ()
     effects: tuple[Plain, ...] = ()
     texts: tuple[bytes, ...] = ()
-    """What the event is about, where it does not hold that itself: own messages, added blobs."""
+    """Data that the event only refers to: own messages and added blobs."""
 
 
 class Recording(msgspec.Struct, frozen=True):
@@ -58,7 +58,7 @@ class _Head(msgspec.Struct, frozen=True):
 
 
 def plain(value: Event | Effect) -> Plain:
-    """Return an event or an effect as JSON holds it."""
+    """Convert an event or an effect to JSON."""
     fields: Plain = msgspec.json.decode(msgspec.json.encode(value))
     made: Plain = {"is": type(value).__name__, **fields}
     if isinstance(value, FromPeer):
@@ -69,29 +69,29 @@ def plain(value: Event | Effect) -> Plain:
 
 
 def event_of(made: Plain) -> Event:
-    """Return the event that was written down."""
+    """Convert JSON back to an event."""
     name = str(made["is"])
     if name == FromPeer.__name__:
-        said: MuxrpcEvent = msgspec.convert(
+        received: MuxrpcEvent = msgspec.convert(
             made["event"], getattr(wire_events, str(made["of"])), strict=False
         )
         connection = events.ConnectionId(msgspec.convert(made["connection"], int))
-        return FromPeer(connection, said)
+        return FromPeer(connection, received)
     event: Event = msgspec.convert(made, getattr(events, name), strict=False)
     return event
 
 
-class _Witness:
-    """Log, blobs and chance of a core, and what it saw of them while it was thinking."""
+class _RecordedPorts:
+    """Wraps the log, blobs and random generator of a core, and records their reads."""
 
-    __slots__ = ("_blobs", "_log", "_rng", "is_thinking", "sights")
+    __slots__ = ("_blobs", "_log", "_rng", "is_handling", "sights")
 
     def __init__(self, log: Log, rng: Random, blobs: Blobs | None) -> None:
         self._log = log
         self._rng = rng
         self._blobs = blobs
-        self.is_thinking = False
-        self.sights: list[Sight] = []
+        self.is_handling = False
+        self.sights: list[Lookup] = []
 
     def received(self, feed: FeedId) -> int:
         seen = self._log.received(feed)
@@ -114,14 +114,14 @@ class _Witness:
         return seen
 
     def _note(self, question: str, of: str, seen: float | None) -> None:
-        if self.is_thinking:
+        if self.is_handling:
             self.sights.append((question, of, seen))
 
 
 class Recorder(Node):
-    """A core whose life is written down; ``texts`` finds what an event does not hold itself."""
+    """A core that records its run. ``texts`` returns the data that an event refers to."""
 
-    __slots__ = ("_has_blobs", "_own", "_steps", "_texts", "_witness")
+    __slots__ = ("_has_blobs", "_own", "_ports", "_steps", "_texts")
 
     def __init__(
         self,
@@ -135,25 +135,25 @@ class Recorder(Node):
     ) -> None:
         self._own = own
         self._has_blobs = blobs is not None
-        self._witness = witness = _Witness(log, rng, blobs)
+        self._ports = ports = _RecordedPorts(log, rng, blobs)
         self._steps: list[Step] = []
         self._texts = texts
-        super().__init__(own, witness, witness, parse, None if blobs is None else witness)
+        super().__init__(own, ports, ports, parse, None if blobs is None else ports)
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Think, and write it down."""
-        witness = self._witness
-        texts, told = self._texts(event), plain(event)
-        witness.is_thinking = True
+        """Handle an event and record the step."""
+        ports = self._ports
+        texts, encoded = self._texts(event), plain(event)
+        ports.is_handling = True
         out = super().handle(event, now)
-        witness.is_thinking = False
+        ports.is_handling = False
         answer = tuple(plain(effect) for effect in out)
-        self._steps.append(Step(now, told, tuple(witness.sights), answer, texts))
-        witness.sights.clear()
+        self._steps.append(Step(now, encoded, tuple(ports.sights), answer, texts))
+        ports.sights.clear()
         return out
 
     def recording(self) -> Recording:
-        """Return what was written down so far."""
+        """Return the recording so far."""
         return Recording(self._own, self._has_blobs, tuple(self._steps))
 
 

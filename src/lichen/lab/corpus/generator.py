@@ -1,8 +1,8 @@
-"""Writing a corpus: who publishes what when, in the order in which the first author received it.
+"""Writes a corpus, in the order in which its first author received the messages.
 
-The folder then holds ``corpus.jsonl.gz`` (a line ``{"key","value","timestamp"}`` each),
-``secret`` (the first author's key file), ``follow-graph.json`` (source to target to true, false for
-a block, null for neither any more) and ``corpus.json`` (what is in it).
+The folder holds ``corpus.jsonl.gz`` (one ``{"key","value","timestamp"}`` per line), ``secret`` (the
+first author's key file), ``follow-graph.json`` (source to target to true, false for a block, or
+null for neither) and ``corpus.json`` (a summary).
 """
 
 import gzip
@@ -21,27 +21,27 @@ from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedState, Message, Reason
 from lichen.lab.corpus.contents import Content, Contents, name_people
-from lichen.lab.corpus.dice import Dice
-from lichen.lab.corpus.odd import write_odd_content
+from lichen.lab.corpus.edge_cases import write_odd_content
 from lichen.lab.corpus.people import Author, People
+from lichen.lab.corpus.rng import CorpusRng
 
 CORPUS_FILE: Final = "corpus.jsonl.gz"
 START_MS: Final = 1_577_836_800_000
 """The first message is written at the beginning of 2020."""
 PAUSE_MS_MAX: Final = 600_000
-"""Time between one message of the network and the next, at most."""
+"""The longest time between two messages of the network."""
 FRACTIONAL_SHARE: Final = 0.05
 """Share of messages with a fractional timestamp."""
 ODD_SHARE: Final = 0.008
 """Share of messages with odd JSON."""
 NEAR_LIMIT_SHARE: Final = 0.002
-"""Share of messages of about the greatest length, some of exactly that."""
+"""Share of messages near the length limit, some exactly at it."""
 TEXT_UNITS_MAX: Final = 8192
 COMPRESSION_LEVEL: Final = 6
 
 
 class CorpusSummary(msgspec.Struct, frozen=True, rename="camel"):
-    """What a corpus holds; written beside it as ``corpus.json``."""
+    """The summary of a corpus, saved as ``corpus.json``."""
 
     messages: int
     authors: int
@@ -50,17 +50,17 @@ class CorpusSummary(msgspec.Struct, frozen=True, rename="camel"):
     longest: int
     """Messages of the longest feed."""
     bytes: int
-    """Of the lines, before compression."""
+    """The size of the lines before compression."""
     non_ascii: int
     """Messages whose content is not ASCII."""
     fractional: int
     """Messages with a fractional timestamp."""
     odd: int
-    """Messages with odd JSON, those near the greatest length among them."""
+    """Messages with odd JSON, including those near the length limit."""
 
 
 class _Draft(msgspec.Struct, frozen=True):
-    """What somebody is about to publish; ``content`` where others may refer to it."""
+    """An unsigned message. ``content`` is set if others may refer to it."""
 
     text: bytes
     kind: str
@@ -68,26 +68,26 @@ class _Draft(msgspec.Struct, frozen=True):
 
 
 class _Generator:
-    """The network of one corpus, writing."""
+    """Generates the messages of one corpus."""
 
     __slots__ = (
         "_bytes",
         "_contents",
         "_counts",
-        "_dice",
-        "_first_words",
+        "_first_messages",
         "_format",
         "_now_ms",
+        "_rng",
         "_types",
         "people",
     )
 
     def __init__(self, authors: int, seed: int, hmac_key: bytes | None) -> None:
-        self._dice = Dice(seed)
+        self._rng = CorpusRng(seed)
         self._format = ClassicFormat(hmac_key)
-        self.people = People(self._dice, authors, name_people(self._dice, authors))
-        self._contents = Contents(self._dice, self.people)
-        self._first_words = self._introduce()
+        self.people = People(self._rng, authors, name_people(self._rng, authors))
+        self._contents = Contents(self._rng, self.people)
+        self._first_messages = self._introduce()
         self._now_ms = START_MS
         self._types: Counter[str] = Counter()
         self._counts: Counter[str] = Counter()
@@ -106,7 +106,7 @@ class _Generator:
             yield self._arrive(under_way)
 
     def summary(self, seed: int) -> CorpusSummary:
-        """Return what was written."""
+        """Return the summary of what was generated."""
         states = [author.state.sequence for author in self.people.authors if author.state]
         return CorpusSummary(
             messages=sum(states),
@@ -126,7 +126,7 @@ class _Generator:
         return line
 
     def _introduce(self) -> Iterator[tuple[Author, Content]]:
-        """Yield what everybody says first: who they are, and whom they follow."""
+        """Yield everybody's first messages: a profile and follows."""
         contents = self._contents
         yield self.people.authors[0], contents.introduce(self.people.authors[0])
         for author, target in self.people.introductions():
@@ -136,13 +136,13 @@ class _Generator:
 
     def _next(self) -> tuple[Author, Message]:
         """Publish the network's next message."""
-        self._now_ms += 1 + self._dice.small(PAUSE_MS_MAX)
-        author, content = next(self._first_words, (None, None))
+        self._now_ms += 1 + self._rng.small(PAUSE_MS_MAX)
+        author, content = next(self._first_messages, (None, None))
         if author is None:
             author = self.people.writer()
         author.clock_ms = self._now_ms
-        if self._dice.chance(FRACTIONAL_SHARE):
-            author.clock_ms += self._dice.between(1, 999) / 1000
+        if self._rng.happens(FRACTIONAL_SHARE):
+            author.clock_ms += self._rng.between(1, 999) / 1000
         draft = self._draft(author) if content is None else _draft_of(content)
         while (message := self._create(author, draft)) is None:
             draft = self._draft(author)
@@ -153,27 +153,27 @@ class _Generator:
         return author, message
 
     def _draft(self, author: Author) -> _Draft:
-        if self._dice.chance(ODD_SHARE):
-            return _Draft(write_odd_content(self._dice).encode(), "odd")
-        if self._dice.chance(NEAR_LIMIT_SHARE):
+        if self._rng.happens(ODD_SHARE):
+            return _Draft(write_odd_content(self._rng).encode(), "odd")
+        if self._rng.happens(NEAR_LIMIT_SHARE):
             return self._draft_long(author)
         return _draft_of(self._contents.make(author))
 
     def _draft_long(self, author: Author) -> _Draft:
-        """Return a draft whose message has about the greatest length, or exactly that."""
-        units = self._dice.pick(
-            (TEXT_UNITS_MAX, TEXT_UNITS_MAX - 1, self._dice.between(7800, TEXT_UNITS_MAX))
+        """Return a draft whose message is near or at the length limit."""
+        units = self._rng.pick(
+            (TEXT_UNITS_MAX, TEXT_UNITS_MAX - 1, self._rng.between(7800, TEXT_UNITS_MAX))
         )
-        filling = self._dice.pick("xé日")
+        filling = self._rng.pick("xé日")
         content: Content = {"type": "post", "text": ""}
         empty = self._create(author, _draft_of(content))
-        assert empty is not None, "an empty post has room"
+        assert empty is not None, "an empty post fits"
         indented = canonicalize(empty.data).indented.decode()
         content["text"] = filling * (units - len(indented.encode("utf-16-le")) // 2)
         return _Draft(_draft_of(content).text, "odd")
 
     def _create(self, author: Author, draft: _Draft) -> Message | None:
-        """Sign a draft; None: it is too long to be a message."""
+        """Sign a draft; return None if it is too long."""
         try:
             return self._format.create(draft.text, author.identity, author.state, author.clock_ms)
         except ContentError as error:
@@ -191,9 +191,9 @@ class _Generator:
 def generate_corpus(
     messages: int, authors: int, seed: int, path: Path, hmac_key: bytes | None = None
 ) -> CorpusSummary:
-    """Write a corpus into a folder, made if need be; return what it holds.
+    """Write a corpus into a folder, creating it if needed; return the summary.
 
-    Raises FileExistsError rather than replace a secret file that is not this corpus' own.
+    Raises FileExistsError instead of replacing a secret file of another identity.
     """
     if messages < 1 or authors < 1:
         raise ValueError("a corpus has at least one message and one author")

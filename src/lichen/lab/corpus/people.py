@@ -1,13 +1,13 @@
-"""The people of a corpus: their keys, where their feeds stand, and who follows whom."""
+"""The authors of a corpus, with their keys, feed states and follows."""
 
 from typing import Final
 
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, FeedState
-from lichen.lab.corpus.dice import Dice, Weighted
+from lichen.lab.corpus.rng import CorpusRng, Weighted
 
 LAG_MS_MAX: Final = 2 * 24 * 3600 * 1000
-"""How late somebody's messages reach the main author at most: two days."""
+"""The longest delay of an author's messages to the first author: two days."""
 
 Graph = dict[FeedId, dict[FeedId, bool | None]]
 """Source to target to True (follows), False (blocks) or None (neither any more)."""
@@ -28,21 +28,21 @@ class Author:
 
 
 class People:
-    """Everybody, and the follow graph among them.
+    """The authors and their follow graph.
 
-    Everyone but the first joins through somebody who was there before, and both follow each other
-    for good, so the graph is connected. Whoever came early writes most.
+    Each author but the first joins through an earlier one, and the two follow each other
+    permanently, so the graph is connected. Early authors write most.
     """
 
-    __slots__ = ("_dice", "_ties", "authors", "graph", "weights")
+    __slots__ = ("_rng", "_ties", "authors", "graph", "weights")
 
-    def __init__(self, dice: Dice, count: int, names: list[str]) -> None:
-        self._dice = dice
+    def __init__(self, rng: CorpusRng, count: int, names: list[str]) -> None:
+        self._rng = rng
         self.authors = [
             Author(
-                generate_identity(dice.key_seed(number)),
+                generate_identity(rng.key_seed(number)),
                 names[number],
-                dice.small(LAG_MS_MAX) if number else 0,
+                rng.small(LAG_MS_MAX) if number else 0,
             )
             for number in range(count)
         ]
@@ -51,30 +51,30 @@ class People:
         self.weights = Weighted([1 / (rank + 3) for rank in range(count)])
 
     def introductions(self) -> list[tuple[Author, Author]]:
-        """Return who follows whom to begin with, in the order in which they do."""
+        """Return the initial follows, in order."""
         pairs = []
         for number in range(1, len(self.authors)):
-            new, known = self.authors[number], self.authors[self._dice.small(number)]
+            new, known = self.authors[number], self.authors[self._rng.small(number)]
             self._ties.add(frozenset((new.id, known.id)))
             pairs += [(new, known), (known, new)]
         return pairs
 
     def writer(self) -> Author:
-        """Return who writes next."""
-        return self.authors[self._dice.weighted(self.weights)]
+        """Return the author of the next message."""
+        return self.authors[self._rng.weighted(self.weights)]
 
     def somebody(self) -> Author:
-        """Return anybody, the active more often."""
-        return self.authors[self._dice.small(len(self.authors))]
+        """Return a random author, biased towards the active ones."""
+        return self.authors[self._rng.small(len(self.authors))]
 
     def change_of_mind(self, author: Author, target: Author) -> bool | None:
-        """Return how an author comes to see somebody: mostly follows, else block or neither."""
+        """Return an author's new edge to a target: mostly a follow, else a block or neither."""
         if frozenset((author.id, target.id)) in self._ties:
             return True
         if target.id in self.graph.get(author.id, {}):
-            return None if self._dice.chance(0.6) else self._dice.chance(0.7)
-        return self._dice.chance(0.93)
+            return None if self._rng.happens(0.6) else self._rng.happens(0.7)
+        return self._rng.happens(0.93)
 
     def set_edge(self, author: Author, target: Author, edge: bool | None) -> None:
-        """Remember how an author sees somebody."""
+        """Record an edge of the follow graph."""
         self.graph.setdefault(author.id, {})[target.id] = edge

@@ -1,10 +1,10 @@
-"""A peer of the lab: a core, a log in memory, and what it would have on disk."""
+"""A simulated peer: a core, an in-memory log, and the state that it would have on disk."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from hashlib import sha256
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
 import orjson
 
@@ -15,9 +15,9 @@ from lichen.gossip import effects, events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
 from lichen.gossip.node import Node
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import SealedIdentity, lab_identity
 from lichen.lab.world.memory import MemoryBlobs, MemoryLog
+from lichen.lab.world.rng import Rng
 
 if TYPE_CHECKING:
     from lichen.lab.world.links import End
@@ -25,38 +25,38 @@ if TYPE_CHECKING:
     from lichen.wire.events import Command
 
 START_MS = 1_577_836_800_000
-"""What peers take for the time at second 0."""
+"""The peers' wall-clock time at second 0."""
 NOTICE_S = 2.0
-"""A real peer looks at its clocks this often, so it notices a sleep at most this late."""
+"""A real peer checks its clocks this often, so it notices a sleep at most this late."""
 
 
 class Core(Protocol):
     """What a world can run as a peer: a ``Node``, or a script that misbehaves."""
 
     def handle(self, event: Event, now: float) -> list[Effect]:
-        """Take in what happened; return what is to be done."""
+        """Handle an event; return the effects to perform."""
         ...
 
     def may_connect(self, peer: FeedId) -> bool:
-        """Tell whether to accept a peer."""
+        """Return whether to accept a peer."""
         ...
 
 
-class Crook(Protocol):
-    """What a byzantine peer makes of the words of its honest core."""
+class Behaviour(Protocol):
+    """Alters the outgoing commands of an honest core, to make its peer Byzantine."""
 
     def say(self, end: End, command: Command) -> Command | None:
-        """Return what is sent in place of a command, None for nothing."""
+        """Return the command to send instead, or None to drop it."""
         ...
 
 
 def lab_feed_id(number: int, seed: str = "") -> FeedId:
-    """Return an id for tests of a single core, of which nobody has the key."""
+    """Return an id without a known key, for tests of a single core."""
     return feed_id_from_bytes(sha256(f"{seed} peer {number}".encode()).digest())
 
 
 class Disk:
-    """How a peer's disk does: writes fail while it is full, or the next few by themselves."""
+    """A simulated disk. Writes fail while it is full or has ``faults_left``."""
 
     __slots__ = ("faults_left", "is_full", "write_s")
 
@@ -76,8 +76,20 @@ class Disk:
         return None
 
 
+def alias(name: str) -> Any:
+    """Return a property that reads and writes another attribute."""
+    return property(lambda self: getattr(self, name), lambda self, new: setattr(self, name, new))
+
+
 class LabPeer:
-    """One peer of a world."""
+    """One peer of a world. ``make_brain`` is the released name of ``make_core``."""
+
+    # The released names of attributes.
+    brain = alias("core")
+    chance = alias("rng")
+    audit_chance = alias("audit_rng")
+    crook = alias("behaviour")
+    untold = alias("unreported")
 
     def __init__(
         self,
@@ -89,6 +101,7 @@ class LabPeer:
         own: FeedId | None = None,
         contacts: tuple[Contact, ...] = (),
         address: str | None = None,
+        make_brain: Callable[[LabPeer], Core] | None = None,
     ) -> None:
         self.world = world
         self.number = number
@@ -100,7 +113,7 @@ class LabPeer:
         self.lan_address = f"net:10.0.{number // 250}.{number % 250 + 1}:8008~shs:{self.id[1:-8]}"
         self.address = f"lab:{self.name}" if address is None else address
         self.hops_max = hops_max
-        self.chance = Chance(world.seed, "peer", number)
+        self.rng = Rng(world.seed, "peer", number)
         self.log = MemoryLog(self.id, world.feed_format)
         self.blobs = MemoryBlobs()
         self.disk = Disk(world.ingest_s)
@@ -110,7 +123,7 @@ class LabPeer:
         self.notices: list[effects.Notify] = []
         self.ends: dict[ConnectionId, End] = {}
         self.dials: dict[str, int] = {}
-        """The latest dial to each address, by number; what came of earlier ones is not told."""
+        """The number of the latest dial to each address. Earlier dials report nothing."""
         self.is_up = False
         self.run_count = 0
         self.wake_at = 0.0
@@ -119,45 +132,45 @@ class LabPeer:
         """Batches for the next transaction."""
         self.is_auditing = False
         """A step of the audit is under way."""
-        self.audit_chance = Chance(world.seed, "audit", number)
+        self.audit_rng = Rng(world.seed, "audit", number)
         self.distrusted: dict[FeedId, None] = {}
-        self.untold = 0
-        """Batches and audits that have changed the log, of which the core does not know yet."""
+        self.unreported = 0
+        """Changes of the log that have not been reported to the core yet."""
         self.uplink_bytes_per_s = world.uplink_bytes_per_s
         self.uplink_free_at = 0.0
         self.slowness = 1.0
         """Factor on the delay of its links, both ways, from now on. The slower end counts."""
         self.clock_offset_s = 0.0
         """How far the clock of its core is behind that of the world."""
-        self.crook: Crook | None = None
+        self.behaviour: Behaviour | None = None
         self.speaks_ebt = True
         self.core: Core
-        self._make_core = make_core
+        self._make_core = make_brain if make_core is None else make_core
         self._contacts = contacts
         self._clean_end = True
         world.register(self)
 
     def _set_up_local_state(self) -> None:
-        """Begin with nothing of what a peer keeps between runs besides its log and blobs."""
+        """Initialise the state that survives a restart, apart from log and blobs."""
         self.pushes: dict[BlobId, tuple[FeedId, ...]] = {}
         self.saved_clocks: dict[FeedId, dict[FeedId, int]] = {}
         self.addresses: dict[str, Address] = {}
         self.offered: dict[str, Address] = {}
-        """Addresses that nobody asked for: the core chooses among them."""
+        """Offered addresses, among which the core chooses."""
         self.dials_all = False
-        """From the next start, all of ``addresses`` are dialled: for graphs that are given."""
+        """Dial all ``addresses`` from the next start on, for scenarios with a fixed graph."""
         self.is_guarded = False
         self.asked_peers: tuple[FeedId, ...] = ()
 
     @property
     def node(self) -> Node:
-        """Return the core, if it is a real one."""
+        """The core, which must be a real ``Node``."""
         assert isinstance(self.core, Node), "a script has no such state"
         return self.core
 
     @property
     def is_disk_full(self) -> bool:
-        """Tell whether nothing more can be written."""
+        """Whether the disk is full."""
         return self.disk.is_full
 
     @is_disk_full.setter
@@ -165,7 +178,7 @@ class LabPeer:
         self.disk.is_full = is_full
 
     def start(self) -> None:
-        """Begin a run; after a crash the saved clocks of others are not trusted."""
+        """Start a run. After a crash, the saved clocks of other peers are discarded."""
         self.is_up, self.is_silent = True, False
         self.run_count += 1
         self.dials.clear()
@@ -177,14 +190,14 @@ class LabPeer:
         self._clean_end = False
         if self._make_core is None:
             parse = self.world.feed_format.parse
-            self.core = Node(self.id, self.log, self.chance, parse, self.blobs)
+            self.core = Node(self.id, self.log, self.rng, parse, self.blobs)
         else:
             self.core = self._make_core(self)
         if self.dials_all:
-            self.world.tell(self, events.LinksChanged(dials_all=True))
+            self.world.dispatch(self, events.LinksChanged(dials_all=True))
         for other, clock in self.saved_clocks.items():
-            self.world.tell(self, events.ClockRecalled(other, clock))
-        self.world.tell(
+            self.world.dispatch(self, events.ClockRecalled(other, clock))
+        self.world.dispatch(
             self,
             events.Started(
                 contacts=(*self._contacts, *self.log.contacts()),
@@ -198,18 +211,18 @@ class LabPeer:
             ),
         )
         if self.offered:
-            self.world.tell(self, events.AddressesOffered(tuple(self.offered.values())))
+            self.world.dispatch(self, events.AddressesOffered(tuple(self.offered.values())))
         self.world.audit_later(self)
 
     def offer(self, *others: LabPeer) -> None:
         """Make addresses known, now and in later runs, as ``pub`` messages do."""
         addresses = tuple(Address(each.address, each.id, False, events.FROM_PUB) for each in others)
         self.offered.update((each.address, each) for each in addresses)
-        self.world.tell(self, events.AddressesOffered(addresses))
+        self.world.dispatch(self, events.AddressesOffered(addresses))
 
     def vanish(self) -> None:
-        """Stand still without telling anybody. The links carry nothing ever again."""
-        self._write_down()
+        """Stop the machine without notice. Its links never carry anything again."""
+        self._finish_writes()
         self.is_up, self.is_silent = False, True
         for end in self.ends.values():
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
@@ -227,7 +240,7 @@ class LabPeer:
         self.is_up, self.is_silent, self.is_auditing = True, False, False
         self.jump_clock(-slept_s)
         world.audit_later(self)
-        world.after(NOTICE_S, world.tell, self, events.Resumed())
+        world.after(NOTICE_S, world.dispatch, self, events.Resumed())
         for end in reset:
             world.after(NOTICE_S + end.pipe.delay_s + end.other.pipe.delay_s, self._reset, end)
 
@@ -235,20 +248,20 @@ class LabPeer:
         if end.is_alive:
             self.world.break_link(end, "reset")
         else:  # the other side closed it during the sleep
-            self.world.tell(self, events.Disconnected(end.connection, "reset"))
+            self.world.dispatch(self, events.Disconnected(end.connection, "reset"))
 
     def jump_clock(self, by_s: float) -> None:
-        """Put the clock of the core forward, or back; the core sets its alarm again."""
+        """Move the core's clock forward or back. The core then resets its timer."""
         self.clock_offset_s -= by_s
-        self.world.tell(self, events.Woke())
+        self.world.dispatch(self, events.Woke())
 
     def distrust_clocks(self) -> None:
-        """Forget what others had: messages may have been lost since it was written down."""
+        """Discard the saved clocks, since messages may have been lost after they were saved."""
         self.saved_clocks.clear()
 
     def stop(self) -> None:
-        """End the run in good order."""
-        self._write_down()
+        """Stop the peer cleanly."""
+        self._finish_writes()
         for end in list(self.ends.values()):
             self.world.break_link(end, "stopping")
         self.log.sync()
@@ -256,16 +269,16 @@ class LabPeer:
         self.is_up = False
         self._drop_memory()
 
-    def _write_down(self) -> None:
-        """Finish the writes that wait, as a store does before it closes."""
+    def _finish_writes(self) -> None:
+        """Finish pending writes, as a store does before it closes."""
         if self.waiting and self.is_up:
             self.world.write(self, self.run_count)
 
     def crash(self) -> None:
-        """End the run at once, and lose what was not flushed, or its end."""
+        """Kill the peer, and lose some or all of the unflushed data."""
         self.is_up = False
         unflushed = self.log.unflushed
-        self.log.crash(self.chance.below(unflushed + 1) if self.world.is_torn else 0)
+        self.log.crash(self.rng.below(unflushed + 1) if self.world.is_torn else 0)
         for end in list(self.ends.values()):
             self.world.break_link(end, "crash")
         self._drop_memory()
@@ -275,7 +288,7 @@ class LabPeer:
         self.blobs.crash()
 
     def restore(self, shares: tuple[int, int]) -> None:
-        """Come back from an older backup: of each feed only so many parts of so many are left."""
+        """Restore an older backup, which has the fraction ``shares`` of each feed."""
         if self.is_up:
             self.crash()
         for feed in list(self.log.feeds):
@@ -285,12 +298,12 @@ class LabPeer:
         self.distrust_clocks()
 
     def sync(self, run: int) -> None:
-        """Flush the log, if this run is still on."""
+        """Flush the log, unless this run has ended."""
         if self.run_count == run and self.is_up:
             self.log.sync()
 
     def publish(self, content: dict[str, object] | None = None) -> int:
-        """Write a message, durable before anybody hears of it; return its sequence."""
+        """Store a message durably and then announce it; return its sequence."""
         state = self.log.state(self.id)
         text = orjson.dumps(content or {"type": "post", "text": "x" * 40})
         at = START_MS + int(self.world.now * 1000)
@@ -298,7 +311,7 @@ class LabPeer:
         ingested = self.log.append(message.data)
         self.world.published(self, message.sequence, message.data)
         if self.is_up:
-            self.world.tell(self, ingested)
+            self.world.dispatch(self, ingested)
         return message.sequence
 
     def read(self, feed: FeedId, first: int, last: int, end: End) -> tuple[bytes, ...]:
@@ -306,12 +319,12 @@ class LabPeer:
         return tuple(self.log.feeds.get(feed, [])[first - 1 : last])
 
     def answers(self, caller: LabPeer) -> bool:
-        """Tell whether a dial of another peer would succeed now."""
+        """Return whether a dial of another peer would succeed now."""
         is_reached = self.is_up and not self.world.is_cut(caller, self)
         return is_reached and self.core.may_connect(caller.id)
 
     def open_end(self, connection: ConnectionId) -> End | None:
-        """Return the end of a link that has come up and is not gone."""
+        """Return our end of a link if it is open."""
         end = self.ends.get(connection)
         return end if end is not None and end.is_open else None
 
@@ -321,7 +334,7 @@ class LabPeer:
             self.publish({"type": "contact", "contact": other.id, "following": True})
 
     def unfollow(self, other: LabPeer) -> None:
-        """Follow a peer no longer."""
+        """Unfollow a peer."""
         self.publish({"type": "contact", "contact": other.id, "following": False})
 
     def block(self, other: LabPeer) -> None:
@@ -329,21 +342,21 @@ class LabPeer:
         self.publish({"type": "contact", "contact": other.id, "blocking": True})
 
     def import_message(self, data: bytes) -> None:
-        """Take in a message of somebody else's from a file."""
+        """Import a message of another feed, as from a file."""
         raw = self.world.feed_format.parse(data)
         assert isinstance(raw, RawMessage), "it was read before"
-        self.world.tell(self, self.log.ingest(None, (raw,)))
+        self.world.dispatch(self, self.log.ingest(None, (raw,)))
 
     def add_blob(self, data: bytes) -> BlobId:
-        """Add a blob of a public message, for others to have; return its id."""
+        """Add and push a blob of a public message; return its id."""
         blob = self.blobs.add(data)
-        self.world.tell(self, events.BlobStored(blob, len(data)))
-        self.world.tell(self, events.BlobsNamed((blob,), {}))
-        self.world.tell(self, events.BlobPushed(blob))
+        self.world.dispatch(self, events.BlobStored(blob, len(data)))
+        self.world.dispatch(self, events.BlobsNamed((blob,), {}))
+        self.world.dispatch(self, events.BlobPushed(blob))
         return blob
 
     def save_push(self, effect: effects.SavePush) -> None:
-        """Remember who has a blob that others are to have."""
+        """Save which peers have a pushed blob."""
         self.pushes.pop(effect.blob, None)
         if effect.peers is not None:
             self.pushes[effect.blob] = effect.peers
@@ -353,5 +366,5 @@ class LabPeer:
         return self.log.received(feed.id)
 
     def wants(self, feed: FeedId) -> bool:
-        """Tell whether a feed is to be replicated, by the state of the core."""
+        """Return whether a feed is to be replicated, by the state of the core."""
         return self.node.hops().get(feed, -1) >= 0

@@ -1,9 +1,9 @@
-"""A world of peers under a virtual clock: the same cores as in a running peer, in one heap.
+"""A discrete-event simulation of peers that run the real core under a virtual clock.
 
-``World`` performs every effect of every core: it delivers messages with delay and bandwidth,
-ingests them after a while into a log in memory, dials, closes, crashes and restarts peers. Nothing
-depends on anything but the seed: each peer draws from a stream of its own, steps at the same time
-go by their number, and the hash of all that was delivered (``trace_hash``) proves it.
+``World`` performs the effects of every core. It delivers messages with delay and limited bandwidth,
+stores them in memory after a delay, and dials, closes, crashes and restarts peers. A run depends
+only on the seed: each peer has its own random generator, and simultaneous steps run in the order of
+scheduling. ``trace_hash``, a hash of all deliveries, verifies this.
 
     world = World(seed=1)
     alice, bob = world.add_peer(), world.add_peer()
@@ -17,17 +17,16 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from hashlib import blake2b
 from heapq import heappop, heappush
-from typing import Protocol
 
 from lichen.gossip import events
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, ConnectionId, Event
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import LabFormat, SealedFormat
+from lichen.lab.world.latency import Latency, Uniform
 from lichen.lab.world.links import End, Pipe
-from lichen.lab.world.network import Latency, Uniform
-from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.performing import Performer
+from lichen.lab.world.peers import LabPeer, alias
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.shell import SimulatedShell
 from lichen.store.ingest import Claimed
 from lichen.wire.events import BodyType, Command, OpenCall, SendItems
 
@@ -35,33 +34,34 @@ _delivery = struct.Struct("<dqqi").pack
 AUDIT_MESSAGES = 25
 """Signatures checked in one step of an audit."""
 BREAK_S = 0.001
-"""A link that is not open on one side yet is looked at again after so long."""
+"""The retry interval of a delivery to an end that is not open yet."""
 SILENCE_S = 15.0
-"""A real peer gives up a dial without any answer after so long."""
+"""The dial timeout of a real peer."""
 
 
-class TooLong(Exception):  # noqa: N818 (it says what is the matter)
-    """More steps than a world may take: peers chatter without end."""
+class StepLimitError(Exception):
+    """A world exceeded its step limit, because its peers never go quiet."""
 
 
-class Watcher(Protocol):
-    """Somebody who is told of every step, and raises what is wrong with it."""
+class Watcher:
+    """Observes every step, and may raise an error. Subclasses override what they need."""
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Look at what a core was told and answered; nothing of it is performed yet."""
-        ...
+        """Observe an event and its effects, before they are performed."""
 
     def delivered(self, end: End, command: Command) -> None:
-        """Look at a command that has come to the end of a link."""
-        ...
+        """Observe a delivered command."""
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Note a message that a peer has written, in one version of its feed."""
-        ...
+        """Observe a message published on one branch of a feed."""
 
 
 class World:
-    """Peers, the links between them, and the heap of what happens next."""
+    """The peers, their links and the queue of scheduled steps."""
+
+    # The released names, which scenarios reach through ``LabPeer.world``.
+    chance = alias("rng")
+    tell = alias("dispatch")
 
     def __init__(
         self,
@@ -71,9 +71,9 @@ class World:
         feed_format: LabFormat | None = None,
         is_sealed: bool = True,
     ) -> None:
-        """``is_sealed`` False signs for real."""
+        """With ``is_sealed`` False, signatures are real."""
         self.seed = seed
-        self.chance = Chance(seed, "world")
+        self.rng = Rng(seed, "world")
         self.is_sealed = is_sealed
         self.feed_format = SealedFormat(is_sealed=is_sealed) if feed_format is None else feed_format
         self.now = 0.0
@@ -82,54 +82,54 @@ class World:
         """Share by which a delay may be longer than the link's own."""
         self.bytes_per_s = 10_000_000.0
         self.uplink_bytes_per_s = 0.0
-        """What all links of a peer share; 0 for no such bound."""
+        """The bandwidth that all links of a peer share; 0 for unlimited."""
         self.ingest_s = (0.001, 0.05)
         self.verifies_all = False
         """Every signature is checked on receipt; nothing is left to an audit."""
         self.audit_s = (0.001, 0.05)
         """How long a step of the audit takes."""
         self.sync_s = 1.0
-        """How long others' messages may be lost by a crash."""
+        """How long messages of other feeds stay unflushed."""
         self.is_torn = False
-        """A crash leaves any beginning of what was not flushed, instead of nothing."""
+        """A crash leaves a random prefix of the unflushed data, instead of none."""
         self.peers: list[LabPeer] = []
         self.by_address: dict[str, LabPeer] = {}
         self.by_id: dict[str, LabPeer] = {}
         self.cuts: dict[tuple[int, int], None] = {}
-        """(sender, receiver) by number: nothing gets from one to the other."""
+        """(sender, receiver) numbers between which nothing gets through."""
         self.watcher: Watcher | None = None
         self.transmissions: Counter[tuple[str, str, int]] | None = None
-        """(receiver, author, sequence) to how often the message came, if anybody counts."""
+        """The copies delivered by (receiver, author, sequence), if counting is on."""
         self.message_count = self.note_count = self.byte_count = 0
         """Messages, other items and bytes that were delivered."""
         self.event_count = self.step_count = 0
         self.steps_max = 0
-        """Steps after which ``run`` gives up with ``TooLong``; 0 for never."""
+        """Steps after which ``run`` raises ``StepLimitError``; 0 for no limit."""
         self._heap: list[tuple[float, int, Callable[..., object], tuple[object, ...]]] = []
         self._order = 0
         self._connection_last = self._dial_last = 0
-        self._perform = Performer(self).handlers
+        self._perform = SimulatedShell(self).handlers
         self._trace = blake2b(digest_size=16)
 
     @property
     def trace_hash(self) -> str:
-        """Return the hash of everything that was delivered, and of when, where and how much."""
+        """The hash of all deliveries, with their times, connections and sizes."""
         return self._trace.hexdigest()
 
     # Time
 
     def at(self, at: float, action: Callable[..., object], *args: object) -> None:
-        """Do something at a time; what is due at the same time goes by order."""
+        """Schedule an action at a time. Simultaneous actions run in the order of scheduling."""
         self._order += 1
         heappush(self._heap, (at, self._order, action, args))
 
     def after(self, delay_s: float, action: Callable[..., object], *args: object) -> None:
-        """Do something later."""
+        """Schedule an action after a delay."""
         self._order += 1
         heappush(self._heap, (self.now + delay_s, self._order, action, args))
 
     def run(self, until: float) -> None:
-        """Let everything happen up to a time."""
+        """Run all steps up to a time."""
         heap = self._heap
         steps, steps_max = self.step_count, self.steps_max
         try:
@@ -138,7 +138,7 @@ class World:
                 steps += 1
                 action(*args)
                 if steps == steps_max:
-                    raise TooLong(f"{steps} steps by second {self.now:.0f}")
+                    raise StepLimitError(f"{steps} steps by second {self.now:.0f}")
         finally:
             self.step_count = steps
         self.now = until
@@ -156,12 +156,12 @@ class World:
         return peer
 
     def register(self, peer: LabPeer) -> None:
-        """Have a peer found under its addresses."""
+        """Index a peer by its addresses and id."""
         self.by_address[peer.address] = self.by_address[peer.lan_address] = peer
         self.by_id[peer.id] = peer
 
-    def tell(self, peer: LabPeer, event: Event) -> None:
-        """Give an event to a peer's core and perform what it answers."""
+    def dispatch(self, peer: LabPeer, event: Event) -> None:
+        """Pass an event to a peer's core and perform the effects."""
         if not peer.is_up:
             return
         self.event_count += 1
@@ -173,12 +173,12 @@ class World:
             perform[type(effect)](peer, effect)
 
     def published(self, peer: LabPeer, sequence: int, data: bytes, *, branch: int = 0) -> None:
-        """Take note that a peer has written a message, in one version of its feed."""
+        """Report a published message to the watcher."""
         if self.watcher is not None:
             self.watcher.published(peer, sequence, data, branch)
 
     def write(self, peer: LabPeer, run: int) -> None:
-        """Make a transaction of all messages that wait for it."""
+        """Store all waiting messages of a peer in one transaction."""
         if peer.run_count != run or not peer.is_up:
             return
         claims = [
@@ -192,22 +192,22 @@ class World:
         fault = peer.disk.fault()
         if fault is not None:
             for connection, claim in claims:
-                self.tell(peer, events.IngestFailed(connection, len(claim.batch), fault))
+                self.dispatch(peer, events.IngestFailed(connection, len(claim.batch), fault))
             return
         was_flushed = not peer.log.unflushed
         answers = peer.log.ingest_all(claims)
         for number, ingested in enumerate(answers, 1):
-            peer.untold = len(answers) - number
-            self.tell(peer, ingested)
+            peer.unreported = len(answers) - number
+            self.dispatch(peer, ingested)
         if was_flushed and peer.log.unflushed:
             self.after(self.sync_s, peer.sync, run)
         self.audit_later(peer)
 
     def audit_later(self, peer: LabPeer) -> None:
-        """Have a peer check the next signatures that it has left for later, if there are any."""
+        """Schedule a peer's next audit step, if it has unaudited messages."""
         if peer.log.unaudited and not peer.is_auditing:
             peer.is_auditing = True
-            self.after(peer.audit_chance.within(*self.audit_s), self._audit, peer, peer.run_count)
+            self.after(peer.audit_rng.within(*self.audit_s), self._audit, peer, peer.run_count)
 
     def _audit(self, peer: LabPeer, run: int) -> None:
         if peer.run_count != run or not peer.is_up:
@@ -219,8 +219,8 @@ class World:
             for number, news in enumerate(found, 1):
                 if isinstance(news, events.AuditFailed) and news.source is not None:
                     peer.distrusted[news.source] = None
-                peer.untold = len(found) - number
-                self.tell(peer, news)
+                peer.unreported = len(found) - number
+                self.dispatch(peer, news)
         if was_flushed and peer.log.unflushed:
             self.after(self.sync_s, peer.sync, run)
         self.audit_later(peer)
@@ -229,20 +229,20 @@ class World:
 
     def connect(self, client: LabPeer, server: LabPeer) -> None:
         """Have one peer dial another now, and again whenever the connection is lost."""
-        self.tell(client, events.AddressAdded(Address(server.address, server.id)))
+        self.dispatch(client, events.AddressAdded(Address(server.address, server.id)))
 
     def see(self, peer: LabPeer, other: LabPeer) -> None:
-        """Let a peer hear another one announce itself nearby."""
+        """Announce another peer to this one on the local network."""
         if not self.is_cut(peer, other):
-            self.tell(peer, events.PeerSeen(other.lan_address, other.id, is_verified=True))
+            self.dispatch(peer, events.PeerSeen(other.lan_address, other.id, is_verified=True))
 
     def cut(self, first: LabPeer, second: LabPeer) -> None:
-        """Let two peers not reach each other; a link between them breaks."""
+        """Partition two peers, and break their links."""
         self.cuts[first.number, second.number] = self.cuts[second.number, first.number] = None
         self.break_between(first, second, "cut")
 
     def cut_one_way(self, sender: LabPeer, receiver: LabPeer) -> None:
-        """Let nothing get from one peer to another: what is sent is lost, and nobody is told."""
+        """Silently drop everything that one peer sends to another."""
         self.cuts[sender.number, receiver.number] = None
         for end in sender.ends.values():
             if end.other.owner is receiver:
@@ -255,21 +255,21 @@ class World:
                 self.break_link(end, reason)
 
     def heal(self) -> None:
-        """Let everybody reach everybody again; links that were stuck break."""
+        """Remove all partitions."""
         self.cuts.clear()
 
     def is_cut(self, first: LabPeer, second: LabPeer) -> bool:
-        """Tell whether two peers cannot have a link: a handshake needs both directions."""
+        """Return whether two peers cannot have a link: a handshake needs both directions."""
         pair = (first.number, second.number)
         return pair in self.cuts or pair[::-1] in self.cuts
 
     def dial(self, client: LabPeer, address: str) -> None:
-        """Try to open a link; both ends hear of it, the server first."""
+        """Try to open a link. The server is notified first."""
         server = self.by_address.get(address)
         self._dial_last += 1
         dial = client.dials[address] = self._dial_last
         number = client.number if server is None else server.number
-        delay_s = 2 * self.latency.draw_s(client.chance, client.number, number)
+        delay_s = 2 * self.latency.draw_s(client.rng, client.number, number)
         if server is not None and server.is_silent:
             self.after(SILENCE_S, self._dial_failed, client, dial, address)
         elif server is None or not server.answers(client):
@@ -280,7 +280,7 @@ class World:
     def _dial_failed(self, client: LabPeer, dial: int, address: str) -> None:
         if client.dials.get(address) == dial:
             del client.dials[address]
-            self.tell(client, events.DialFailed(address, "nobody is there"))
+            self.dispatch(client, events.DialFailed(address, "nobody is there"))
 
     def _join(self, client: LabPeer, server: LabPeer, dial: int, address: str) -> None:
         is_gone = client.dials.get(address) != dial or not client.is_up or not server.is_up
@@ -294,16 +294,14 @@ class World:
         near.other, far.other = far, near
         for end in (near, far):
             sender, receiver = end.owner, end.other.owner
-            base_s = self.latency.draw_s(sender.chance, sender.number, receiver.number)
+            base_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
             end.pipe = Pipe(self, end, self._arrive, base_s, self.bytes_per_s)
         self._fit(near, far)
         self._open(far)
-        self.after(
-            self.latency.draw_s(server.chance, server.number, client.number), self._open, near
-        )
+        self.after(self.latency.draw_s(server.rng, server.number, client.number), self._open, near)
 
     def _fit(self, near: End, far: End) -> None:
-        """Do what else a new link needs: here nothing."""
+        """Let subclasses set up a new link."""
 
     def _make_end(self, peer: LabPeer, *, is_client: bool, address: str) -> End:
         self._connection_last += 1
@@ -319,7 +317,7 @@ class World:
         other = end.other.peer
         saved = end.owner.saved_clocks.get(other, {})
         connected = events.Connected(end.connection, other, end.is_client, end.address, saved)
-        self.tell(end.owner, connected)
+        self.dispatch(end.owner, connected)
 
     def _arrive(self, end: End, command: Command, size: int) -> None:
         if not end.is_alive:
@@ -336,7 +334,7 @@ class World:
         if answer is not None:
             end.pipe.put(answer)
         if event is not None:
-            self.tell(end.owner, events.FromPeer(end.connection, event))
+            self.dispatch(end.owner, events.FromPeer(end.connection, event))
 
     def _count(self, end: End, command: Command, size: int) -> None:
         """Count a delivery and mix it into the trace."""
@@ -362,14 +360,14 @@ class World:
                 self.note_count += 1
                 update(item)
 
-    def report_room(self, end: End) -> None:
-        """Tell a peer that a pipe has room again."""
+    def report_drained(self, end: End) -> None:
+        """Report to a peer that a pipe has drained."""
         if end.is_alive and end.is_open:
             drained = events.Drained(end.connection, end.pipe.queued_bytes)
-            self.tell(end.owner, drained)
+            self.dispatch(end.owner, drained)
 
     def break_link(self, end: End, reason: str) -> None:
-        """Break a link: nothing in it arrives, both ends hear of it."""
+        """Break a link: data in transit is lost, and both ends are notified."""
         for each in (end, end.other):
             self._drop(each, reason)
 
@@ -377,10 +375,10 @@ class World:
         if end.is_alive:
             self._forget(end)
             if end.is_open:
-                self.tell(end.owner, events.Disconnected(end.connection, reason))
+                self.dispatch(end.owner, events.Disconnected(end.connection, reason))
 
     def _forget(self, end: End) -> None:
-        """Drop an end; what has not left is dropped, and the uplink is free for others."""
+        """Remove an end. Its unsent data is dropped, which frees the uplink."""
         end.is_alive = False
         owner = end.owner
         del owner.ends[end.connection]
@@ -389,10 +387,10 @@ class World:
             owner.uplink_free_at = max(busy, default=self.now)
 
     def close(self, end: End) -> None:
-        """Close a link from one side; the other side hears of it after what was sent before."""
+        """Close a link from one side. The other side is notified after a delay."""
         self._forget(end)
         lost = events.Disconnected(end.connection, "closed")
-        self.after(0.0, self.tell, end.owner, lost)
+        self.after(0.0, self.dispatch, end.owner, lost)
         sender, receiver = end.owner, end.other.owner
-        delay_s = self.latency.draw_s(sender.chance, sender.number, receiver.number)
+        delay_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
         self.after(delay_s, self._drop, end.other, "closed by the other side")

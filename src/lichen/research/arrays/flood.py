@@ -1,17 +1,16 @@
-"""Flooding: whoever hears a message first sends it to every neighbour but the one it came from.
+"""Flooding: on first receipt, a peer sends a message to every neighbour but its sender.
 
-That is what peers with eager links do with a new message. Time is counted in hops. A link may lose
-what is sent over it, and peers may be gone; both are drawn before, link by link, so that numpy and
-numba give the same flood.
+This is how peers with eager links treat a new message. Time is counted in hops. Links may lose
+messages and peers may be down. Both are drawn in advance, so that numpy and numba give the same
+result.
 
-``settled`` is what the deployed exchange (EBT) comes to. Every peer asks one neighbour for a feed
-and takes from the others only notes of how far they are. A neighbour whose note comes before the
-source's message is asked instead, so that after a while the sources of a feed make the tree of
-shortest delays from its author. A message then goes once over each link of the tree; over every
-other link goes a note, unless the other side's own note has come first.
+``settled`` models the steady state of EBT. Every peer asks one neighbour for a feed and gets only
+notes from the others. A neighbour whose note beats the source's message becomes the source, so the
+sources converge to the shortest-delay tree from the author. A message then crosses each tree link
+once. Every other link carries a note, unless the other side's note came first.
 
-Words of the trade: redundancy RMR = sends / (reached - 1) - 1, and LDH = the hop of the last
-delivery (J. Leitão, J. Pereira, L. Rodrigues, SRDS 2007).
+The standard measures are the redundancy RMR = sends / (reached - 1) - 1 and the last delivery hop
+LDH (J. Leitão, J. Pereira, L. Rodrigues, SRDS 2007).
 """
 
 from typing import Any
@@ -21,17 +20,17 @@ import numpy as np
 from scipy import sparse
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
-from lichen.research.compiled import Engine, best_engine, compiled
+from lichen.research.extras import Engine, best_engine, compiled
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 UNREACHED = -1
 _ALL: Flags = np.empty(0, dtype=bool)
-"""Stands for "every link carries": a million peers need no array to say so."""
+"""Means "no link loses anything", without an array for a million peers."""
 
 
 class Flood(msgspec.Struct, frozen=True):
-    """What one broadcast did."""
+    """The result of one broadcast."""
 
     reached_at: tuple[int, ...]
     """How many peers heard it first at hop 0, 1, 2 ..."""
@@ -40,23 +39,23 @@ class Flood(msgspec.Struct, frozen=True):
 
     @property
     def reached(self) -> int:
-        """Return how many peers have the message in the end, the author among them."""
+        """The number of peers that got the message, including the author."""
         return sum(self.reached_at)
 
     @property
     def hops_last(self) -> int:
-        """Return the hop of the last delivery."""
+        """The hop of the last delivery."""
         return len(self.reached_at) - 1
 
     @property
     def redundancy(self) -> float:
-        """Return how many copies too many each delivery cost."""
+        """The redundant copies per delivery."""
         return self.sends / max(self.reached - 1, 1) - 1
 
     def hops_at(self, share: float) -> int:
         """Return the hop at which this share of the deliveries has been made."""
-        told = np.cumsum(self.reached_at) - 1
-        return int(np.searchsorted(told, share * told[-1]))
+        informed = np.cumsum(self.reached_at) - 1
+        return int(np.searchsorted(informed, share * informed[-1]))
 
 
 def flood(
@@ -65,15 +64,15 @@ def flood(
     *,
     loss: float = 0.0,
     is_gone: Flags | None = None,
-    chance: Chance | None = None,
+    rng: ArrayRng | None = None,
     engine: Engine | None = None,
 ) -> Flood:
-    """Broadcast one message. ``chance`` is needed where links lose messages."""
+    """Broadcast one message. ``rng`` is required if links lose messages."""
     is_open: Flags = _ALL if is_gone is None else np.asarray(~is_gone[graph.ends])
     is_heard = is_open
     if loss > 0:
-        assert chance is not None, "losing messages takes chance"
-        is_kept = ~chance.flags(loss, len(graph.ends))
+        assert rng is not None, "losing messages needs a random generator"
+        is_kept = ~rng.flags(loss, len(graph.ends))
         is_heard = is_kept if is_gone is None else is_kept & is_open
     is_fast = (engine or best_engine()) is Engine.NUMBA
     spread = compiled(_spread_loop) if is_fast else _spread
@@ -89,7 +88,7 @@ def flood(
 
 
 def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
-    """Return the hop at which each peer hears, frontier by frontier."""
+    """Return the hop at which each peer is reached, frontier by frontier."""
     hops = np.full(len(starts) - 1, UNREACHED, dtype=np.int64)
     hops[source] = 0
     frontier = np.array([source])
@@ -99,11 +98,11 @@ def _spread(starts: Ints, ends: Ints, is_heard: Flags, source: int) -> Ints:
         counts = starts[frontier + 1] - starts[frontier]
         offsets = np.cumsum(counts) - counts
         slots = np.repeat(starts[frontier] - offsets, counts) + np.arange(int(counts.sum()))
-        told = ends[slots[is_heard[slots]] if len(is_heard) else slots]
-        told = told[hops[told] == UNREACHED]
-        hops[told] = hop
-        is_wide = len(told) > len(hops) // 64
-        frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(told)
+        informed = ends[slots[is_heard[slots]] if len(is_heard) else slots]
+        informed = informed[hops[informed] == UNREACHED]
+        hops[informed] = hop
+        is_wide = len(informed) > len(hops) // 64
+        frontier = np.flatnonzero(hops == hop) if is_wide else np.unique(informed)
     return hops
 
 
@@ -121,7 +120,7 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
     while head < tail:
         hop += 1
         frontier_end = tail
-        # A wide frontier is taken in the order of its rows: memory likes that better than ours.
+        # A wide frontier is scanned in row order, which is faster in memory.
         is_wide = frontier_end - head > peers // 16
         for place in range(0 if is_wide else head, peers if is_wide else frontier_end):
             peer = place if is_wide else queue[place]
@@ -139,7 +138,7 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
 
 
 class Settled(msgspec.Struct, frozen=True):
-    """What one message of a settled feed does."""
+    """The result of one message of a feed in steady state."""
 
     hops: Ints
     """For each peer how many links the message crosses, -1 where it never comes."""
@@ -150,28 +149,28 @@ class Settled(msgspec.Struct, frozen=True):
 
     @property
     def reached(self) -> int:
-        """Return how many peers have the message in the end, the author among them."""
+        """The number of peers that got the message, including the author."""
         return int((self.hops >= 0).sum())
 
     @property
     def redundancy(self) -> float:
-        """Return how many copies too many each delivery cost."""
+        """The redundant copies per delivery."""
         return self.sends / max(self.reached - 1, 1) - 1
 
 
 def settled(graph: Graph, delays_s: Floats, author: int, ingest_s: float) -> Settled:
     """Spread one message. ``delays_s`` is for each slot of ``graph.ends`` the delay to that end."""
-    speakers = np.repeat(np.arange(graph.peers), graph.degrees)
+    senders = graph.senders
     shape = (graph.peers, graph.peers)
     costs = sparse.csr_array((delays_s + ingest_s, graph.ends, graph.starts), shape=shape)
     at_s, before = csgraph.dijkstra(costs, indices=author, return_predecessors=True)
     hops = _hops(at_s, before, author)
-    is_tree = before[graph.ends] == speakers
-    is_back = before[speakers] == graph.ends
-    is_other = ~(is_tree | is_back) & np.isfinite(at_s[speakers])
+    is_tree = before[graph.ends] == senders
+    is_back = before[senders] == graph.ends
+    is_other = ~(is_tree | is_back) & np.isfinite(at_s[senders])
     # A note back is spared if the other's own note has come before the message was written.
     reverse = _reverse(graph, delays_s)
-    has_heard = at_s[graph.ends] + reverse <= at_s[speakers]
+    has_heard = at_s[graph.ends] + reverse <= at_s[senders]
     return Settled(hops, at_s, int(is_tree.sum()), int((is_other & ~has_heard).sum()))
 
 
@@ -184,7 +183,7 @@ def _reverse(graph: Graph, delays_s: Floats) -> Floats:
 
 
 def _hops(at_s: Floats, before: Ints, author: int) -> Ints:
-    """Count the links to each peer: parents are told before their children."""
+    """Return each peer's depth in the tree."""
     hops = np.full(len(at_s), -1, dtype=np.int64)
     hops[author] = 0
     depth, frontier = 0, np.array([author])

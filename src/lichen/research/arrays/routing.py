@@ -1,26 +1,26 @@
-"""Finding a way with local knowledge only: greedy routing on a torus with one long link a place.
+"""Greedy routing with local knowledge, on a torus with one long link per node.
 
-J. Kleinberg, Nature 406:845 (2000): each place of a square grid has four neighbours and one long
-link, to a place at distance d with probability proportional to d^-r. A message goes to whichever
-of the five is nearest to its target. The way never comes back to a place, so long links are drawn
-when they are looked at, and a grid of any size costs nothing.
+J. Kleinberg, Nature 406:845 (2000): each node of a square grid has four neighbours and one long
+link, to a node at distance d with probability proportional to d^-r. A message goes to whichever of
+the five is nearest to its target. A route never revisits a node, so long links are drawn on demand
+and the grid is never stored.
 """
 
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 
-def greedy_steps(side: int, exponent: float, trials: int, chance: Chance) -> Floats:
+def greedy_steps(side: int, exponent: float, trials: int, rng: ArrayRng) -> Floats:
     """Return the steps from a random place to a random target, for many trials."""
     sums = _link_sums(side, exponent)
-    east, north = chance.below(side, trials), chance.below(side, trials)
+    east, north = rng.below(side, trials), rng.below(side, trials)
     steps = np.zeros(trials)
     walking = np.flatnonzero(_away(east, side) + _away(north, side))
     while len(walking):
         steps[walking] += 1
         near_east, near_north = _one_step(east[walking], north[walking], side)
-        link = np.searchsorted(sums, chance.fractions(len(walking)) * sums[-1], side="right")
+        link = np.searchsorted(sums, rng.fractions(len(walking)) * sums[-1], side="right")
         far_east = (east[walking] + link // side) % side
         far_north = (north[walking] + link % side) % side
         near = _away(near_east, side) + _away(near_north, side)

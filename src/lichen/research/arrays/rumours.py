@@ -1,13 +1,13 @@
-"""Rumour mongering: a peer spreads what is hot until it finds that nobody needs it any more.
+"""Rumour mongering: a peer spreads a rumour until it seems to be known everywhere.
 
 A. Demers and others, "Epidemic algorithms for replicated database maintenance", PODC 1987. The
-paper leaves details open; these choices give its figures. A push was useful if its target did not
-know *when the cycle began*, so two pushers on one target are both useful; a useful push sets the
-counter back; after ``counter`` useless ones in a row a peer loses interest. In a pull everybody
-asks somebody in each cycle; the counter of an asked peer is set back if any of the cycle's askers
-needed the answer, else goes up by one.
+paper leaves details open; these choices reproduce its figures. A push is useful if its target did
+not know *when the cycle began*, so two pushes to one target are both useful. A useful push resets
+the counter, and after ``counter`` useless ones in a row a peer loses interest. With pull, every
+peer asks another in each cycle. The asked peer's counter is reset if any asker needed the answer,
+and incremented otherwise.
 
-Many runs are computed side by side, ``runs`` rows of ``peers``.
+Many runs are computed at once, as ``runs`` rows of ``peers``.
 """
 
 from collections.abc import Callable
@@ -15,7 +15,7 @@ from collections.abc import Callable
 import msgspec
 import numpy as np
 
-from lichen.research.chance import Chance, Flags, Ints
+from lichen.research.rng import ArrayRng, Flags, Ints
 
 _SIDE_BY_SIDE = 500
 """Runs in one array: half a million peers fit the caches better than all of them."""
@@ -33,13 +33,13 @@ class Rumour(msgspec.Struct, frozen=True):
 
 
 class _Crowd:
-    """Some runs side by side, one cell for each peer of each run."""
+    """A batch of runs, with one cell for each peer of each run."""
 
-    __slots__ = ("active", "chance", "counter", "cycle", "heard_last", "knows", "peers", "sends")
+    __slots__ = ("active", "counter", "cycle", "heard_last", "knows", "peers", "rng", "sends")
 
-    def __init__(self, runs: int, peers: int, chance: Chance) -> None:
+    def __init__(self, runs: int, peers: int, rng: ArrayRng) -> None:
         self.peers = peers
-        self.chance = chance
+        self.rng = rng
         self.knows = np.zeros(runs * peers, dtype=bool)
         self.knows[::peers] = True
         self.active = np.flatnonzero(self.knows)
@@ -51,7 +51,7 @@ class _Crowd:
     def partners(self, cells: Ints) -> Ints:
         """Return somebody else of the same run for each cell."""
         places = cells % self.peers
-        return np.asarray(cells - places + self.chance.others(self.peers, places))
+        return np.asarray(cells - places + self.rng.others(self.peers, places))
 
     def hear(self, cells: Ints) -> Ints:
         """Let peers learn the rumour and return those to whom it was new."""
@@ -61,7 +61,7 @@ class _Crowd:
         return new
 
 
-def push_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour:
+def push_feedback(peers: int, counter: int, runs: int, rng: ArrayRng) -> Rumour:
     """Push; lose interest after ``counter`` useless pushes in a row."""
 
     def cycle(crowd: _Crowd) -> None:
@@ -72,22 +72,22 @@ def push_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour
         crowd.counter[crowd.active] = counts
         crowd.active = np.concatenate([crowd.active[counts < counter], crowd.hear(targets)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
-def push_blind(peers: int, k: int, runs: int, chance: Chance) -> Rumour:
+def push_blind(peers: int, k: int, runs: int, rng: ArrayRng) -> Rumour:
     """Push; after each push lose interest with probability ``1 / k``, whatever became of it."""
 
     def cycle(crowd: _Crowd) -> None:
         targets = crowd.partners(crowd.active)
         crowd.sends += len(targets)
-        keeps = ~crowd.chance.flags(1 / k, len(targets))
+        keeps = ~crowd.rng.flags(1 / k, len(targets))
         crowd.active = np.concatenate([crowd.active[keeps], crowd.hear(targets)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
-def pull_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour:
+def pull_feedback(peers: int, counter: int, runs: int, rng: ArrayRng) -> Rumour:
     """Pull; lose interest after ``counter`` cycles in a row in which no asker needed the answer."""
 
     def cycle(crowd: _Crowd) -> None:
@@ -107,7 +107,7 @@ def pull_feedback(peers: int, counter: int, runs: int, chance: Chance) -> Rumour
         crowd.counter[crowd.active] = counts
         crowd.active = np.concatenate([crowd.active[counts < counter], crowd.hear(asking)])
 
-    return _mean(cycle, peers, runs, chance)
+    return _mean(cycle, peers, runs, rng)
 
 
 def _runs_alive(crowd: _Crowd, is_active: Flags) -> Ints:
@@ -116,11 +116,11 @@ def _runs_alive(crowd: _Crowd, is_active: Flags) -> Ints:
     return (alive[:, None] * crowd.peers + np.arange(crowd.peers)).ravel()
 
 
-def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, chance: Chance) -> Rumour:
+def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, rng: ArrayRng) -> Rumour:
     missed, sends, last = 0, 0, 0
     for start in range(0, runs, _SIDE_BY_SIDE):
         count = min(_SIDE_BY_SIDE, runs - start)
-        crowd = _Crowd(count, peers, chance)
+        crowd = _Crowd(count, peers, rng)
         while len(crowd.active):
             crowd.cycle += 1
             cycle(crowd)

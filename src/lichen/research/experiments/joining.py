@@ -1,9 +1,9 @@
-"""A newcomer on a thin line: when the nearest people can be read, while the rest still comes.
+"""A first sync over a slow link: how soon the followed feeds are readable.
 
-One peer carries many feeds, as a friend or a pub does; a newcomer that follows some of their
-authors connects over a line of some megabits, and gets everything. Both run the deployed code. What
-the newcomer follows is noted first and sent as whole feeds, so it should be there after its share
-of all bytes. ``least_s`` is what the line takes for the bytes of those feeds alone.
+One peer carries many feeds, like a friend or a pub. A newcomer that follows some of their authors
+connects over a link of a few megabits and fetches everything. Both run the deployed code. Followed
+feeds are noted first and sent whole, so they should arrive after their share of the bytes.
+``least_s`` is the time that the link needs for those bytes alone.
 """
 
 from collections.abc import Sequence
@@ -15,26 +15,24 @@ from lichen.feed.content import Contact
 from lichen.feed.message import FeedId, FeedState, RawMessage
 from lichen.gossip.effects import Effect
 from lichen.gossip.events import Address, Event, Ingested
-from lichen.lab.world.chance import Chance
 from lichen.lab.world.formats import lab_identity
-from lichen.lab.world.garbage import rare_collections
-from lichen.lab.world.links import End
-from lichen.lab.world.network import Steady
+from lichen.lab.world.latency import Steady
 from lichen.lab.world.peers import LabPeer
-from lichen.lab.world.world import World
-from lichen.research.experiments.experiment import Impossible, ResultRow, Values
-from lichen.wire.events import Command
+from lichen.lab.world.rng import Rng
+from lichen.lab.world.tuning import rare_collections
+from lichen.lab.world.world import Watcher, World
+from lichen.research.experiments.experiment import ParameterError, ResultRow, Values
 
 WAY_S: Final = 0.05
-"""From one end of the line to the other."""
+"""The one-way delay of the link."""
 STEP_S: Final = 1.0
 END_S: Final = 24 * 3600.0
 TEXT_CHARACTERS: Final = (40, 600)
-"""Posts of so many characters: messages of some 700 bytes, as the network has them."""
+"""The length of posts, which gives messages of about 700 bytes, as in the real network."""
 WRITTEN_MS: Final = 1_700_000_000_000.0
 
 
-class Watch:
+class Watch(Watcher):
     """Measures when the newcomer has all of a feed."""
 
     def __init__(self, world: World, newcomer: LabPeer, lengths: dict[FeedId, int]) -> None:
@@ -44,27 +42,21 @@ class Watch:
         self.whole_s: dict[FeedId, float] = {}
 
     def handled(self, peer: LabPeer, event: Event, answer: Sequence[Effect]) -> None:
-        """Note which feeds are whole now."""
+        """Record the feeds that are complete."""
         if peer is not self._newcomer or type(event) is not Ingested:
             return
         for grown in event.progress:
             if grown.last == self._lengths.get(grown.feed):
                 self.whole_s[grown.feed] = self._world.now
 
-    def delivered(self, end: End, command: Command) -> None:
-        """Look at nothing."""
-
-    def published(self, peer: LabPeer, sequence: int, data: bytes, branch: int) -> None:
-        """Look at nothing."""
-
 
 def run(seed: int, values: Values) -> list[ResultRow]:
-    """Let a newcomer join. Raises Impossible."""
+    """Let a newcomer join. Raises ``ParameterError``."""
     feeds, near = int(values["feeds"]), int(values["near"])
     if near > feeds:
-        raise Impossible(f"of {feeds} feeds nobody can follow {near}")
+        raise ParameterError(f"of {feeds} feeds nobody can follow {near}")
     if int(values["messages"]) < feeds:
-        raise Impossible(f"{feeds} feeds have as many messages at least")
+        raise ParameterError(f"{feeds} feeds have as many messages at least")
     with rare_collections():
         return [_join(seed, values, feeds, near)]
 
@@ -78,8 +70,8 @@ def _join(seed: int, values: Values, feeds: int, near: int) -> ResultRow:
     contacts = _follows(lab_identity(1).id, followed) + _follows(followed[0], authors)
     newcomer = LabPeer(world, 1, hops_max=2, contacts=contacts)
     newcomer.addresses = {host.address: Address(host.address, host.id)}
-    chance = Chance(seed, "joining")
-    lengths = _write(world, host, feeds, int(values["messages"]), chance)
+    rng = Rng(seed, "joining")
+    lengths = _write(world, host, feeds, int(values["messages"]), rng)
     watch = world.watcher = Watch(world, newcomer, lengths)
     for peer in (host, newcomer):
         world.admit(peer)
@@ -103,9 +95,7 @@ def _follows(source: FeedId, targets: Sequence[FeedId]) -> tuple[Contact, ...]:
     return tuple(Contact(source, target, 1, 1) for target in targets if target != source)
 
 
-def _write(
-    world: World, host: LabPeer, feeds: int, messages: int, chance: Chance
-) -> dict[FeedId, int]:
+def _write(world: World, host: LabPeer, feeds: int, messages: int, rng: Rng) -> dict[FeedId, int]:
     """Have authors write feeds, the first the longest, each next a little shorter."""
     weights = [1.0 / (10 + number) for number in range(feeds)]
     lengths: dict[FeedId, int] = {}
@@ -115,7 +105,7 @@ def _write(
         state: FeedState | None = None
         batch = []
         for sequence in range(length):
-            text = "x" * (TEXT_CHARACTERS[0] + chance.below(TEXT_CHARACTERS[1]))
+            text = "x" * (TEXT_CHARACTERS[0] + rng.below(TEXT_CHARACTERS[1]))
             content = orjson.dumps({"type": "post", "text": text})
             at = WRITTEN_MS + sequence * 1000
             message = world.feed_format.create(content, identity, state, at)

@@ -7,12 +7,12 @@ compressed form: the neighbours of peer ``i`` are ``ends[starts[i]:starts[i + 1]
 import numpy as np
 from scipy import sparse
 
-from lichen.research.chance import Flags, Ints
-from lichen.research.experiments.experiment import Impossible
+from lichen.research.experiments.experiment import ParameterError
+from lichen.research.rng import Flags, Ints
 
 
-class ImpossibleGraph(Impossible):
-    """Somebody asked for a graph that cannot be: more links than peers, a negative rate."""
+class GraphError(ParameterError):
+    """A graph was requested that cannot exist, such as one with a degree above its size."""
 
 
 class Graph:
@@ -22,7 +22,7 @@ class Graph:
 
     def __init__(self, peers: int, first: Ints, second: Ints) -> None:
         if peers < 1:
-            raise ImpossibleGraph("a graph needs at least one peer")
+            raise GraphError("a graph needs at least one peer")
         ahead = first != second
         low, high = np.minimum(first, second)[ahead], np.maximum(first, second)[ahead]
         links = np.unique(low.astype(np.int64) * peers + high)
@@ -34,27 +34,32 @@ class Graph:
 
     @property
     def links(self) -> int:
-        """Return how many links there are."""
+        """The number of links."""
         return len(self.first)
 
     @property
     def starts(self) -> Ints:
-        """Return where the row of each peer begins, and where the last one ends."""
+        """The start of each peer's row, and the end of the last."""
         self._make_rows()
         assert self._starts is not None
         return self._starts
 
     @property
     def ends(self) -> Ints:
-        """Return the neighbours, row after row."""
+        """The neighbours, row after row."""
         self._make_rows()
         assert self._ends is not None
         return self._ends
 
     @property
     def degrees(self) -> Ints:
-        """Return how many neighbours each peer has."""
+        """The number of neighbours of each peer."""
         return np.diff(self.starts)
+
+    @property
+    def senders(self) -> Ints:
+        """The peer whose row holds each entry of ``ends``."""
+        return np.repeat(np.arange(self.peers), self.degrees)
 
     def matrix(self) -> sparse.csr_array:
         """Return the adjacency as a sparse matrix of ones."""

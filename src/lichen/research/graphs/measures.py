@@ -1,10 +1,10 @@
-"""What a graph measures: distances, clustering, the largest part, hubs."""
+"""Graph measures: distances, clustering, the largest component and hubs."""
 
 import numpy as np
 from scipy.sparse import csgraph
 
-from lichen.research.chance import Chance, Flags, Floats, Ints
 from lichen.research.graphs.graph import Graph
+from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 _SOURCES_AT_ONCE = 512
 """Eight words for each peer: rows that fit a line of the cache."""
@@ -50,8 +50,8 @@ def clustering(graph: Graph) -> float:
     return float(np.divide(closed, pairs, out=np.zeros(graph.peers), where=pairs > 0).mean())
 
 
-def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
-    """Return how many peers the largest connected part has, some of them gone."""
+def largest_component(graph: Graph, is_gone: Flags | None = None) -> int:
+    """Return the size of the largest connected component, without the removed peers."""
     left = graph if is_gone is None else graph.without(is_gone)
     _, labels = csgraph.connected_components(left.matrix(), directed=False)
     if is_gone is not None:
@@ -59,17 +59,17 @@ def largest_part(graph: Graph, is_gone: Flags | None = None) -> int:
     return int(np.bincount(labels).max()) if len(labels) else 0
 
 
-def best_connected(graph: Graph, count: int, chance: Chance) -> Flags:
-    """Return the peers with the most links, as an attacker would choose them; ties by lot."""
+def best_connected(graph: Graph, count: int, rng: ArrayRng) -> Flags:
+    """Select the peers with the most links, as an attacker would. Ties are broken at random."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
-    is_chosen[np.argsort(-(graph.degrees + chance.fractions(graph.peers)))[:count]] = True
+    is_chosen[np.argsort(-(graph.degrees + rng.fractions(graph.peers)))[:count]] = True
     return is_chosen
 
 
-def anybody(graph: Graph, count: int, chance: Chance) -> Flags:
-    """Return that many peers by lot, as accidents choose them."""
+def random_peers(graph: Graph, count: int, rng: ArrayRng) -> Flags:
+    """Select ``count`` peers at random, as accidents do."""
     is_chosen = np.zeros(graph.peers, dtype=bool)
-    is_chosen[chance.order(graph.peers)[:count]] = True
+    is_chosen[rng.order(graph.peers)[:count]] = True
     return is_chosen
 
 
@@ -83,11 +83,11 @@ def breakdown_share(graph: Graph) -> float:
 
 
 def part_by_law(shares: Floats, attacked: float) -> float:
-    """Return the share of an endless graph that hangs together after an attack on its hubs.
+    """Return the giant component's share of an infinite graph after an attack on its hubs.
 
-    ``shares`` tells how many peers have 0, 1, 2 ... links, which else are drawn by lot.
-    D. Callaway and others, PRL 85:5468 (2000): with F the generating function of the degrees of
-    those that stay, u = 1 - F1(1) + F1(u) and the part is F(1) - F(u), where F1 = F' / mean degree.
+    ``shares`` is the degree distribution of an otherwise random graph. D. Callaway and others, PRL
+    85:5468 (2000): with F the generating function of the remaining degrees, u = 1 - F1(1) + F1(u)
+    and the component is F(1) - F(u), where F1 = F' / mean degree.
     """
     degrees = np.arange(len(shares))
     above = np.cumsum(shares[::-1])[::-1] - shares

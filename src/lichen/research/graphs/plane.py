@@ -1,21 +1,20 @@
-"""Peers on a plane: who is near whom, and how long a link is.
+"""Peers on a plane, with distances and link lengths.
 
-Peers sit on a square lattice without borders, one step apart; every peer sees the same around it.
-Peer ``i + 1`` lies beside peer ``i`` and peer ``i + columns`` above it, counted round and round, so
-that any number of peers fills the plane.
+Peers lie on a square lattice that wraps around, one step apart. Peer ``i + 1`` is next to peer
+``i`` and peer ``i + columns`` above it, modulo the number of peers, so any number fills the plane.
 """
 
 import math
 
 import numpy as np
 
-from lichen.research.chance import Chance, Floats, Ints
-from lichen.research.graphs.graph import Graph, ImpossibleGraph
+from lichen.research.graphs.graph import Graph, GraphError
 from lichen.research.graphs.random import rewire
+from lichen.research.rng import ArrayRng, Floats, Ints
 
 
 class Plane:
-    """Where peers are, as the length of the way from peer ``i`` to peer ``i + n``."""
+    """The positions of peers, stored as the distance from peer ``i`` to peer ``i + n``."""
 
     __slots__ = ("_lengths", "peers")
 
@@ -33,13 +32,13 @@ class Plane:
         return np.asarray(self._lengths[(second - first) % self.peers])
 
     def length_each(self, graph: Graph) -> float:
-        """Return the length of all links for each peer."""
+        """Return the total length of the links, per peer."""
         return float(self.distance(graph.first, graph.second).sum()) / self.peers
 
     def near(self, degree: int) -> Graph:
         """Return everybody linked with the ``degree`` nearest."""
         if degree < 0 or degree % 2 or degree >= self.peers:
-            raise ImpossibleGraph(
+            raise GraphError(
                 f"{self.peers} peers on a plane need an even degree below {self.peers}, "
                 f"not {degree}"
             )
@@ -48,6 +47,6 @@ class Plane:
         places = np.tile(np.arange(self.peers), len(steps))
         return Graph(self.peers, places, (places + np.repeat(steps, self.peers)) % self.peers)
 
-    def near_and_far(self, degree: int, rewired: float, chance: Chance) -> Graph:
+    def near_and_far(self, degree: int, rewired: float, rng: ArrayRng) -> Graph:
         """Return a small world: the nearest, with a share of the links leading anywhere."""
-        return rewire(self.near(degree), rewired, chance)
+        return rewire(self.near(degree), rewired, rng)

@@ -1,6 +1,6 @@
-"""Pictures of results, as SVG text: the same results give the same bytes.
+"""Plots of results as SVG. The same results give the same bytes.
 
-Ids are salted with a fixed word, no date is written, and letters stay letters.
+Ids use a fixed salt, no date is written, and text is not converted to paths.
 """
 
 import io
@@ -16,7 +16,7 @@ from matplotlib.figure import Figure
 
 from lichen.research.experiments.experiment import Run
 from lichen.research.experiments.topology import NETS
-from lichen.research.report.readings import means, number
+from lichen.research.report.summaries import means, number, pareto_front
 from lichen.words import Words
 
 _STYLE: Any = {
@@ -36,7 +36,7 @@ Draw = Callable[[Sequence[Run], Figure, Words], None]
 
 
 def draw(runs: Sequence[Run], words: Words) -> str:
-    """Return the picture of runs of one experiment with the same parameters."""
+    """Plot the runs of one experiment that have the same parameters."""
     with mpl.rc_context(_STYLE):
         figure = Figure(figsize=(8.5, 3.8), layout="constrained")
         PICTURES[runs[0].experiment](runs, figure, words)
@@ -65,12 +65,8 @@ def _topology(runs: Sequence[Run], figure: Figure, words: Words) -> None:
         left.scatter([noisy], [robustness], color=color, s=36, zorder=3)
         right.scatter([length], [quiet], **hollow)
         right.scatter([length], [noisy], color=color, s=36, zorder=3, label=name)
-    reached = [(row[0], row[2]) for row in found.values() if row[0] == row[0]]
-    front = sorted(
-        own
-        for own in reached
-        if not any(other != own and other[0] <= own[0] and other[1] >= own[1] for other in reached)
-    )
+    came = {name: [row[0], row[2]] for name, row in found.items() if row[0] == row[0]}
+    front = sorted(pareto_front(came).values())
     left.plot([x for x, _y in front], [y for _x, y in front], color="0.4", lw=1, zorder=2)
     left.set(
         xscale="log", xlabel=_("rounds until 90 % know (left is fast)"), ylabel=_("robustness")
@@ -147,8 +143,8 @@ def _flood(runs: Sequence[Run], figure: Figure, words: Words) -> None:
     left.set(xlabel=_("hop"), ylabel=_("share that knows"))
     left.set_title(_("Frames of one broadcast (seed {seed})").format(seed=runs[0].seed))
     for place, run in enumerate(runs):
-        told = run.results[0]
-        last, redundancy = number(told["hops_last"]), number(told["redundancy"])
+        result = run.results[0]
+        last, redundancy = number(result["hops_last"]), number(result["redundancy"])
         right.scatter([redundancy], [last], color=f"C{place % 10}", s=30)
     right.set(xlabel=_("redundancy (copies too many)"), ylabel=_("hops until all know"))
     right.set_title(_("Time to all against redundancy"))

@@ -47,7 +47,7 @@ class Visitor(Link):
         self.ends: dict[int, End] = {}
         self.unended: set[int] = set()
         self.questions: dict[int, asyncio.Future[bytes]] = {}
-        self.ball: PingBall | None = None
+        self.ball: PingCall | None = None
         self.serves_at: float | None = None
         self.test_call = 0
         self.frames = TokenBucket(limits.FRAMES_PER_S, limits.FRAMES_BURST, now)

@@ -1,1 +1,0 @@
-"""Finding better sources: the quickest for the news of a feed, and idle ones for a backlog."""

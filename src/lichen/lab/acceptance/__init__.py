@@ -1,0 +1,1 @@
+"""Acceptance tests: scenarios that measure the deployed core against bounds and baselines."""
