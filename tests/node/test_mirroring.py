@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.mirror import app, blobs, keeper
+from lichen.apps.mirror import app, replicator
 from lichen.node.carrying import once
 from lichen.node.client import OfflineClient
 from lichen.node.net.blob_room import set_quota
@@ -15,7 +15,7 @@ from lichen.node.work import at_work
 @pytest.fixture(autouse=True)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(app, "LOOK_S", 0.02)
-    monkeypatch.setattr(keeper, "TURN_S", 0.2)
+    monkeypatch.setattr(replicator, "TURN_S", 0.2)
 
 
 async def call(peer: Any, name: str, **options: Any) -> Any:
@@ -67,7 +67,7 @@ def test_a_reader_gets_feed_and_blob_while_the_author_is_away(
                 assert await third.blobs.read(blob) == b"map"
                 assert (await call(third, "copies", id=feed))["current"] == 2
 
-    monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)  # the lost blob has to give way
+    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)  # the lost blob has to give way
     asyncio.run(scene())
 
 
@@ -109,8 +109,8 @@ def test_sync_mirrors_without_background_work(
                 reports = [each async for each in once.Once(mirror, once.Goal(replicas=0)).run()]
                 assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
-    monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)
-    monkeypatch.setattr(keeper, "TURN_S", 1e12)
+    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)
+    monkeypatch.setattr(replicator, "TURN_S", 1e12)
     monkeypatch.setattr(once, "QUIET_S", 0.05)
     asyncio.run(scene())
 
@@ -136,5 +136,5 @@ def test_a_full_mirror_still_gets_its_lists(
             await lister.publish([{"type": "mirror", "feeds": {feed: None}}])
             await until(lambda: feed not in mirror.shell.core.wanted())
 
-    monkeypatch.setattr(keeper, "LISTS_SHARE", 0.5)
+    monkeypatch.setattr(replicator, "LISTS_SHARE", 0.5)
     asyncio.run(scene())

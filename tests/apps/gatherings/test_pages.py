@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.gatherings.pages.shared import path_of
+from lichen.apps.gatherings.app import path_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer

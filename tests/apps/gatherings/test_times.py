@@ -52,7 +52,7 @@ def test_a_zone_is_found_by_its_city() -> None:
 def test_only_a_foreign_zone_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TZ", BERLIN)
     span = (words_for("de"), utc("2031-05-17T11:00"), utc("2031-05-17T13:00"))
-    assert times.tell_span(*span, "../no zone") == "Samstag, 17. Mai 2031, 13:00 \u2013 15:00"
-    assert times.tell_span(*span, "pacific/auckland") == (
+    assert times.format_span(*span, "../no zone") == "Samstag, 17. Mai 2031, 13:00 \u2013 15:00"
+    assert times.format_span(*span, "pacific/auckland") == (
         "Samstag, 17. Mai 2031, 23:00 \u2013 Sonntag, 18. Mai 2031, 01:00 (Pacific/Auckland)"
     )

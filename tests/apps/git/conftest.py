@@ -8,11 +8,12 @@ from typing import Any
 
 import pytest
 
+from lichen.apps.git.content import Repo
+from lichen.apps.git.remote.actions import publish_push
 from lichen.apps.git.remote.push import Push
-from lichen.apps.git.remote.pushing import publish_push
+from lichen.apps.git.repos.actions import create_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.reading import Repo, folded
-from lichen.apps.git.repos.writing import create_repo
+from lichen.apps.git.repos.queries import folded
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "js"))
 

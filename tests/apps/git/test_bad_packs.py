@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from lichen.apps.git import limits
-from lichen.apps.git.remote.pushing import publish_push
-from lichen.apps.git.repos import checking, writing
-from lichen.apps.git.running import read_git
+from lichen.apps.git.process import read_git
+from lichen.apps.git.remote.actions import publish_push
+from lichen.apps.git.repos import actions, checks
 from lichen.node.errors import ApiError
 
 MAIN = "refs/heads/main"
@@ -66,7 +66,7 @@ def bad_pushes() -> Any:
         (b"100644 ..", b"", "hasDotdot"),
         (b"120000 .gitmodules", b"../x", "gitmodulesSymlink"),
         (b"100644 .gitmodules", options, "gitmodulesUrl"),
-        (b"100644 bomb", bytes(9 << 20), checking.TOO_LARGE),
+        (b"100644 bomb", bytes(9 << 20), checks.TOO_LARGE),
     ):
         yield made.commit(entry + b"\0" + made.add(b"blob", data)), made.take(), word
     link = made.add(b"blob", b"..")
@@ -91,14 +91,14 @@ def test_bad_packs_move_no_ref(visit: Any, project: Any, writer: Any, monkeypatc
 
     async def scene(house: Any) -> None:
         made, other = await project(house, {"a": "1"}), writer(1)
-        await writing.change_trust(made.peer, made.repo, [other.id])
+        await actions.change_trust(made.peer, made.repo, [other.id])
         for sha, pack, word in bad_pushes():
             await made.push_as(other, {MAIN: sha}, pack)
             mirror = await made.mirror()
             assert mirror.refs == made.work.refs()
-            assert [claim.sha for claim in mirror.decided.behind] == [sha]
-            assert word in mirror.arrival.refused[-1][1]
-            assert bool(await checking.types_of(mirror.path, [sha])) == (not word)
+            assert [claim.sha for claim in mirror.resolved.behind] == [sha]
+            assert word in mirror.fetch.refused[-1][1]
+            assert bool(await checks.types_of(mirror.path, [sha])) == (not word)
         old = Objects()
         sha = old.commit(b"040000 a\0" + old.add(b"tree", b"100644 b\0" + old.add(b"blob", b"b")))
         await made.push_as(other, {"refs/heads/old": sha, "refs/heads/../x": sha}, old.take())
@@ -115,7 +115,7 @@ def test_bombs_become_no_tag_and_no_proposal(
 
     async def scene(house: Any) -> None:
         made, other, pack = await project(house), writer(1), Objects()
-        await writing.change_trust(made.peer, made.repo, [other.id] * counts)
+        await actions.change_trust(made.peer, made.repo, [other.id] * counts)
         good = [pack.commit(b""), pack.tag("blob", pack.add(b"blob", b"key").hex())]
         bomb = pack.tag("commit", pack.bomb())
         await made.push_as(other, {f"refs/tags/{sha}": sha for sha in (*good, bomb)}, pack.take())
@@ -131,13 +131,13 @@ def test_bombs_become_no_tag_and_no_proposal(
 def test_stranger_holds_back_no_ref(visit: Any, project: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         made, other, stranger, pack = await project(house), writer(1), writer(2), Objects()
-        await writing.change_trust(made.peer, made.repo, [other.id])
+        await actions.change_trust(made.peer, made.repo, [other.id])
         first = made.work.commit("First")
         await made.push_as(other, {MAIN: made.work.commit("Second")})
         broken = [pack.commit(b"100644 %d\0%b" % (number, b"1" * 20)) for number in range(15)]
         refs = {f"refs/heads/{sha[:9]}": sha for sha in (first, *broken)}
         await made.push_as(stranger, refs, pack.take())
-        assert not (await made.mirror()).decided.proposals
+        assert not (await made.mirror()).resolved.proposals
         await made.push_as(other, {MAIN: first}, packs=[])
         assert (await made.mirror()).refs == {MAIN: first}
 

@@ -9,11 +9,11 @@ import pytest
 from scenes import befriend
 from working import Work, lichen_environment
 
-from lichen.apps.git.issues import pulls, reading
-from lichen.apps.git.issues.part import issue_path
-from lichen.apps.git.issues.view import PULL
+from lichen.apps.git.app import issue_path
+from lichen.apps.git.issues import pulls, queries
+from lichen.apps.git.issues.content import PULL
 from lichen.apps.git.pages.frame import repo_path
-from lichen.apps.git.repos.writing import change_trust, fork_repo
+from lichen.apps.git.repos.actions import change_trust, fork_repo
 from lichen.node.errors import ApiError
 from lichen.node.paths import message_of
 
@@ -59,7 +59,7 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
         await house.receive(other, author)
 
         async def state() -> tuple[str, list[str]]:
-            issue = await reading.open_issue(made.peer, key[:7])
+            issue = await queries.open_issue(made.peer, key[:7])
             return issue.state, issue.labels
 
         assert await state() == ("open", [])
@@ -77,7 +77,7 @@ def test_whose_changes_count(visit: Any, project: Any, writer: Any) -> None:
         await made.push({MAIN: fix})
         assert (await state())[0] == "closed"
         # This author's clock is behind ours: only the link puts the change last.
-        after = (await reading.open_issue(made.peer, key)).events[-1].id
+        after = (await queries.open_issue(made.peer, key)).events[-1].id
         author.write(type="post", root=key, branch=after, issues=[{"link": key, "open": True}])
         await made.peer.publish([{"type": "contact", "contact": author.id, "following": True}])
         await house.receive(author)
@@ -185,7 +185,7 @@ def test_a_fork_is_merged_once_enough_agree(visit: Any, project: Any, writer: An
         assert (await house.call("git.pulls.merge", pull))["state"] == "merged"
         made.work.commit("Later")
         await fork.push()
-        known = await pulls.revisions(made.peer, await reading.open_issue(made.peer, pull["id"]))
+        known = await pulls.revisions(made.peer, await queries.open_issue(made.peer, pull["id"]))
         assert [each.commit for each in known] == [commit]
 
     visit(scene)

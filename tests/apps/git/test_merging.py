@@ -5,15 +5,14 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.git.app import APP
-from lichen.apps.git.commands.pr import spelled_out
-from lichen.apps.git.issues import pulls, reading
-from lichen.apps.git.issues.pages.showing import path_of_message
-from lichen.apps.git.issues.part import issue_path
+from lichen.apps.git.app import APP, issue_path
+from lichen.apps.git.commands.pr import escape_patch
+from lichen.apps.git.issues import pulls, queries
+from lichen.apps.git.issues.pages import path_of_message
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import open_mirror
-from lichen.apps.git.repos.writing import change_trust
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.web.data.onlooker import PublicOnlooker
@@ -59,7 +58,7 @@ def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) 
         key = other.write(request(made))
         await made.push_as(other, {FIX: undoing})
         await made.push()
-        assert (await reading.open_issue(made.peer, old)).state == "open"
+        assert (await queries.open_issue(made.peer, old)).state == "open"
         with pytest.raises(ApiError, match="several merge bases"):
             await house.call("git.pulls.merge", {"id": key})
         assert (await made.mirror()).refs == work.refs()
@@ -88,7 +87,7 @@ def test_the_beginning_of_two_commits_names_neither(writer: Any) -> None:
 
 def test_a_patch_hides_nothing_in_a_terminal() -> None:
     patch = "+# \x1b]\n+\trun(ä)\u202e\rx\r\n"
-    assert spelled_out(patch) == "+# <U+001B>]\n+\trun(ä)<U+202E><U+000D>x\r\n"
+    assert escape_patch(patch) == "+# <U+001B>]\n+\trun(ä)<U+202E><U+000D>x\r\n"
 
 
 def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any) -> None:
@@ -128,13 +127,13 @@ def test_a_public_token_does_not_undo_a_private_block(
     async def scene(house: Any) -> None:
         made, other = await project(house, {"a": "1"}), writer(1)
         await made.push_as(other, {FIX: made.work.commit("Fix")})
-        assert other.id in (await made.mirror()).decided.pushed
+        assert other.id in (await made.mirror()).resolved.pushed
         block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
         await made.peer.publish([block])
         await house.receive()
         while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (no event tells it)
             await asyncio.sleep(0.01)
         seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
-        assert other.id not in seen.decided.pushed
+        assert other.id not in seen.resolved.pushed
 
     visit(scene)

@@ -9,11 +9,11 @@ from unittest.mock import Mock
 import pytest
 
 from lichen.apps.git import limits
-from lichen.apps.git.repos import checking, keeping, reading, writing
-from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.process import read_git
+from lichen.apps.git.repos import actions, checks, queries, replication
+from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import open_mirror
-from lichen.apps.git.repos.telling import warnings_of
-from lichen.apps.git.running import read_git
+from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -34,9 +34,9 @@ async def warnings(made: Any) -> str:
 def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         made, other = await project(house, {"a": "1"}), writer(1)
-        await writing.change_trust(made.peer, made.repo, [other.id])
+        await actions.change_trust(made.peer, made.repo, [other.id])
         assert f"lichen follow {other.id}" in await warnings(made)
-        base = (await made.mirror()).decided.chosen[MAIN]
+        base = (await made.mirror()).resolved.chosen[MAIN]
         theirs = made.work.commit("Theirs", {"b": "1"})
         pack = made.pack(theirs, f"^{base.sha}")
         await made.push_as(other, {MAIN: theirs}, packs=[link_of(pack)], repoBranch=[base.update])
@@ -48,7 +48,7 @@ def test_half_arrived_then_conflict_then_merge(visit: Any, project: Any, writer:
         await made.push()
         await made.peer.blobs.add(pack)
         mirror = await made.mirror()
-        assert mirror.refs == {MAIN: ours, mirror.decided.conflicts[0].ref: theirs}
+        assert mirror.refs == {MAIN: ours, mirror.resolved.conflicts[0].ref: theirs}
         assert "without knowing of each other" in await warnings(made)
 
         made.work.git("merge", theirs)
@@ -69,13 +69,13 @@ def test_proposals_and_threshold(visit: Any, project: Any, writer: Any) -> None:
         key = await made.push_as(other, {MAIN: theirs})
         mirror = await made.mirror()
         assert mirror.refs == before
-        assert [claim.sha for claim in mirror.decided.proposals.values()] == [theirs]
+        assert [claim.sha for claim in mirror.resolved.proposals.values()] == [theirs]
         await made.push()
         merged = house.own_messages()[-1]
         assert (merged["num_objects"], merged["refsBranch"]) == (3, [key])
-        assert not (await made.mirror()).decided.proposals
+        assert not (await made.mirror()).resolved.proposals
 
-        await writing.change_trust(made.peer, made.repo, [other.id], threshold=2)
+        await actions.change_trust(made.peer, made.repo, [other.id], threshold=2)
         ours = made.work.commit("Ours")
         assert "until 2 maintainers" in (await made.push()).notes[-1]
         assert not (await made.push()).published
@@ -118,13 +118,13 @@ def test_replaced_push_of_an_added_person_stays(visit: Any, project: Any, writer
         key = owner.write(type="git-repo")
         await house.receive(owner)
         made.repo = await open_repo(made.peer, key)
-        await writing.change_trust(made.peer, made.repo, [friend.id])
+        await actions.change_trust(made.peer, made.repo, [friend.id])
         base, offered = made.work.commit("Base"), made.work.commit("Offer")
         seen = await made.push_as(friend, {MAIN: offered})
         await made.push_as(owner, {MAIN: base}, refsBranch=[seen])
         mirror = await made.mirror()
         assert mirror.refs == {MAIN: base}
-        assert [claim.sha for claim in mirror.decided.proposals.values()] == [offered]
+        assert [claim.sha for claim in mirror.resolved.proposals.values()] == [offered]
 
     visit(scene)
 
@@ -143,19 +143,19 @@ def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -
                     indexes=indexes,
                 )
         await house.receive(strangers[0])
-        assert len((await made.mirror()).arrival.wanted) == 2
+        assert len((await made.mirror()).fetch.wanted) == 2
         await house.receive(*strangers)
-        arrival = (await made.mirror()).arrival
-        assert (len(arrival.wanted), len(arrival.withheld), arrival.missing) == (10, 8, 0)
+        fetch = (await made.mirror()).fetch
+        assert (len(fetch.wanted), len(fetch.withheld), fetch.missing) == (10, 8, 0)
         late = writer(9)
         late.write(type="git-update", repo=made.repo.id, packs=[link_of(b"early date")])
         await house.receive(late)
-        assert (await made.mirror()).arrival.wanted == arrival.wanted
-        arrival = (await keeping.keep(made.peer, made.repo, [strangers[0].id])).arrival
-        assert (len(arrival.wanted), arrival.missing) == (100, 120)
-        assert link_of(b"index")["link"] not in arrival.wanted
+        assert (await made.mirror()).fetch.wanted == fetch.wanted
+        fetch = (await replication.keep(made.peer, made.repo, [strangers[0].id])).fetch
+        assert (len(fetch.wanted), fetch.missing) == (100, 120)
+        assert link_of(b"index")["link"] not in fetch.wanted
         await house.call("git.quota", {"quota": 0})
-        assert not (await made.mirror()).arrival.wanted
+        assert not (await made.mirror()).fetch.wanted
 
     visit(scene)
 
@@ -182,8 +182,8 @@ def test_interrupted_push_is_continued(
         assert not (await made.mirror()).refs
         await made.push()
         assert not (await made.push()).published
-        said = reading.said_in(
-            made.peer, made.repo, reading.keys_of(made.peer, made.repo, "git-update")
+        said = queries.messages_in(
+            made.peer, made.repo, queries.keys_of(made.peer, made.repo, "git-update")
         )
         assert [each.content["num_objects"] for each in said] == [2, 1, 1, 1]
         shutil.rmtree((await made.mirror()).path)
@@ -235,12 +235,12 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
         made = await project(house, {"a": "1"}, "hush-hush", recps=[reader.id])
         peer, home = made.peer, house.service.home.directory
         await made.push({"refs/heads/hush-hush": made.work.commit("hush-hush")})
-        await writing.star_repo(peer, made.repo)
-        await writing.change_trust(peer, made.repo, [reader.id])
-        fork = await writing.fork_repo(peer, made.repo)
-        await writing.name_repo(peer, fork, "hush-hush 2")
+        await actions.star_repo(peer, made.repo)
+        await actions.change_trust(peer, made.repo, [reader.id])
+        fork = await actions.fork_repo(peer, made.repo)
+        await actions.name_repo(peer, fork, "hush-hush 2")
         assert (await open_repo(peer, "Hush-hush 2")).id == fork.id
-        assert reading.stars_of(peer, made.repo) == [peer.id]
+        assert queries.stars_of(peer, made.repo) == [peer.id]
         public = reader.write(type="git-repo", upstream=made.repo.id)
         await made.push_as(reader, {"refs/heads/public": made.work.refs()[MAIN]}, packs=[])
         mirror = await open_mirror(peer, fork)
@@ -291,7 +291,7 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
 
     async def scene(house: Any) -> None:
         made, other = await project(house, {"a": "1"}), writer(1)
-        await writing.change_trust(made.peer, made.repo, [other.id])
+        await actions.change_trust(made.peer, made.repo, [other.id])
         link, half = {"link": made.repo.id}, "\ud800"
         entry = {"sha1": "1" * 40, "title": half, "key": half, **link_of(b"")}
         for odd in (True, -1, 1e300, half, [[]], link, [entry]):
@@ -300,7 +300,7 @@ def test_malformed_messages_change_nothing(visit: Any, project: Any, writer: Any
                 other.write(type=kind, repo=link, about=made.repo.id, refs=refs, **members)
         await house.receive(other)
         assert (await made.mirror()).refs == made.work.refs()
-        assert checking.NO_PACK in await warnings(made)
+        assert checks.NO_PACK in await warnings(made)
         pushes = [each async for each in OfflineClient(house.service).source("git.log", {})]
         assert [(each["repo"], each["commitsMore"]) for each in pushes] == [(made.repo.id, 0)] * 8
         repos = [each async for each in OfflineClient(house.service).source("git.list", {})]
@@ -321,6 +321,6 @@ def test_many_packs_become_one(visit: Any, project: Any, monkeypatch: Any) -> No
         await made.push()
         path = (await made.mirror()).path
         assert len(list(path.glob("objects/pack/*.pack"))) == 1
-        assert await checking.types_of(path, [first]) == {first: "commit"}
+        assert await checks.types_of(path, [first]) == {first: "commit"}
 
     visit(scene)

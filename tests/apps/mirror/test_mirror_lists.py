@@ -13,7 +13,7 @@ from commanding import run_command
 
 from lichen.apps.mirror import lists, tallies
 from lichen.apps.mirror.app import APP, mirroring
-from lichen.apps.mirror.keeper import Keeper
+from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.view import HELD_MAX, ListsView
 from lichen.feed.message import MsgId
 from lichen.lab.world.peers import lab_feed_id
@@ -83,8 +83,8 @@ def test_a_followed_list_yields_to_blocks_and_quotas(visit: Any, writer: Any) ->
         former = sum(len(message.data) for message in bo.messages)
         await house.call("mirror.quota", {"total": former, "feeds": 1})
         assert await states(house) == {anna.id: "full"}
-        restarted = Keeper(house.service.peer_for(APP.name))
-        await restarted.look()
+        restarted = Replicator(house.service.peer_for(APP.name))
+        await restarted.refresh()
         assert restarted.former_bytes() == former
 
     visit(scene)
@@ -159,10 +159,10 @@ def test_saved_sizes_are_used_if_the_log_agrees(
         saved = json.loads(file.read_text())[anna.id] | {"size": 7}
         for changes in ({}, {"key": "AAAA"}, {"sequence": 2}, {"has_blobs": False}, {"size": ""}):
             file.write_text(json.dumps({anna.id: saved | changes}))
-            restarted = Keeper(peer)
-            await restarted.look()
+            restarted = Replicator(peer)
+            await restarted.refresh()
             assert restarted.size(anna.id) == (size if changes else 7)
-            assert len(restarted.share(anna.id).missing) == 1
+            assert len(restarted.usage(anna.id).missing) == 1
 
     monkeypatch.setattr(tallies, "UNSAVED_BYTES_MAX", 0)
     visit(scene)

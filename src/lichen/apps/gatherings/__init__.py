@@ -1,1 +1,1 @@
-"""Gatherings: what takes place when and where, and who attends."""
+"""Gatherings: public events with a time, a place and attendees."""

@@ -1,10 +1,18 @@
-"""The app of gatherings as the peer takes it: its view, its methods, its pages, its type."""
+"""The gatherings app: its view, methods, pages and message type."""
 
 from lichen.apps.gatherings.content import title_of
 from lichen.apps.gatherings.view import GatheringsView
+from lichen.feed.message import MsgId
 from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
+from lichen.node.paths import segment_of
 from lichen.words import N_
+
+
+def path_of(key: MsgId) -> str:
+    """Return the path of a gathering's page."""
+    return f"/gatherings/{segment_of(key)}"
+
 
 APP = App(
     name="gatherings",
@@ -15,13 +23,6 @@ APP = App(
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(Place("/gatherings", N_("Gatherings"), "calendar", 35, watch="gatherings.due"),),
     kinds=(
-        Kind(
-            "gathering",
-            N_("Gathering"),
-            title_of,
-            "gatherings/kind.html",
-            later("lichen.apps.gatherings.pages.shared:path_of"),
-            on_home=True,
-        ),
+        Kind("gathering", N_("Gathering"), title_of, "gatherings/kind.html", path_of, on_home=True),
     ),
 )

@@ -1,7 +1,7 @@
 """The messages of a gathering, in the format of Patchwork and Manyverse (ssb-gathering-schema).
 
-A message of the type ``gathering`` gives the id. Messages of the type ``about`` set its fields or
-say that their author attends. Strangers write them: a member of the wrong kind counts as absent.
+A ``gathering`` message provides the id. ``about`` messages set its fields, or state that their
+author attends. Content is untrusted: a member of the wrong type is treated as absent.
 """
 
 from collections.abc import Iterator, Mapping
@@ -16,9 +16,9 @@ from lichen.text.lines import clean_line
 
 START, END = "startDateTime", "endDateTime"
 LINE_CHARACTERS_MAX = 200
-"""Characters of a title, a place or the description of a picture: one line."""
+"""The length of a title, a location or the description of a picture."""
 EPOCH_MS_MAX = 32_503_680_000_000
-"""The year 3000 begins: every earlier time can be written in every time zone."""
+"""The start of the year 3000. Any earlier time can be formatted in every time zone."""
 
 Content = dict[str, JsonValue]
 
@@ -35,7 +35,7 @@ class Value(msgspec.Struct, frozen=True):
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the title in a content; the first message of other apps has none."""
+    """Return the title in a content. Other apps put none in the first message."""
     return _line(content.get("title"))
 
 
@@ -48,7 +48,7 @@ def parse_fields(content: Content) -> Iterator[tuple[str, Value]]:
 
 
 def parse_answer(content: Content, author: FeedId) -> bool | None:
-    """Tell whether the author attends; None if the content does not say, or speaks for others."""
+    """Return whether the author attends; None if it is not stated, or is about somebody else."""
     attendee = content.get("attendee")
     if not isinstance(attendee, dict) or attendee.get("link") != author:
         return None
@@ -56,13 +56,13 @@ def parse_answer(content: Content, author: FeedId) -> bool | None:
 
 
 def encode_answer(key: MsgId, own: FeedId, is_attending: bool) -> Content:
-    """Return the content that says whether the owner attends."""
+    """Return the content that states whether the owner attends."""
     attendee: Content = {"link": own} if is_attending else {"link": own, "remove": True}
     return {"type": "about", "about": key, "attendee": attendee}
 
 
 def encode_update(key: MsgId, fields: Content, latest: MsgId) -> Content:
-    """Return the content that sets fields; ``latest`` is the change that it follows."""
+    """Return the content that sets fields. ``latest`` is the previous change."""
     return {"type": "about", "about": key, **fields, "branch": [latest]}
 
 

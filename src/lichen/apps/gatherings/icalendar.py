@@ -1,12 +1,12 @@
 """Gatherings as iCalendar (RFC 5545).
 
-Times are in UTC, which needs no definition of a zone; calendars show them in their own. A gathering
-that the owner attends has an alarm at the time of its reminder.
+Times are in UTC, which needs no zone definition; calendars display them in their own zone. A
+gathering that the owner attends has an alarm at the time of its reminder.
 """
 
 from collections.abc import Iterable, Iterator
 
-from lichen.apps.gatherings.reading import Gathering, list_gatherings
+from lichen.apps.gatherings.queries import Gathering, list_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -15,20 +15,20 @@ from lichen.text.calendars import encode_line, encode_text, encode_time
 from lichen.words import N_, SSB_BEGAN_S, Words
 
 PAST_MS_MAX = 30 * 86_400_000
-"""So long a gathering stays in a feed after its end; calendars drop what a feed leaves out."""
+"""How long a gathering stays in a feed after its end. Calendars drop events that a feed omits."""
 EVENTS_MAX = 1000
-"""Gatherings in a feed: at most some megabytes."""
+"""The number of gatherings in a feed, which keeps it to a few megabytes."""
 
 
 def encode_file(peer: Peer, gathering: Gathering, words: Words) -> str:
-    """Return a calendar with one gathering. Raises ApiError: it has no date."""
+    """Return a calendar with one gathering. Raises ApiError if it has no date."""
     if gathering.start_ms is None:
         raise ApiError("usage", N_("This gathering has no date yet."))
     return _calendar(peer, [gathering], words)
 
 
 def encode_feed(peer: Peer, which: str, now_ms: float, words: Words) -> str:
-    """Return a calendar of the list ``upcoming`` or ``attending``. For any thread."""
+    """Return a calendar of the list ``upcoming`` or ``attending``. Thread-safe."""
     return _calendar(
         peer,
         list_gatherings(peer, which, now_ms - PAST_MS_MAX, EVENTS_MAX),
@@ -52,7 +52,7 @@ def _event(gathering: Gathering, lead_minutes: int, words: Words) -> Iterator[st
     yield "BEGIN:VEVENT"
     yield f"UID:{segment_of(gathering.id)}@ssb"
     yield f"DTSTAMP:{encode_time(gathering.changed_ms)}"
-    # Calendars replace an event by one with a higher number, which must fit into 31 bits.
+    # Calendars replace an event with one that has a higher number. It must fit into 31 bits.
     yield f"SEQUENCE:{max(0, int(gathering.changed_ms / 1000 - SSB_BEGAN_S))}"
     yield f"DTSTART:{encode_time(gathering.start_ms)}"
     if gathering.end_ms is not None:

@@ -1,38 +1,38 @@
-"""Reminders of the gatherings that the owner attends. Their settings are notes of this machine.
+"""Reminders for the gatherings that the owner attends. Their settings are local notes.
 
-A reminder is due from some time before the start until the end, or until it is dismissed. It is due
-again when the start is moved.
+A reminder is due from a lead time before the start until the gathering ends or the reminder is
+dismissed. It becomes due again if the start changes.
 """
 
 from collections.abc import Iterable
 
-from lichen.apps.gatherings.reading import Gathering, list_gatherings
+from lichen.apps.gatherings.queries import Gathering, list_gatherings
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
 from lichen.words import N_
 
 LEAD_MINUTES = {"never": 0, "hour": 60, "day": 24 * 60, "week": 7 * 24 * 60}
-"""How long before the start a reminder is due, by the name of the choice."""
+"""The lead time of each choice."""
 DUE_MAX = 100
-"""Gatherings that are looked at, and dismissals that are kept; the menu says 99+."""
+"""The number of gatherings checked and of dismissals stored. The menu shows 99+."""
 
 
 def lead_of(peer: Peer) -> str:
-    """Return how long before the start the owner wants to be reminded."""
+    """Return the name of the chosen lead time."""
     lead = peer.note("lead")
     return lead if isinstance(lead, str) and lead in LEAD_MINUTES else "day"
 
 
 def set_lead(peer: Peer, lead: object) -> None:
-    """Keep that choice. Raises ApiError."""
+    """Save the lead time. Raises ApiError."""
     if not isinstance(lead, str) or lead not in LEAD_MINUTES:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(LEAD_MINUTES)))
     peer.set_note("lead", lead)
 
 
 def due(peer: Peer, now_ms: float) -> list[Gathering]:
-    """Return the gatherings to remind of, the earliest first. For any thread."""
+    """Return the gatherings whose reminder is due, earliest first. Thread-safe."""
     lead_ms, dismissed = LEAD_MINUTES[lead_of(peer)] * 60_000, _dismissed(peer)
     if not lead_ms:
         return []
@@ -44,7 +44,7 @@ def due(peer: Peer, now_ms: float) -> list[Gathering]:
 
 
 def dismiss(peer: Peer, gatherings: Iterable[Gathering]) -> None:
-    """End the reminders of gatherings."""
+    """Dismiss the reminders of these gatherings."""
     kept = _dismissed(peer)
     fresh = [mark for mark in map(_mark, gatherings) if mark not in kept]
     peer.set_note("dismissed", [*kept, *fresh][-DUE_MAX:])

@@ -4,8 +4,8 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 
-from lichen.apps.gatherings import icalendar, reminders, writing
-from lichen.apps.gatherings.reading import (
+from lichen.apps.gatherings import actions, icalendar, reminders
+from lichen.apps.gatherings.queries import (
     LISTS,
     attendees_of,
     folded,
@@ -48,20 +48,20 @@ async def get(call: Call) -> JsonValue:
 
 async def create(call: Call) -> JsonValue:
     """Announce a gathering: ``{title, start, …, dryRun}``."""
-    work = writing.create(call.peer, _details(call), is_dry_run=_is_dry_run(call))
+    work = actions.create(call.peer, _details(call), is_dry_run=_is_dry_run(call))
     return to_json(await finish(work))
 
 
 async def edit(call: Call) -> JsonValue:
     """Change a gathering: ``{id, title, start, …, dryRun}``."""
     key, details = call.options().get("id"), _details(call)
-    return to_json(await writing.change(call.peer, key, details, is_dry_run=_is_dry_run(call)))
+    return to_json(await actions.change(call.peer, key, details, is_dry_run=_is_dry_run(call)))
 
 
 async def attend(call: Call) -> JsonValue:
     """Say whether the owner attends: ``{id, attending, dryRun}``."""
     key, is_attending = call.options().get("id"), bool(call.options().get("attending", True))
-    return to_json(await writing.attend(call.peer, key, is_attending, is_dry_run=_is_dry_run(call)))
+    return to_json(await actions.attend(call.peer, key, is_attending, is_dry_run=_is_dry_run(call)))
 
 
 async def remind(call: Call) -> JsonValue:
@@ -91,12 +91,12 @@ async def calendar(call: Call) -> AsyncIterator[JsonValue]:
         yield text[start : start + PIECE_CHARACTERS]
 
 
-def _details(call: Call) -> writing.Details:
+def _details(call: Call) -> actions.Details:
     options = call.options()
     if options.get("recps") is not None:
         raise ApiError("usage", N_("Gatherings are public; they cannot have recipients."))
     details = {}
-    for name in writing.DETAILS:
+    for name in actions.DETAILS:
         given = options.get(name)
         if isinstance(given, str):
             details[name] = given

@@ -1,6 +1,6 @@
-"""Times with a time zone: read from what people type, and written for them.
+"""Parsing and formatting of times with a time zone.
 
-A time is milliseconds since 1970; a zone is a name that ``lichen.node.times`` reads.
+A time is in milliseconds since 1970. A zone is a name that ``lichen.node.times`` accepts.
 """
 
 import datetime as dt
@@ -12,44 +12,47 @@ from lichen.words import Words
 
 
 def known_zone(name: str) -> str:
-    """Return the zone that a message names; that of this machine if there is none."""
+    """Return the zone that a message names, or the local zone if it is unknown."""
     return (find_zone(name) or times.local_zone()).name
 
 
 def local_zone() -> str:
-    """Return the zone of this machine."""
+    """Return the name of the local zone."""
     return times.local_zone().name
 
 
 def parse_zone(text: str) -> str:
-    """Return the name of a typed zone. Raises ApiError."""
+    """Return the name of a zone that the user typed. Raises ApiError."""
     return times.parse_zone(text).name
 
 
 def encode_zone(zone: str, epoch_ms: int) -> str:
-    """Return a zone as a message names it."""
+    """Return the name of a zone for use in a message."""
     return database_name(times.parse_zone(zone), _in_zone(epoch_ms, zone))
 
 
 def parse_time(text: str, zone: str, start_ms: int | None = None) -> int:
-    """Read a date with a time of day; a time alone is the next after a start. Raises ApiError."""
+    """Parse a date and time. A time alone is its next occurrence after the start.
+
+    Raises ApiError.
+    """
     start = None if start_ms is None else _in_zone(start_ms, zone)
     moment = times.parse_time(text, times.parse_zone(zone), dt.datetime.now(dt.UTC), start)
     return int(moment.timestamp()) * 1000
 
 
 def encode_time(epoch_ms: int | None, zone: str) -> str:
-    """Return a time as the field of a form holds it; nothing for no time."""
+    """Format a time for a form field; "" for None."""
     return "" if epoch_ms is None else f"{_in_zone(epoch_ms, zone):%Y-%m-%dT%H:%M}"
 
 
 def is_local(epoch_ms: int, zone: str) -> bool:
-    """Tell whether the clock of this machine shows the same as one in a zone at a time."""
+    """Return whether a zone has the same UTC offset as the local zone at a given time."""
     return _in_zone(epoch_ms, zone).utcoffset() == _in_zone(epoch_ms, local_zone()).utcoffset()
 
 
-def tell_span(words: Words, start_ms: int | None, end_ms: int | None, zone: str) -> str:
-    """Return start and end in words; with the zone if its clocks differ from this machine's."""
+def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: str) -> str:
+    """Format start and end, with the zone if its offset differs from the local one."""
     from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
 
     if start_ms is None:

@@ -1,6 +1,6 @@
-"""The view of gatherings: which there are, and the latest field and answer of each author.
+"""The view of gatherings, with each author's latest value of each field and answer.
 
-Whose value counts depends on whom the reader blocks, so ``reading.py`` decides that. A row is only
+Whose value counts depends on whom the reader blocks, so ``queries.py`` decides that. A row is only
 replaced by a later message of the same feed, which makes the fold commutative and idempotent.
 """
 
@@ -31,7 +31,7 @@ WHERE excluded.sequence > sequence
 
 
 class GatheringsView:
-    """Gatherings, their fields and who attends. Fields may arrive before their gathering."""
+    """Gatherings, their fields and attendance. Fields may arrive before their gathering."""
 
     name = "gatherings"
     title = N_("Gatherings")
@@ -56,7 +56,7 @@ class GatheringsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Add gatherings, and take over what authors say later than what is there."""
+        """Add gatherings, and update each author's fields and answer."""
         for row in rows:
             if isinstance(row.content, str):
                 continue
@@ -68,7 +68,7 @@ class GatheringsView:
 
 
 def _fold_details(db: apsw.Connection, key: MsgId, row: FoldRow, content: Content) -> None:
-    # Never later than its receipt: a change dated in the future would defeat all later ones.
+    # Capped at the time of receipt: a change dated in the future would override all later ones.
     source = (row.feed, row.sequence, row.key, believable_ms(row.timestamp, row.received_ms))
     for field, value in parse_fields(content):
         db.execute(_SET_FIELD, (key, field, *source, value.epoch_ms, value.link, value.text))

@@ -1,35 +1,114 @@
-"""The git app as the peer takes it: repositories, with the parts for issues and for pages."""
+"""The git app: repositories, issues, pull requests and releases."""
 
-from lichen.apps.git.browsing.part import PART as BROWSING
-from lichen.apps.git.issues.part import PART as ISSUES
-from lichen.apps.git.repos.view import PrivateReposView, ReposView
-from lichen.apps.git.work import keeping_repos
-from lichen.node.app import App
+import asyncio
+from collections.abc import AsyncIterator, Mapping
+from contextlib import asynccontextmanager, suppress
+
+from lichen.apps.git.issues.view import IssuesView, PrivateIssuesView
+from lichen.apps.git.repos.view import (
+    PrivateReleasesView,
+    PrivateReposView,
+    ReleasesView,
+    ReposView,
+    read_both,
+)
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.node.app import App, Kind, Place
 from lichen.node.later import later
+from lichen.node.logs import log
+from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
 from lichen.node.private import Opened
+from lichen.words import N_
 
-_METHODS = later("lichen.apps.git.service:METHODS")
+LOOK_S = 1.0
+"""How often to check whether messages or packs have arrived."""
+FAILED_S = 60.0
+"""The pause after an error, such as a full disk."""
+
+
+@asynccontextmanager
+async def update_repos(peer: Peer) -> AsyncIterator[None]:
+    """Update the kept repositories while the peer runs."""
+    task = asyncio.create_task(_watch(peer))
+    try:
+        yield
+    finally:
+        task.cancel()
+        with suppress(asyncio.CancelledError):
+            await task
+
+
+async def _watch(peer: Peer) -> None:
+    updater = None
+    while True:
+        await asyncio.sleep(LOOK_S)
+        try:
+            if updater is not None:
+                await updater.refresh()
+            elif read_both(peer, "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"):
+                from lichen.apps.git.repos.replication import Updater  # noqa: PLC0415 (not until needed)
+
+                updater = Updater(peer)
+        except Exception:
+            log.exception("git-keeping-failed")
+            await asyncio.sleep(FAILED_S)
+
+
+def _repo_title(content: Mapping[str, JsonValue]) -> str:
+    if isinstance(refs := content.get("refs"), dict):
+        return ", ".join(name.split("/", 2)[-1] for name in refs)
+    title = content.get("name") or content.get("title")
+    return title if isinstance(title, str) else ""
+
+
+def _message_path(key: MsgId) -> str:
+    return f"/git/message/{segment_of(key)}"
+
+
+def issue_path(key: str) -> str:
+    """Return the path of the page of an issue or pull request."""
+    return f"/issues/{segment_of(key)}"
+
+
+_REPO_KINDS = (
+    Kind("git-repo", N_("Repository"), _repo_title, "git/kind.html", _message_path, on_home=True),
+    Kind("git-update", N_("Push"), _repo_title, "git/kind.html", _message_path, on_home=True),
+    Kind("git-release", N_("Release"), _repo_title, "git/kind.html", _message_path, on_home=True),
+    Kind("git-maintainers", N_("Maintainers"), _repo_title, "git/kind.html", _message_path),
+)
+_issue_title = later("lichen.apps.git.issues.content:title_of")
+_private_issue_path = later("lichen.apps.git.issues.pages:path_of_message")
+_PAGES = later("lichen.apps.git.pages.routes:PAGES")
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
-    paths = (part.private_path(peer, opened) for part in (ISSUES, BROWSING) if part.private_path)
-    return next(filter(None, paths), None)
+    is_in_repo = any(kind.type == opened.content.get("type") for kind in _REPO_KINDS)
+    issue: str | None = _private_issue_path(peer, opened)
+    return issue or (_message_path(opened.stored.key) if is_in_repo else None)
 
 
 APP = App(
     name="git",
     package="lichen.apps.git",
-    views=(ReposView(), *ISSUES.views, *BROWSING.views),
-    private_views=(PrivateReposView(), *ISSUES.private_views, *BROWSING.private_views),
-    methods=later(lambda: {**_METHODS, **ISSUES.methods, **BROWSING.methods}),
-    pages=later(lambda: (*ISSUES.pages, *BROWSING.pages)),
-    # Named one by one, so that a public token still reads the twins of public repositories.
-    private_pages=later(lambda: tuple(page.path for page in (*ISSUES.pages, *BROWSING.pages))),
+    views=(ReposView(), IssuesView(), ReleasesView()),
+    private_views=(PrivateReposView(), PrivateIssuesView(), PrivateReleasesView()),
+    methods=later("lichen.apps.git.service:METHODS"),
+    pages=_PAGES,
+    # Listed one by one, so that a public token can still read public repositories as JSON.
+    private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
-    watches=later(lambda: (*ISSUES.watches, *BROWSING.watches)),
-    places=BROWSING.places,
-    kinds=(*ISSUES.kinds, *BROWSING.kinds),
-    work=keeping_repos,
+    watches=later("lichen.apps.git.pages.routes:WATCHES"),
+    places=(Place("/git", N_("Repositories"), "repo", 40),),
+    kinds=(
+        *(
+            Kind(name, label, _issue_title, "git/issues/kind.html", issue_path, on_home=True)
+            for name, label in (("issue", N_("Issue")), ("pull-request", N_("Pull request")))
+        ),
+        Kind("issue-edit", N_("Change of an issue"), _issue_title, "git/issues/edited.html"),
+        *_REPO_KINDS,
+    ),
+    work=update_repos,
     ties=later("lichen.apps.git.ties:ties_with"),
 )

@@ -1,6 +1,6 @@
 """The messages of repositories, as git-ssb (npm: ssb-git-repo) writes them.
 
-Reading is tolerant: a member of the wrong kind counts as absent, and so does a ref whose name git
+Parsing is lenient: a member of the wrong type is treated as absent, and so is a ref whose name git
 or a terminal would misread.
 """
 
@@ -17,11 +17,12 @@ from lichen.feed.refs import is_blob_id, is_feed_id, is_msg_id
 
 Content = dict[str, JsonValue]
 Refs = dict[str, str | None]
-"""Names of refs to object ids; None deletes."""
+"""Maps ref names to object ids. None deletes the ref."""
 
 HEADS = "refs/heads/"
 PROPOSALS = "refs/proposals/"
 REQUESTS = "refs/for/"
+EMPTY_TREE = "4b825dc642cb6eb9a060e54bf8d69288fbee4904"
 _EMPTY_PACK = "&47hwmsDkBO4rXpJgiKY4dfJDoGB7oL/7wiimQsZL5wI=.sha256"
 _SHA = re.compile(r"(?!0{40})[0-9a-f]{40}")
 _NOT_IN_REF = re.compile(r"[ ~^:?*\[\\]|\.\.|@\{|/[/.]|\.lock(/|$)|[/.]$|^refs/[^/]+/-")
@@ -29,14 +30,14 @@ _JOINERS = dict.fromkeys((0x200C, 0x200D))
 
 
 class File(msgspec.Struct, frozen=True):
-    """A pack or an index in a blob. ``key``: what decrypts it, in base64."""
+    """A pack or an index in a blob. ``key`` is its decryption key in base64, if any."""
 
     link: BlobId
     key: str = ""
 
 
 class Update(msgspec.Struct, frozen=True):
-    """A ``git-update``. It ``needs`` the packs of some updates, and comes ``after`` some."""
+    """A ``git-update``. It depends on the packs of ``needs``, and is ordered behind ``after``."""
 
     key: MsgId
     author: FeedId
@@ -51,23 +52,55 @@ class Update(msgspec.Struct, frozen=True):
     is_partial: bool = False
     """More messages of the same push follow."""
     is_proposal: bool = False
-    """It did not move the refs for its author, so git did not compare it with others' pushes."""
+    """The push did not move the refs for its author, so git did not check it against others."""
 
 
-class Named(msgspec.Struct, frozen=True):
-    """A ``git-maintainers``: whose pushes count for its author, and how many must agree."""
+class Message(msgspec.Struct, frozen=True):
+    """A message, decrypted if it has ``recps``: its readers, or its group."""
+
+    key: MsgId
+    author: FeedId
+    sequence: int
+    received_no: int
+    claimed_ms: float
+    shown_ms: float
+    content: Content
+    recps: tuple[str, ...]
+
+
+class Repo(msgspec.Struct, frozen=True, rename="camel"):
+    """A repository. ``name`` is the viewer's name for it: never empty, and never published."""
+
+    id: MsgId
+    url: str
+    owner: FeedId
+    name: str
+    description: str
+    upstream: MsgId | None
+    recps: tuple[str, ...]
+    created_ms: float
+    received_no: int
+
+    @property
+    def is_private(self) -> bool:
+        """Return whether its messages and packs are encrypted."""
+        return bool(self.recps)
+
+
+class MaintainerList(msgspec.Struct, frozen=True):
+    """A ``git-maintainers`` message: whose pushes count for its author, and how many must agree."""
 
     people: tuple[FeedId, ...] = ()
     threshold: int | None = None
 
 
 def is_sha(value: object) -> TypeGuard[str]:
-    """Tell whether this is the full id of a git object."""
+    """Return whether a value is a full git object id."""
     return isinstance(value, str) and _SHA.fullmatch(value) is not None
 
 
 def is_ref_name(name: object) -> TypeGuard[str]:
-    """Tell whether a ref may have this name: git's rules, no options, nothing invisible."""
+    """Return whether a ref name is valid for git, is not an option and has no hidden characters."""
     return (
         isinstance(name, str)
         and name.startswith("refs/")
@@ -83,14 +116,14 @@ def is_ref_name(name: object) -> TypeGuard[str]:
 def parse_update(
     key: MsgId, author: FeedId, sequence: int, claimed_ms: float, content: Mapping[str, JsonValue]
 ) -> Update:
-    """Read a ``git-update``."""
-    said, head = content.get("refs"), content.get("head")
+    """Parse a ``git-update``."""
+    given, head = content.get("refs"), content.get("head")
     refs: Refs = {}
-    for name, sha in said.items() if isinstance(said, dict) else ():
+    for name, sha in given.items() if isinstance(given, dict) else ():
         if is_ref_name(name) and (sha is None or is_sha(sha)):
             refs[name] = sha
     needs = _messages(content.get("repoBranch"))
-    if "refsBranch" not in content:  # the first schema
+    if "refsBranch" not in content:  # git-ssb's original schema
         needs += _messages(content.get("branch"))
     return Update(
         key,
@@ -108,25 +141,25 @@ def parse_update(
     )
 
 
-def parse_named(content: Mapping[str, JsonValue]) -> Named:
-    """Read a ``git-maintainers``."""
+def parse_maintainers(content: Mapping[str, JsonValue]) -> MaintainerList:
+    """Parse a ``git-maintainers``."""
     people = dict.fromkeys(each for each in listed(content.get("maintainers")) if is_feed_id(each))
     threshold = content.get("threshold")
-    return Named(
+    return MaintainerList(
         tuple(people)[:MAINTAINERS_MAX],
         threshold if type(threshold) is int and threshold > 0 else None,
     )
 
 
 def is_star(content: Mapping[str, JsonValue]) -> bool:
-    """Tell whether a vote is given, not taken back."""
+    """Return whether a vote is positive."""
     vote = content.get("vote")
     value = vote.get("value") if isinstance(vote, dict) else None
     return isinstance(value, int | float) and value > 0
 
 
 def listed(value: JsonValue) -> list[JsonValue]:
-    """Return a member that may be a list, one item, or absent, as a list."""
+    """Return a member that may be a list, a single item or absent as a list."""
     return value if isinstance(value, list) else [] if value is None else [value]
 
 

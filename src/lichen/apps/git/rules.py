@@ -1,4 +1,4 @@
-"""Whose push counts, and which value a ref has: pure functions of a repository's updates.
+"""Pure rules for whose pushes count and which value each ref has.
 
 The same updates give the same refs, in whatever order they arrived.
 """
@@ -15,13 +15,13 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_key_bytes, msg_key_bytes
 
 Contains = Callable[[str, str], bool]
-"""Tells whether the first object is the second one, or a commit that descends from it."""
+"""Returns whether the first object is the second, or a commit that descends from it."""
 Clocks = Mapping[MsgId, Mapping[FeedId, int]]
-"""For each update: up to which sequence it replaces the updates of those who count."""
+"""For each update, the sequence up to which it replaces each maintainer's updates."""
 
 
 class Trust(msgspec.Struct, frozen=True):
-    """Whose pushes count: the owner, people ``named`` by the owner, ``added`` ones."""
+    """Whose pushes count: the owner, people ``named`` by the owner or ``added`` by the viewer."""
 
     owner: FeedId
     named: tuple[FeedId, ...]
@@ -31,7 +31,7 @@ class Trust(msgspec.Struct, frozen=True):
     threshold: int
 
     def sets_head(self, feed: FeedId) -> bool:
-        """Tell whether this person chooses the default branch: with a threshold, only the owner."""
+        """Return whether a person may set the default branch. With a threshold, only the owner."""
         return feed in self.counted if self.threshold == 1 else feed == self.owner
 
 
@@ -46,7 +46,7 @@ class Claim(msgspec.Struct, frozen=True):
 
 
 class Conflict(msgspec.Struct, frozen=True):
-    """Two pushes to one ref that did not know of each other. ``ref`` keeps the ``other`` one."""
+    """Two concurrent pushes to one ref. The ``other`` one is preserved as ``ref``."""
 
     ref: str
     chosen: Claim
@@ -54,7 +54,7 @@ class Conflict(msgspec.Struct, frozen=True):
 
 
 def in_order(updates: Iterable[Update]) -> list[Update]:
-    """Return updates, each after those it links and its author's earlier ones; else by time."""
+    """Sort updates after those that they link and their author's earlier ones, else by time."""
     by_key = {each.key: each for each in sorted(updates, key=lambda each: each.sequence)}
     last: dict[FeedId, MsgId] = {}
     waits: dict[MsgId, int] = {}
@@ -76,7 +76,7 @@ def in_order(updates: Iterable[Update]) -> list[Update]:
 
 
 def clocks_of(ordered: Sequence[Update], counted: Collection[FeedId]) -> Clocks:
-    """Return what each update replaces: all that its author knew, unless it is a proposal."""
+    """Return what each update replaces: all that its author had seen, unless it is a proposal."""
     clocks: dict[MsgId, dict[FeedId, int]] = {}
     known: dict[MsgId, dict[FeedId, int]] = {}
     last: dict[FeedId, dict[FeedId, int]] = {}
@@ -96,7 +96,7 @@ def clocks_of(ordered: Sequence[Update], counted: Collection[FeedId]) -> Clocks:
 
 
 def claims_of(ordered: Iterable[Update]) -> list[Claim]:
-    """Return all that updates say of refs, oldest first."""
+    """Return the claims of all updates, oldest first."""
     return [
         Claim(name, sha, update.author, update.key, update.sequence)
         for update in ordered
@@ -104,8 +104,8 @@ def claims_of(ordered: Iterable[Update]) -> list[Claim]:
     ]
 
 
-def standing(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
-    """Return those claims on one ref that no other one replaces: newest first, proposals last."""
+def unreplaced(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
+    """Return the claims on one ref that no other replaces: newest first, proposals last."""
     latest = _latest(claims)
 
     def covers(new: Claim, claim: Claim) -> bool:
@@ -116,7 +116,7 @@ def standing(claims: Sequence[Claim], clocks: Clocks) -> list[Claim]:
         for index, claim in enumerate(latest)
         if not any(covers(new, claim) for new in latest[:index])
     )
-    return sorted(left, key=lambda claim: not covers(claim, claim))  # as only a proposal does not
+    return sorted(left, key=lambda claim: not covers(claim, claim))  # true of proposals only
 
 
 def decide(
@@ -128,7 +128,7 @@ def decide(
     one that the pushes of so many people contained.
     """
     if threshold == 1:
-        return _furthest(standing(claims, clocks), contains)
+        return _furthest(unreplaced(claims, clocks), contains)
     if len({claim.author for claim in claims}) < threshold:
         return []
     for end in range(len(claims), 0, -1):
@@ -155,7 +155,7 @@ def _supports(one: Claim, other: Claim, contains: Contains) -> bool:
 
 
 def _furthest(claims: Sequence[Claim], contains: Contains) -> list[Claim]:
-    """Leave out what another claim contains. A deletion counts only if there is nothing else."""
+    """Drop claims that another one contains. A deletion counts only if nothing else is left."""
     kept: list[Claim] = []
     for claim in claims:
         if claim.sha and not any(_supports(other, claim, contains) for other in kept):
@@ -164,18 +164,18 @@ def _furthest(claims: Sequence[Claim], contains: Contains) -> list[Claim]:
 
 
 def conflict_ref(claim: Claim) -> str:
-    """Return the name under which the push that lost a conflict is kept."""
+    """Return the ref that preserves the push that lost a conflict."""
     _refs, kind, rest = claim.name.split("/", 2)
     return f"refs/{kind}/conflict-{msg_key_bytes(claim.update).hex()[:8]}/{rest}"
 
 
 def proposal_ref(author: FeedId, name: str) -> str:
-    """Return the name under which a push that does not count can be fetched."""
+    """Return the ref under which a push that does not count can be fetched."""
     return f"{PROPOSALS}{feed_key_bytes(author).hex()[:16]}/{name.removeprefix('refs/')}"
 
 
 def clashing(names: Collection[str]) -> dict[str, str]:
-    """Return the refs that lie below another ref, with that one: git cannot have both."""
+    """Map each ref that lies below another ref to that one. Git cannot have both."""
     return {
         name: above
         for name in names
@@ -184,8 +184,8 @@ def clashing(names: Collection[str]) -> dict[str, str]:
     }
 
 
-def choose_head(said: str | None, names: Collection[str]) -> str:
-    """Return the default branch: the one that was said, master as in git-ssb, main, the first."""
+def choose_head(preferred: str | None, names: Collection[str]) -> str:
+    """Return the default branch: the preferred one, else master as in git-ssb, main, the first."""
     branches = sorted(name for name in names if name.startswith(HEADS))
-    liked = (said, f"{HEADS}master", f"{HEADS}main", *branches)
-    return next((name for name in liked if name and name in names), f"{HEADS}main")
+    candidates = (preferred, f"{HEADS}master", f"{HEADS}main", *branches)
+    return next((name for name in candidates if name and name in names), f"{HEADS}main")

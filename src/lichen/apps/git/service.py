@@ -9,13 +9,12 @@ from typing import Annotated
 import msgspec
 
 from lichen.apps.git import limits
-from lichen.apps.git.content import HEADS, Content, is_sha, listed, parse_update
-from lichen.apps.git.remote.pushing import publish_push, pushable_refs, set_default_branch
-from lichen.apps.git.repos import bare, keeping, reading, writing
-from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.content import HEADS, Content, Repo, is_sha, listed, parse_update
+from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
+from lichen.apps.git.repos import actions, bare, queries, replication
+from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.reading import Repo
-from lichen.apps.git.repos.telling import progress_of, warnings_of
+from lichen.apps.git.repos.status import progress_of, warnings_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -75,7 +74,7 @@ async def _open(call: Call) -> tuple[Peer, _Asked, Repo]:
     """Find the repository, and wait until none of its messages can be missing from the view."""
     peer, asked = call.peer, _asked(call)
     repo = await open_repo(peer, asked.repo)
-    await keeping.indexed(peer, repo)
+    await replication.wait_until_indexed(peer, repo)
     return peer, asked, repo
 
 
@@ -91,7 +90,7 @@ async def create(call: Call) -> JsonValue:
     """Publish a repository: ``{name, description, recps}``."""
     asked = _asked(call)
     return to_json(
-        await writing.create_repo(
+        await actions.create_repo(
             call.peer, asked.name, description=asked.description, recps=asked.recps
         )
     )
@@ -100,7 +99,7 @@ async def create(call: Call) -> JsonValue:
 async def fork(call: Call) -> JsonValue:
     """Publish a fork: ``{repo, name}``."""
     peer, asked, repo = await _open(call)
-    return to_json(await writing.fork_repo(peer, repo, asked.name))
+    return to_json(await actions.fork_repo(peer, repo, asked.name))
 
 
 async def get(call: Call) -> JsonValue:
@@ -111,15 +110,15 @@ async def get(call: Call) -> JsonValue:
 async def list_some(call: Call) -> AsyncIterator[JsonValue]:
     """Yield repositories: ``{owner, kept, limit, before}``."""
     peer, asked = call.peer, _asked(call)
-    await reading.folded(peer)
-    kept, before = await asyncio.to_thread(keeping.kept_repos, peer), asked.before or EVERYTHING
+    await queries.folded(peer)
+    kept, before = await asyncio.to_thread(replication.kept_repos, peer), asked.before or EVERYTHING
     if asked.kept:
         found = [
             each for each in kept if each.received_no < before and asked.owner in {None, each.owner}
         ]
     else:
         found = await asyncio.to_thread(
-            reading.list_repos, peer, owner=asked.owner, limit=asked.limit, before=before
+            queries.list_repos, peer, owner=asked.owner, limit=asked.limit, before=before
         )
     for repo in found[: asked.limit]:
         yield _told(repo, isKept=repo in kept)
@@ -133,17 +132,17 @@ async def forks(call: Call) -> AsyncIterator[JsonValue]:
         repo, depth = waiting.pop()
         yield _told(repo, depth=depth)
         if depth < limits.UPSTREAMS_MAX:
-            found = await asyncio.to_thread(reading.forks_of, peer, repo)
+            found = await asyncio.to_thread(queries.forks_of, peer, repo)
             waiting += [(each, depth + 1) for each in reversed(found)]
 
 
 async def log(call: Call) -> AsyncIterator[JsonValue]:
     """Yield the pushes to a repository, or to all: ``{repo, limit, before}``."""
     peer, asked = call.peer, _asked(call)
-    await reading.folded(peer)
+    await queries.folded(peer)
     repo = None if asked.repo is None else await open_repo(peer, asked.repo)
     before = asked.before or EVERYTHING
-    for said in await asyncio.to_thread(reading.pushes_of, peer, repo, asked.limit, before):
+    for said in await asyncio.to_thread(queries.pushes_of, peer, repo, asked.limit, before):
         more = said.content.get("commits_more")
         yield {
             "id": said.key,
@@ -164,8 +163,8 @@ async def log(call: Call) -> AsyncIterator[JsonValue]:
 async def name(call: Call) -> JsonValue:
     """Name a repository: ``{repo, name}``."""
     peer, asked, repo = await _open(call)
-    await writing.name_repo(peer, repo, asked.name)
-    return to_json(reading.get_repo(peer, repo.id))
+    await actions.name_repo(peer, repo, asked.name)
+    return to_json(queries.get_repo(peer, repo.id))
 
 
 async def default_branch(call: Call) -> JsonValue:
@@ -182,7 +181,7 @@ async def default_branch(call: Call) -> JsonValue:
 async def star(call: Call) -> JsonValue:
     """Give or take back a star: ``{repo, starred}``."""
     peer, asked, repo = await _open(call)
-    await writing.star_repo(peer, repo, asked.starred)
+    await actions.star_repo(peer, repo, asked.starred)
     return _told(repo, isStarred=asked.starred)
 
 
@@ -190,24 +189,24 @@ async def who(call: Call) -> JsonValue:
     """Return, or change, whose pushes count: ``{repo, add, remove, threshold}``."""
     peer, asked, repo = await _open(call)
     if asked.add or asked.remove or asked.threshold is not None:
-        await writing.change_trust(peer, repo, asked.add, asked.remove, asked.threshold)
+        await actions.change_trust(peer, repo, asked.add, asked.remove, asked.threshold)
     mirror = await open_mirror(peer, repo)
-    proposals = list(mirror.decided.proposals.items())[-PROPOSALS_TOLD_MAX:]
+    proposals = list(mirror.resolved.proposals.items())[-PROPOSALS_TOLD_MAX:]
     return _told(
         mirror.trust,
         pushers=sorted({claim.author for claim in mirror.lineage[-1].claims}),
         proposals=[_told(claim, ref=ref) for ref, claim in proposals],
-        conflicts=mirror.decided.conflicts,
-        withheld=mirror.arrival.withheld,
-        holders=keeping.holders_of(peer, repo),
+        conflicts=mirror.resolved.conflicts,
+        withheld=mirror.fetch.withheld,
+        holders=replication.holders_of(peer, repo),
         warnings=_phrases(warnings_of(peer, mirror)),
     )
 
 
 async def _waiting(peer: Peer, repo: Repo, wait_s: float) -> AsyncIterator[JsonValue]:
     told_at = -PROGRESS_S
-    async for mirror in keeping.arriving(peer, repo, wait_s):
-        is_coming = mirror.arrival.missing and wait_s and peer.neighbours()
+    async for mirror in replication.watch_packs(peer, repo, wait_s):
+        is_coming = mirror.fetch.missing and wait_s and peer.neighbours()
         if is_coming and time.monotonic() - told_at >= PROGRESS_S:
             told_at = time.monotonic()
             words = N_("{state} Fetching…", state=progress_of(peer, mirror))
@@ -216,9 +215,7 @@ async def _waiting(peer: Peer, repo: Repo, wait_s: float) -> AsyncIterator[JsonV
 
 def _is_complete(mirror: Mirror) -> bool:
     return not (
-        mirror.arrival.missing
-        or mirror.decided.behind
-        or (mirror.arrival.unknown and not mirror.refs)
+        mirror.fetch.missing or mirror.resolved.behind or (mirror.fetch.unknown and not mirror.refs)
     )
 
 
@@ -226,15 +223,15 @@ async def sync(call: Call) -> AsyncIterator[JsonValue]:
     """Fetch a repository and wait for copies: ``{repo, authors, replicas, wait}``."""
     peer, asked, repo = await _open(call)
     wait_s = limits.WAIT_S if asked.wait is None else asked.wait
-    await keeping.keep(peer, repo, asked.authors, checks_again=True)
+    await replication.keep(peer, repo, asked.authors, rechecks=True)
     async for progress in _waiting(peer, repo, wait_s):
         yield progress
     mirror, end = await open_mirror(peer, repo), time.monotonic() + wait_s
-    holders = set(await keeping.ask_holders(peer, mirror))
+    holders = set(await replication.ask_holders(peer, mirror))
     while len(holders) < asked.replicas and time.monotonic() < end:
         await asyncio.sleep(ASK_S)
-        holders.update(await keeping.ask_holders(peer, mirror))
-    state: Content = {"packs": mirror.arrival.packs, "missing": mirror.arrival.missing}
+        holders.update(await replication.ask_holders(peer, mirror))
+    state: Content = {"packs": mirror.fetch.packs, "missing": mirror.fetch.missing}
     warnings = _phrases(warnings_of(peer, mirror))
     yield _told(
         state,
@@ -247,8 +244,8 @@ async def sync(call: Call) -> AsyncIterator[JsonValue]:
 
 async def forget(call: Call) -> JsonValue:
     """Stop keeping a repository: ``{repo}``."""
-    repo = await open_repo(call.peer, _asked(call).repo, admits_blocked=True)
-    await keeping.forget(call.peer, repo)
+    repo = await open_repo(call.peer, _asked(call).repo, allows_blocked=True)
+    await replication.forget(call.peer, repo)
     return to_json(repo)
 
 
@@ -263,8 +260,8 @@ async def quota(call: Call) -> JsonValue:
 async def open_for_git(call: Call) -> AsyncIterator[JsonValue]:
     """Yield progress, and last the ``path`` to fetch from or push to: ``{repo, push, wait}``."""
     peer, asked, repo = await _open(call)
-    mirror = await keeping.keep(peer, repo)
-    if mirror.arrival.missing:
+    mirror = await replication.keep(peer, repo)
+    if mirror.fetch.missing:
         async for progress in _waiting(
             peer, repo, limits.WAIT_S if asked.wait is None else asked.wait
         ):
@@ -273,8 +270,8 @@ async def open_for_git(call: Call) -> AsyncIterator[JsonValue]:
     yield {"warnings": _phrases(warnings_of(peer, mirror))}
     path = mirror.path
     if asked.push:
-        await asyncio.to_thread(keeping.sweep_scratch, peer)
-        with bare.disk_faults():
+        await asyncio.to_thread(replication.sweep_scratch, peer)
+        with bare.disk_errors():
             path = bare.make_scratch(path)
             bare.write_refs(path, pushable_refs(mirror, peer.id), mirror.head)
     elif not mirror.refs and not _is_complete(mirror):

@@ -1,7 +1,7 @@
-"""The repositories that somebody owns or has pushed to."""
+"""The repositories that a person owns or has pushed to."""
 
 from lichen.apps.git.pages.frame import repo_path
-from lichen.apps.git.repos.reading import get_repo
+from lichen.apps.git.repos.queries import get_repo
 from lichen.apps.git.repos.view import read_both
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
@@ -9,7 +9,7 @@ from lichen.node.ties import Tie
 from lichen.words import N_
 
 REPOS_MAX = 1_000
-"""Repositories that are named of one person, who can create any number of them."""
+"""The number of repositories listed for one person, who can create any number."""
 
 _OWNED = "SELECT key FROM git_repos WHERE owner = ? LIMIT ?"
 _PUSHED = "SELECT DISTINCT repo FROM git_messages WHERE author = ? AND type = 'git-update' LIMIT ?"

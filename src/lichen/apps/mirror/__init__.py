@@ -1,1 +1,1 @@
-"""A mirror: feeds and their blobs are kept available beyond the own follows."""
+"""A mirror replicates and serves chosen feeds and their blobs beyond the owner's follows."""

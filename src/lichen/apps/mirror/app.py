@@ -1,4 +1,4 @@
-"""The mirror as the peer takes it. Nothing more is loaded until something is mirrored."""
+"""The mirror app. Its other modules are not loaded until something is mirrored."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -6,45 +6,47 @@ from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from lichen.apps.mirror.view import TYPE, ListsView
+from lichen.feed.message import FeedId
 from lichen.node.app import App, Kind
 from lichen.node.later import later
 from lichen.node.peer import Peer
+from lichen.node.ties import Tie
 from lichen.words import N_
 
 if TYPE_CHECKING:
-    from lichen.apps.mirror.keeper import Keeper
+    from lichen.apps.mirror.replicator import Replicator
 
 LOOK_S = 1.0
 """The shortest pause between two checks of lists, sizes and missing blobs."""
 CHOICES = "choices"
-"""The note that holds what the owner has chosen."""
+"""The note that stores the owner's choices."""
 LEDGER = "ledger"
-"""The note that holds which feeds are mirrored, and which were."""
+"""The note that stores which feeds are mirrored, and which were."""
 
 
 def first_choice(_peer: Peer) -> asyncio.Event:
-    """Make the shared event that wakes the work of a peer that had no mirror."""
+    """Create the shared event that starts the background task when the owner first chooses."""
     return asyncio.Event()
 
 
-def _keeper(peer: Peer) -> "Keeper":
-    from lichen.apps.mirror.keeper import Keeper  # noqa: PLC0415 (see above)
+def _replicator(peer: Peer) -> "Replicator":
+    from lichen.apps.mirror.replicator import Replicator  # noqa: PLC0415 (see above)
 
-    return peer.shared(Keeper)
+    return peer.shared(Replicator)
 
 
 async def _on_sync(peer: Peer) -> object:
-    return None if peer.note(CHOICES) is None else await _keeper(peer).on_sync()
+    return None if peer.note(CHOICES) is None else await _replicator(peer).on_sync()
 
 
 @asynccontextmanager
 async def mirroring(peer: Peer) -> AsyncIterator[None]:
-    """Keep the listed feeds and their blobs while the peer serves."""
+    """Replicate the listed feeds and their blobs while the peer runs."""
 
     async def work() -> None:
         if peer.note(CHOICES) is None:
             await peer.shared(first_choice).wait()
-        await _keeper(peer).run(LOOK_S)
+        await _replicator(peer).run(LOOK_S)
 
     task = asyncio.create_task(work())
     try:
@@ -52,6 +54,15 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
     finally:
         task.cancel()
         await asyncio.wait([task])
+
+
+def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
+    """Return a tie to the mirror if it replicates a feed."""
+    ledger = peer.note(LEDGER)
+    kept = ledger.get("kept") if isinstance(ledger, dict) else None
+    if not isinstance(kept, dict) or feed not in kept:
+        return []
+    return [Tie("mirror", N_("Mirror"), "", "/mirror", (feed,), is_exempt=True)]
 
 
 APP = App(
@@ -64,5 +75,5 @@ APP = App(
     kinds=(Kind(TYPE, N_("Mirror"), lambda _content: "", "mirror/kind.html"),),
     work=mirroring,
     on_sync=_on_sync,
-    ties=later("lichen.apps.mirror.ties:ties_with"),
+    ties=ties_with,
 )

@@ -1,4 +1,4 @@
-"""Lists: the own choices, what others have published, and publishing the own list."""
+"""Mirror lists: the owner's choices, other people's lists, and changes to publish."""
 
 import time
 from collections.abc import Collection, Mapping
@@ -17,52 +17,52 @@ from lichen.people.circle import BLOCKS
 
 DAY_MS = 86_400_000
 CLAIM_MS_MAX = 90 * DAY_MS
-"""An older claim counts as no copy: a mirror that is switched off cannot say so."""
+"""An older claim does not count as a copy: a mirror that is switched off cannot retract it."""
 RENEW_MS = 30 * DAY_MS
-"""An own claim of this age is published again although nothing has changed."""
+"""The owner's claims are republished at this age, even if nothing has changed."""
 ENTRIES_PER_MESSAGE = 90
-"""At most 75 characters each, of the 8,192 that a message may have."""
+"""An entry has at most 75 characters, and a message 8,192."""
 
 
 class Claim(msgspec.Struct, frozen=True):
-    """A row of the view: ``owner`` said in message ``sequence`` that it holds so much of a feed."""
+    """A row of the view: ``owner`` claimed in message ``sequence`` to have ``held`` messages."""
 
     owner: FeedId
     feed: FeedId
     held: int
     is_listed: int
     sequence: int
-    said_ms: float
+    claimed_ms: float
 
 
 def choices_of(peer: Peer) -> Choices:
-    """Return what the owner has chosen on this machine."""
+    """Return the owner's choices on this machine."""
     return msgspec.convert(peer.note(CHOICES) or {}, Choices)
 
 
 def choose(peer: Peer, **changes: object) -> bool:
-    """Change members of the choices; tell whether they were different."""
+    """Update members of the choices, and return whether anything changed."""
     before = choices_of(peer)
     after = msgspec.structs.replace(before, **changes)
-    if after != before or peer.note(CHOICES):  # it may still wait for the disk
+    if after != before or peer.note(CHOICES):  # an earlier write may still be unsaved
         peer.set_note(CHOICES, to_json(after))
         peer.shared(first_choice).set()
     return after != before
 
 
 def is_blocked(peer: Peer, feed: FeedId) -> bool:
-    """Tell whether the owner blocks somebody, or they block the owner."""
+    """Return whether the owner blocks a feed or is blocked by it."""
     return peer.real_relation(feed) == BLOCKS or peer.further.is_blocked_by(feed)
 
 
 def claims_by(peer: Peer, owner: FeedId) -> list[Claim]:
-    """Return what somebody says they keep."""
+    """Return the claims in somebody's published list."""
     ask = "SELECT * FROM mirror_lists WHERE owner = ? AND held NOT NULL ORDER BY feed LIMIT ?"
     return _claims(peer.views.read(ask, (owner, FEEDS_MAX)))
 
 
 def claims_on(peer: Peer, feed: FeedId, chosen: Collection[FeedId]) -> list[Claim]:
-    """Return the recent claims of others to hold a feed.
+    """Return other people's recent claims to hold a feed.
 
     Only people within the owner's hops or ``chosen`` count, so that a followed list cannot add
     witnesses of its own.
@@ -82,7 +82,7 @@ def _claims(rows: list[Any]) -> list[Claim]:
 
 
 def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Return each listed feed with the owner of its list, in the order in which they get a place.
+    """Map each listed feed to the owner of its list, in order of priority.
 
     A feed that is ``kept`` already does not lose its place to a newer entry of a followed list. No
     feed is added by a message whose signature is still to be checked.
@@ -105,16 +105,16 @@ def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict
 
 def unpublished(peer: Peer, kept: Mapping[FeedId, FeedId]) -> list[JsonValue]:
     """Return the contents that bring the published list up to date."""
-    said = {claim.feed: claim for claim in claims_by(peer, peer.id)}
+    published = {claim.feed: claim for claim in claims_by(peer, peer.id)}
     changes: list[tuple[str, FeedId, int | None]] = [
-        ("feeds", feed, None) for feed in said if feed not in kept
+        ("feeds", feed, None) for feed in published if feed not in kept
     ]
     old_ms = time.time() * 1000 - RENEW_MS
     for feed, owner in kept.items():
-        held, is_listed, last = peer.log.audited(feed), owner == peer.id, said.get(feed)
+        held, is_listed, last = peer.log.audited(feed), owner == peer.id, published.get(feed)
         if last is None and not (held or is_listed):
             continue
-        if not last or (last.held, last.is_listed) != (held, is_listed) or last.said_ms < old_ms:
+        if not last or (last.held, last.is_listed) != (held, is_listed) or last.claimed_ms < old_ms:
             changes.append(("feeds" if is_listed else "copies", feed, held))
     contents: list[JsonValue] = []
     for first in range(0, len(changes), ENTRIES_PER_MESSAGE):

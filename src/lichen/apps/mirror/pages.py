@@ -1,10 +1,10 @@
-"""The mirror in a browser: what is kept here, and the copies and the list of one person."""
+"""The mirror's pages: what is mirrored here, and one person's copies and list."""
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
-from lichen.apps.mirror import lists, reading, service, telling
-from lichen.apps.mirror.keeper import Keeper
+from lichen.apps.mirror import lists, queries, service, texts
+from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
@@ -19,32 +19,32 @@ from lichen.people.view import NamesView, PrivateNamesView
 from lichen.words import N_
 
 PAGE_FEEDS = 40
-"""Feeds on one page."""
+"""The number of feeds on one page."""
 _UNITS = {"total": 10**6, "perFeed": 10**6, "feeds": 1}
 
 
-async def show_mirror(visit: Visit, fault: ApiError | None = None) -> Answer:
+async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show what is mirrored, and the forms that change it."""
     peer = visit.peer
-    entries, status = await reading.own_entries(peer, _part(visit)), await reading.status(peer)
+    entries, status = await queries.own_entries(peer, _part(visit)), await queries.status(peer)
     data = {
         "status": to_json(status),
         "has_news": bool(
-            await asyncio.to_thread(lists.unpublished, peer, peer.shared(Keeper).kept)
+            await asyncio.to_thread(lists.unpublished, peer, peer.shared(Replicator).kept)
         ),
-        "fault": fault,
+        "fault": error,
         "typed": visit.form,
         "is_saved": "saved" in visit.query,
         **await _listing(visit, entries, status.lists),
     }
-    return Shown("mirror/mirror.html", data, 400 if fault else 200)
+    return Shown("mirror/mirror.html", data, 400 if error else 200)
 
 
 async def show_feed(visit: Visit) -> Answer:
     """Show who holds somebody's feed, and the list that they have published."""
     peer, feed = visit.peer, feed_at(visit)
-    entries = await reading.published_entries(peer, feed, _part(visit))
-    copies, choices = (await reading.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
+    entries = await queries.published_entries(peer, feed, _part(visit))
+    copies, choices = (await queries.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
     data = {
         "feed": feed,
         "copies": to_json(copies),
@@ -56,11 +56,11 @@ async def show_feed(visit: Visit) -> Answer:
 
 
 async def decide(visit: Visit) -> Answer:
-    """Do what a form asks; if that fails, show the page with what was typed."""
+    """Apply a submitted form. On an error, show the page again with the user's input."""
     try:
         await _act(visit)
-    except ApiError as fault:
-        return await show_mirror(visit, fault)
+    except ApiError as error:
+        return await show_mirror(visit, error)
     return Moved("/mirror?saved")
 
 
@@ -68,7 +68,7 @@ async def _act(visit: Visit) -> None:
     peer, form = visit.peer, visit.form
     act, _, variant = form.get("act", "").partition("-")
     if act in {"add", "remove"}:
-        call = Call(peer, [{"ids": [await _meant(visit)], "list": variant == "list"}])
+        call = Call(peer, [{"ids": [await _chosen_feed(visit)], "list": variant == "list"}])
         await (service.add if act == "add" else service.remove)(call)
     elif act == "quota":
         await service.quota(Call(peer, [{name: _amount(form, name) for name in _UNITS}]))
@@ -83,7 +83,7 @@ def _amount(form: Mapping[str, str], name: str) -> JsonValue:
     return form.get(name) if number is None else number * _UNITS[name]
 
 
-async def _meant(visit: Visit) -> str:
+async def _chosen_feed(visit: Visit) -> str:
     peer, typed = visit.peer, clean_pasted(visit.form.get("who", "")[:NAME_TYPED_MAX])
     if feed := (typed if is_feed_id(typed) else feed_in(typed)):
         return feed
@@ -95,21 +95,21 @@ async def _meant(visit: Visit) -> str:
 
 
 def _part(visit: Visit) -> slice:
-    """Return the entries of a page and one more, which tells whether there is a next page."""
+    """Return the slice of a page's entries plus one, which shows whether a next page exists."""
     first = number_in(visit.query, "after") or 0
     return slice(first, first + PAGE_FEEDS + 1)
 
 
 async def _listing(
-    visit: Visit, entries: Sequence[reading.Entry], people: Iterable[FeedId]
+    visit: Visit, entries: Sequence[queries.Entry], people: Iterable[FeedId]
 ) -> dict[str, object]:
-    # This also refuses a public token: the pages tell of unpublished lists and private blocks.
+    # This also refuses a public token: the pages reveal unpublished lists and private blocks.
     await visit.peer.private.folded(PrivateNamesView.name)
     return {
         "entries": to_json(entries[:PAGE_FEEDS]),
         "next_first": _part(visit).stop - 1 if len(entries) > PAGE_FEEDS else None,
         "faces": await visit.peer.faces([*people, *(entry.id for entry in entries)]),
-        "telling": telling,
+        "telling": texts,
     }
 
 

@@ -1,4 +1,4 @@
-"""The owner's choices, and what fits into the quotas."""
+"""The owner's choices, and pure rules for what fits into the quotas."""
 
 from collections.abc import Callable, Mapping
 
@@ -7,21 +7,21 @@ import msgspec
 from lichen.feed.message import BlobId, FeedId
 
 FEEDS_MAX = 5_000
-"""Feeds of one list, and of a mirror: each is named to every peer that connects."""
+"""The number of feeds in a list or a mirror. Each is announced to every peer that connects."""
 LISTS_MAX = 50
-"""Followed lists: all are read again when one changes."""
+"""The number of followed lists. All are read again when one changes."""
 BYTES_MAX = 10**13
-"""The largest quota, as for all blobs of a peer."""
+"""The largest quota, the same as for all blobs of a peer."""
 EXCESS_BYTES = 32 * 1024
-"""The last message may pass a quota by its own size. That must not displace a blob."""
+"""The last message may exceed a quota by its own size. That must not displace a blob."""
 BLOBS_SHARE = 0.9
-"""Blobs are fetched up to this part of a quota, so that new messages still have room."""
+"""Blobs are fetched up to this fraction of a quota, which leaves space for new messages."""
 LISTS_SHARE = 0.02
-"""This part of the total is left to the authors of followed lists, so that changes still come."""
+"""The fraction of the total reserved for authors of followed lists, so that changes arrive."""
 
 
 class Quota(msgspec.Struct, frozen=True, rename="camel"):
-    """Bytes of messages and blobs, in all and for one feed, and the number of feeds."""
+    """The bytes of messages and blobs, in total and per feed, and the number of feeds."""
 
     total: int = 2_000_000_000
     per_feed: int = 200_000_000
@@ -29,7 +29,7 @@ class Quota(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Choices(msgspec.Struct, frozen=True):
-    """The own list, whose lists are followed, and whether the list is published daily."""
+    """The owner's list, the followed lists, the quota, and whether to publish daily."""
 
     feeds: tuple[FeedId, ...] = ()
     lists: tuple[FeedId, ...] = ()
@@ -38,7 +38,7 @@ class Choices(msgspec.Struct, frozen=True):
 
 
 class Tally(msgspec.Struct):
-    """The size of a feed up to a message, and the blobs that it names, oldest first."""
+    """The size of a feed up to a message, and the blobs that it mentions, oldest first."""
 
     has_blobs: bool
     """False for a feed that is no longer mirrored."""
@@ -49,46 +49,46 @@ class Tally(msgspec.Struct):
     has_more_blobs: bool = False
 
 
-class Share(msgspec.Struct):
-    """The blobs of one feed. ``size`` leaves out those that count for another feed."""
+class BlobUsage(msgspec.Struct):
+    """The blob usage of one feed. ``size`` excludes blobs charged to another feed."""
 
     size: int = 0
     count: int = 0
     missing: list[BlobId] = []
-    room: float = 0
-    """Bytes that further blobs may take."""
+    space: float = 0
+    """The bytes left for more blobs."""
 
 
-class Fitting:
-    """Which blobs are held. ``room``: the bytes that further ones may take in all."""
+class BlobBudget:
+    """Decides which blobs are pinned. ``space`` is the total of bytes left for more."""
 
     def __init__(self, quota: Quota, tallies: Mapping[FeedId, Tally], used: int) -> None:
-        """Begin without blobs; ``used`` is the size of all messages that count."""
+        """Start without blobs. ``used`` is the size of all messages that count."""
         self._quota, self._tallies, self._used = quota, tallies, used
-        self.shares = {feed: Share() for feed in tallies}
+        self.usages = {feed: BlobUsage() for feed in tallies}
         self.held: set[BlobId] = set()
-        self.room = 0.0
+        self.space = 0.0
 
     def hold(self, size_of: Callable[[BlobId], int | None]) -> None:
-        """Hold what is here, until a quota is reached."""
-        for feed, share in self.shares.items():
+        """Pin the stored blobs until a quota is reached."""
+        for feed, usage in self.usages.items():
             for blob in self._tallies[feed].blobs:
                 size = size_of(blob)
-                if size is not None and (blob in self.held or self._room(feed, 1) > -EXCESS_BYTES):
-                    self._take(share, blob, size)
+                if size is not None and (blob in self.held or self._space(feed, 1) > -EXCESS_BYTES):
+                    self._take(usage, blob, size)
                 else:
-                    share.missing.append(blob)
-        self.room = self._quota.total * BLOBS_SHARE - self._used
-        for feed, share in self.shares.items():
-            share.room = self._room(feed, BLOBS_SHARE)
+                    usage.missing.append(blob)
+        self.space = self._quota.total * BLOBS_SHARE - self._used
+        for feed, usage in self.usages.items():
+            usage.space = self._space(feed, BLOBS_SHARE)
 
-    def _room(self, feed: FeedId, part: float) -> float:
-        own = self._tallies[feed].size + self.shares[feed].size
+    def _space(self, feed: FeedId, part: float) -> float:
+        own = self._tallies[feed].size + self.usages[feed].size
         return min(self._quota.per_feed * part - own, self._quota.total * part - self._used)
 
-    def _take(self, share: Share, blob: BlobId, size: int) -> None:
-        share.count += 1
+    def _take(self, usage: BlobUsage, blob: BlobId, size: int) -> None:
+        usage.count += 1
         if blob not in self.held:
             self.held.add(blob)
-            share.size += size
+            usage.size += size
             self._used += size

@@ -4,10 +4,10 @@ from collections.abc import AsyncIterator
 
 import msgspec
 
-from lichen.apps.mirror import lists, reading
-from lichen.apps.mirror.keeper import Keeper
+from lichen.apps.mirror import lists, queries
+from lichen.apps.mirror.replicator import Replicator
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX, LISTS_MAX, Quota
-from lichen.apps.mirror.telling import STATES
+from lichen.apps.mirror.texts import STATES
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -35,11 +35,11 @@ async def add(call: Call) -> JsonValue:
 
 async def remove(call: Call) -> JsonValue:
     """Undo ``add``. A feed that only a followed list names is refused."""
-    peer, feeds, keeper = call.peer, set(_feeds(call)), call.peer.shared(Keeper)
-    await keeper.look()
+    peer, feeds, replicator = call.peer, set(_feeds(call)), call.peer.shared(Replicator)
+    await replicator.refresh()
     member = "lists" if call.options().get("list") else "feeds"
     before = getattr(lists.choices_of(peer), member)
-    if member == "feeds" and feeds.difference(before) & keeper.kept.keys():
+    if member == "feeds" and feeds.difference(before) & replicator.kept.keys():
         raise ApiError(
             "refused",
             N_("This feed is mirrored for a list that you follow."),
@@ -52,9 +52,9 @@ async def entries(call: Call) -> AsyncIterator[JsonValue]:
     """Stream what is mirrored here, or the published list of ``{id}``."""
     owner = call.options().get("id")
     if owner is None:
-        found = await reading.own_entries(call.peer, slice(None))
+        found = await queries.own_entries(call.peer, slice(None))
     else:
-        found = await reading.published_entries(call.peer, _feed(owner), slice(None))
+        found = await queries.published_entries(call.peer, _feed(owner), slice(None))
     for entry in found:
         yield to_json(entry)
 
@@ -62,7 +62,7 @@ async def entries(call: Call) -> AsyncIterator[JsonValue]:
 async def copies(call: Call) -> JsonValue:
     """Return ``{count, current, holders}`` for the feed ``{id}``, or for the own one."""
     feed = _feed(call.options().get("id") or call.peer.id)
-    return to_json((await reading.copies_of(call.peer, [feed]))[feed])
+    return to_json((await queries.copies_of(call.peer, [feed]))[feed])
 
 
 async def quota(call: Call) -> JsonValue:
@@ -77,7 +77,7 @@ async def quota(call: Call) -> JsonValue:
             raise ApiError("usage", text)
     if any(call.options().get(name) is not None for name in values):
         lists.choose(call.peer, quota=msgspec.convert(values, Quota))
-    return to_json(await reading.status(call.peer))
+    return to_json(await queries.status(call.peer))
 
 
 async def publish(call: Call) -> JsonValue:
@@ -85,10 +85,16 @@ async def publish(call: Call) -> JsonValue:
 
     ``daily: false`` only ends the daily publishing.
     """
-    peer, daily, is_dry = call.peer, call.options().get("daily"), bool(call.options().get("dryRun"))
-    keeper = peer.shared(Keeper)
-    contents, messages = ([], []) if daily is False else await keeper.publish(is_dry=is_dry)
-    if isinstance(daily, bool) and not is_dry:
+    peer, daily, is_dry_run = (
+        call.peer,
+        call.options().get("daily"),
+        bool(call.options().get("dryRun")),
+    )
+    replicator = peer.shared(Replicator)
+    contents, messages = (
+        ([], []) if daily is False else await replicator.publish(is_dry_run=is_dry_run)
+    )
+    if isinstance(daily, bool) and not is_dry_run:
         lists.choose(peer, is_daily=daily)
     return {
         "contents": contents,
@@ -99,7 +105,7 @@ async def publish(call: Call) -> JsonValue:
 
 async def _choose(call: Call, member: str, feeds: tuple[FeedId, ...]) -> JsonValue:
     is_changed = lists.choose(call.peer, **{member: feeds})
-    await call.peer.shared(Keeper).look()
+    await call.peer.shared(Replicator).refresh()
     return {"changed": is_changed}
 
 

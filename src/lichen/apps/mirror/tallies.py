@@ -1,4 +1,4 @@
-"""Counting the messages of feeds. A file keeps the counts, so a start reads only what is new.
+"""Measures the messages of feeds. A file saves the counts, so a start reads only new ones.
 
 The file is a cache: a tally is used only while the log has the message at which it ends.
 """
@@ -16,13 +16,13 @@ from lichen.node.peer import Peer
 
 FILE = "tallies.json"
 RUN_BYTES = 128 * 1024
-"""Messages counted at once, in about a millisecond."""
+"""The size of the messages counted at once, in about a millisecond."""
 UNSAVED_BYTES_MAX = 10_000_000
-"""Less is counted again at the next start, in about a tenth of a second."""
+"""A smaller amount is counted again at the next start, in about a tenth of a second."""
 FEED_BLOBS_MAX = 20_000
-"""Blobs remembered of one feed: 3 MB of memory."""
+"""The number of blobs tracked for one feed: 3 MB of memory."""
 LIST_BLOBS_MAX = 200_000
-"""With so many in all, no more are remembered for followed lists."""
+"""With this many blobs in total, no more are tracked for followed lists."""
 
 
 class Tallies:
@@ -35,7 +35,7 @@ class Tallies:
         self._unsaved_bytes = 0
 
     async def count(self, kept: Mapping[FeedId, FeedId]) -> None:
-        """Count new messages. When this returns, no stored message is left out."""
+        """Count new messages. On return, every stored message is included."""
         messages, tallies = self._peer.log, self.of
         if (cuts := messages.cuts) != self._cuts:
             tallies |= await asyncio.to_thread(self._checked)
@@ -54,10 +54,10 @@ class Tallies:
                     await asyncio.sleep(0)
 
     async def save(self) -> None:
-        """Write the file, if much was counted since the last time."""
+        """Write the file if enough was counted since the last write."""
         if self._unsaved_bytes > UNSAVED_BYTES_MAX:
             self._unsaved_bytes = 0
-            # Feeds that were crowded out get another chance at the next start.
+            # Feeds that hit LIST_BLOBS_MAX get another chance at the next start.
             whole = {
                 feed: tally
                 for feed, tally in self.of.items()
@@ -68,7 +68,7 @@ class Tallies:
                 await asyncio.to_thread(path.write_bytes, msgspec.json.encode(whole))
 
     def _checked(self) -> dict[FeedId, Tally]:
-        """Return the tallies, at first from the file; those that the log contradicts begin anew."""
+        """Return the tallies, initially from the file. Reset those that the log contradicts."""
         found = dict(self.of)
         if found and self._cuts is None:
             with suppress(OSError, ValueError, msgspec.DecodeError):
@@ -82,7 +82,7 @@ class Tallies:
         return found
 
     def _count_run(self, feed: FeedId, blobs_max: int) -> int:
-        """Count the next messages of a feed; return how many more blobs are remembered."""
+        """Count the next messages of a feed, and return how many more blobs are tracked."""
         messages, tally = self._peer.log, self.of[feed]
         texts = messages.run_texts(feed, tally.sequence + 1, messages.received(feed), RUN_BYTES)
         tally.sequence += len(texts) or 1  # a damaged log may lack one

@@ -1,9 +1,9 @@
-"""What each author last said about keeping a feed.
+"""The view of each author's latest claim to mirror a feed.
 
 ``{type: "mirror", feeds: {ID: N}, copies: {ID: N}}`` changes the author's list: N messages of that
-feed are held, and null takes it off. ``copies`` are held for the lists of others; who follows this
-list does not take them over. swarmbot's ``{type: "bot.mirror", id}`` and ``bot.unmirror`` list a
-feed without claiming a copy.
+feed are held, and null removes the entry. ``copies`` are held for other people's lists, and
+followers of this list do not inherit them. swarmbot's ``{type: "bot.mirror", id}`` and
+``bot.unmirror`` add and remove a feed without claiming a copy.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,7 +19,7 @@ from lichen.words import N_
 
 TYPE = "mirror"
 HELD_MAX = 2**30 - 1
-"""Messages: the longest feed that peers can tell each other of."""
+"""The length of the longest feed that peers can announce to each other."""
 _SWARMBOT = {"bot.mirror": 0, "bot.unmirror": None}
 _SET = """
 INSERT INTO mirror_lists VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE
@@ -30,7 +30,7 @@ WHERE excluded.sequence > sequence
 
 
 def changes_in(content: Mapping[str, JsonValue]) -> Iterator[tuple[FeedId, int | None, bool]]:
-    """Yield feed, messages held and whether it is listed; malformed entries are left out."""
+    """Yield each entry's feed, message count and whether it is listed. Skip malformed ones."""
     kind = str(content.get("type"))
     if kind in _SWARMBOT:
         content = {"feeds": {str(content.get("id")): _SWARMBOT[kind]}}
@@ -44,7 +44,7 @@ def changes_in(content: Mapping[str, JsonValue]) -> Iterator[tuple[FeedId, int |
 
 
 class ListsView:
-    """One row for each author and feed; ``held`` is null once the feed was taken off."""
+    """One row per author and feed. ``held`` is null once the feed was removed."""
 
     name = "mirror_lists"
     title = N_("Mirror")
@@ -59,8 +59,8 @@ class ListsView:
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Take over what authors say later than what is there."""
+        """Update each author's entries from later messages."""
         for row in rows:
-            said_ms = believable_ms(row.timestamp, row.received_ms)
+            claimed_ms = believable_ms(row.timestamp, row.received_ms)
             for change in changes_in(row.content) if isinstance(row.content, dict) else ():
-                db.execute(_SET, (row.feed, *change, row.sequence, said_ms))
+                db.execute(_SET, (row.feed, *change, row.sequence, claimed_ms))

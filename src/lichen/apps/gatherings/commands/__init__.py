@@ -1,4 +1,4 @@
-"""Gatherings in a terminal."""
+"""The commands of the gatherings app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

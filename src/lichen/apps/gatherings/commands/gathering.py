@@ -1,18 +1,339 @@
-"""``gathering``: the commands of gatherings under one word."""
+"""The ``lichen gathering`` commands."""
 
-from lichen.apps.gatherings.commands import reading, writing
-from lichen.cli.command import section
-from lichen.cli.words import _
+from collections.abc import Callable
+from pathlib import Path
+
+import click
+
+from lichen.apps.gatherings import times
+from lichen.apps.gatherings.content import END, START, parse_fields
+from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.folding import tell_missing
+from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.output import Output
+from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
+from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.since import Since, since_option
+from lichen.cli.terminal import clean_block, clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.node.times import local_zone
+
+FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
+PUBLISHES = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+_OPTIONS = (
+    click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
+    click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
+    click.option(
+        "--zone", metavar="NAME", help=_("Time zone of both, such as Europe/Lisbon or UTC+2.")
+    ),
+    click.option("--place", "location", metavar="TEXT", help=_("Where it takes place.")),
+    click.option("--description", metavar="TEXT", help=_("Markdown; - reads standard input.")),
+    click.option(
+        "--picture",
+        "image",
+        metavar="FILE",
+        help=_("It is made small. Location and camera data are removed."),
+    ),
+    click.option("--describe", "imageName", metavar="TEXT", help=_("What the picture shows.")),
+    encoding_option,
+    dry_run_option,
+)
+
+
+@command(
+    "list",
+    examples=("lichen gathering list", "lichen gathering list attending --json"),
+    exits=FINDS,
+)
+@click.argument(
+    "which",
+    type=click.Choice(["upcoming", "attending", "past", "newest"], case_sensitive=False),
+    default="upcoming",
+)
+@click.option("--after", metavar="ID", help=_("Continue the list after this gathering."))
+@limit_option(50)
+@since_option
+async def list_command(
+    session: Session, since: Since, which: str, after: str | None, limit: int
+) -> None:
+    """List gatherings, by default the upcoming ones.
+
+    Times are in the time zone of this computer. Gatherings without a date are only in "newest".
+    """
+    async with session.client() as client:
+        key = None if after is None else await resolve(client, after, MESSAGE)
+        asked: dict[str, JsonValue] = {"list": which, "limit": limit, "after": key}
+        found = await since.page(client, "gatherings.list", asked, "startMs")
+        await tell_missing(session.out, client)
+    _table(session.out, found)
+    if not found:
+        session.out.words(_("No gatherings in this list. Announce one: lichen gathering new"))
+    elif len(found) == limit:
+        more = _("There may be more: lichen gathering list {list} --after {id}")
+        if since.ms is not None:
+            more = _("There may be more. Add: --after {id}")
+        session.out.words(more.format(list=which, id=text_member(found[-1], "id")))
+
+
+@command("show", examples=("lichen gathering show %Kwa6Ey",), exits=FINDS)
+@click.argument("gathering", metavar="ID")
+async def show_command(session: Session, gathering: str) -> None:
+    """Show a gathering and who attends."""
+    async with session.client() as client:
+        one = await client.call("gatherings.get", {"id": await resolve(client, gathering, MESSAGE)})
+        host, names = text_member(one, "host"), Names(client)
+        editors, attendees = (
+            [str(feed) for feed in list_member(one, role)] for role in ("editors", "attendees")
+        )
+        await names.learn([host, *editors, *attendees])
+        await tell_missing(session.out, client)
+    span, local_span = (
+        times.format_span(WORDS, _time(one, "startMs"), _time(one, "endMs"), zone)
+        for zone in (text_member(one, "zone"), times.local_zone())
+    )
+    facts = {
+        _("When"): span,
+        _("Your time"): "" if local_span == span else local_span,
+        _("Where"): text_member(one, "location"),
+        _("Hosted by"): names.name(host),
+        _("Changed by"): ", ".join(map(names.name, editors)),
+        **_overruled(one),
+        _("Attendees"): ", ".join(map(names.name, attendees)),
+        _("Picture"): text_member(one, "image"),
+    }
+    lines = [session.out.style(_title(one), "bold"), text_member(one, "id")]
+    lines += [f"{label}: {clean_line(fact)}" for label, fact in facts.items() if fact]
+    lines += ["", clean_block(text_member(one, "description"))]
+    session.out.value(one, "\n".join(lines).rstrip())
+
+
+@command(
+    "reminders",
+    examples=(
+        "lichen gathering reminders",
+        "lichen gathering reminders --before hour",
+        "lichen gathering reminders --dismiss --json   # each reminder once, for scripts",
+    ),
+)
+@click.option(
+    "--before",
+    type=click.Choice(["hour", "day", "week", "never"], case_sensitive=False),
+    help=_("From now on, remind this long before the start; at first a day."),
+)
+@click.option("--dismiss", is_flag=True, help=_("Do not show these reminders again."))
+async def reminders_command(session: Session, before: str | None, dismiss: bool) -> None:
+    """List the gatherings you attend that start soon or have started."""
+    asked: list[JsonValue] = [{"before": before, "dismiss": dismiss}] if before or dismiss else []
+    async with session.client() as client:
+        found = list_member(await client.call("gatherings.reminders", *asked))
+        await tell_missing(session.out, client)
+    _table(session.out, found)
+    if not found:
+        session.out.words(_("No reminder is due."))
+
+
+@command(
+    "calendar",
+    examples=("lichen gathering calendar --attending", "lichen gathering calendar %Kwa6Ey"),
+    exits=FINDS,
+)
+@click.argument("gathering", metavar="[ID]", required=False)
+@click.option("--attending", is_flag=True, help=_("Only gatherings that you attend."))
+async def calendar_command(session: Session, gathering: str | None, attending: bool) -> None:
+    """Print gatherings as iCalendar; save them with > FILE.ics.
+
+    Without ID: the upcoming ones and those of the last 30 days. Those you attend have an alarm.
+    """
+    async with session.client() as client:
+        key = None if gathering is None else await resolve(client, gathering, MESSAGE)
+        asked: JsonValue = {"id": key, "attending": attending, "language": WORDS.language}
+        text = "".join([str(part) async for part in client.source("gatherings.calendar", asked)])
+        await tell_missing(session.out, client)
+    if session.out.is_json:
+        session.out.line_of_json({"calendar": text})
+    else:
+        session.out.document(text)
+
+
+def _overruled(one: JsonValue) -> dict[str, str]:
+    """Return the host's time and place where somebody else has changed them."""
+    hosts, facts = member(one, "hostVersion"), {}
+    start, end = _time(hosts, "startMs"), _time(hosts, "endMs")
+    if start and (start, end) != (_time(one, "startMs"), _time(one, "endMs")):
+        zone = text_member(hosts, "zone")
+        facts[_("Time given by the host")] = times.format_span(WORDS, start, end, zone)
+    if member(hosts, "location") != member(one, "location"):
+        facts[_("Place given by the host")] = text_member(hosts, "location")
+    return facts
+
+
+def _table(out: Output, gatherings: list[JsonValue]) -> None:
+    if out.is_json:
+        for each in gatherings:
+            out.line_of_json(each)
+    elif gatherings:
+        zone, answers = times.local_zone(), {True: _("yes"), False: _("no")}
+        rows = [
+            (
+                short_id(text_member(each, "id")),
+                times.encode_time(_time(each, "startMs"), zone).replace("T", " "),
+                WORDS.number(number_member(each, "attendeeCount")),
+                answers[own] if isinstance(own := member(each, "isAttending"), bool) else "",
+                _title(each),
+            )
+            for each in gatherings
+        ]
+        out.table((_("ID"), _("START"), _("ATTENDEES"), _("YOU"), _("TITLE")), rows)
+
+
+def _time(gathering: JsonValue, name: str) -> int | None:
+    return int(number_member(gathering, name)) or None
+
+
+def _title(gathering: JsonValue) -> str:
+    return clean_line(text_member(gathering, "title")) or _("Untitled gathering")
+
+
+"""``gathering new``, ``edit``, ``attend`` and ``decline``."""
+
+
+def detail_options(function: Callable[..., object]) -> Callable[..., object]:
+    """Add the options for the details of a gathering."""
+    for option in reversed(_OPTIONS):
+        function = option(function)
+    return function
+
+
+@command(
+    "new",
+    examples=(
+        'lichen gathering new "Seed swap" --start "2031-05-17 18:30" --end 21:00 --place Library',
+        'lichen gathering new Call --start "2031-06-01 9:00" --zone Asia/Tokyo --dry-run',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("title")
+@detail_options
+async def new_command(
+    session: Session, encoding: str | None, is_dry_run: bool, **details: JsonValue
+) -> None:
+    """Announce a gathering and print its id. You are listed as attending.
+
+    It needs --start. Without --zone, times are in the time zone of this computer. Everybody can
+    read and change a gathering.
+    """
+    if details["start"] is None:
+        raise usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
+    # A running peer may have been started with another TZ.
+    details["zone"] = details["zone"] or local_zone(is_needed=True).name
+    await _write(session, "gatherings.create", details, is_dry_run, encoding)
+
+
+@command(
+    "edit",
+    examples=(
+        'lichen gathering edit %Kwa6Ey --start "2031-05-24 18:30"',
+        'lichen gathering edit %Kwa6Ey --picture hall.jpg --describe "The reading room"',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("gathering", metavar="ID")
+@click.option("--title", metavar="TEXT", help=_("The new title."))
+@detail_options
+async def edit_command(
+    session: Session, gathering: str, encoding: str | None, is_dry_run: bool, **details: JsonValue
+) -> None:
+    """Change a gathering. Earlier versions stay public.
+
+    An empty value removes the end, place, description or picture. Without --end the gathering keeps
+    its length. Without --zone, times are in its time zone.
+    """
+    await _write(session, "gatherings.edit", {**details, "id": gathering}, is_dry_run, encoding)
+
+
+@command("attend", examples=("lichen gathering attend %Kwa6Ey",), exits=PUBLISHES)
+@click.argument("gathering", metavar="ID")
+@dry_run_option
+async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
+    """Say publicly that you will attend a gathering."""
+    await _write(session, "gatherings.attend", {"id": gathering}, is_dry_run)
+
+
+@command("decline", examples=("lichen gathering decline %Kwa6Ey",), exits=PUBLISHES)
+@click.argument("gathering", metavar="ID")
+@dry_run_option
+async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
+    """Say publicly that you cannot attend a gathering."""
+    await _write(session, "gatherings.attend", {"id": gathering, "attending": False}, is_dry_run)
+
+
+def _find_file(name: str) -> str:
+    """Return the absolute path of a file, or "" for no name. Raises ApiError."""
+    if not name:
+        return ""
+    check_files([Path(name)], ())
+    return str(Path(name).absolute())
+
+
+def _tell_time(out: Output, contents: list[JsonValue]) -> None:
+    """Print how the typed times were interpreted."""
+    for fields in (dict(parse_fields(each)) for each in contents if isinstance(each, dict)):
+        if start := fields.get(START):
+            end_ms = fields[END].epoch_ms if END in fields else None
+            out.words(
+                f"{_('When')}: {times.format_span(WORDS, start.epoch_ms, end_ms, start.text)}"
+            )
+
+
+async def _write(
+    session: Session,
+    method: str,
+    options: dict[str, JsonValue],
+    is_dry_run: bool,
+    encoding: str | None = None,
+) -> None:
+    """Call a method that publishes, and say what came of it."""
+    asked, out = {**options, "dryRun": is_dry_run}, session.out
+    picture = _find_file(text_member(options, "image"))
+    if options.get("description") == "-":
+        asked["description"] = read_stdin(encoding)
+    async with session.client() as client:
+        if "id" in options:
+            asked["id"] = await resolve(client, text_member(options, "id"), MESSAGE)
+        if picture:
+            attached = await client.call("blobs.attach", {"path": picture})
+            asked["image"] = member(attached, "link")
+        written = await client.call(method, asked)
+    contents = member(written, "contents")
+    if not contents or not isinstance(contents, list):
+        out.value(written, _("Nothing to change; nothing was published."))
+    elif is_dry_run:
+        out.value(written, "\n".join(map(encode_compact, contents)))
+        _tell_time(out, contents)
+        size = sum(len(encode_compact(content).encode()) for content in contents)
+        words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        out.words(words.format(count=WORDS.number(size)))
+    else:
+        key = text_member(written, "id")
+        out.value(written, key)
+        _tell_time(out, contents)
+        out.words(_("Published. Show it: lichen gathering show {id}").format(id=key))
+
 
 gathering_command = section(
     "gathering",
     _("Gatherings: public events with a time, a place and attendees."),
-    reading.list_command,
-    reading.show_command,
-    reading.reminders_command,
-    reading.calendar_command,
-    writing.new_command,
-    writing.edit_command,
-    writing.attend_command,
-    writing.decline_command,
+    list_command,
+    show_command,
+    reminders_command,
+    calendar_command,
+    new_command,
+    edit_command,
+    attend_command,
+    decline_command,
 )
+
+
+"""``gathering list``, ``show``, ``reminders`` and ``calendar``."""

@@ -1,4 +1,4 @@
-"""The first message of a gathering in a few words."""
+"""The one-line summary of a ``gathering`` message."""
 
 from lichen.apps.gatherings.content import title_of
 from lichen.cli.app import Content, Naming
@@ -6,5 +6,5 @@ from lichen.cli.words import _
 
 
 def gathering_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody announces a gathering, and below it the title."""
+    """Describe the announcement of a gathering, with its title on a second line."""
     return (_("announces a gathering") + "\n" + title_of(content)).strip()

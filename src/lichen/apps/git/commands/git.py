@@ -1,8 +1,435 @@
-"""``git``: the commands of repositories under one word."""
+"""The ``lichen git`` commands for repositories."""
 
-from lichen.apps.git.commands import issue, keeping, making, pr, reading
-from lichen.cli.command import section
-from lichen.cli.words import _
+import asyncio
+import re
+import shutil
+import sysconfig
+from pathlib import Path
+from typing import Any
+
+import click
+
+from lichen.apps.git.commands import issue, pr
+from lichen.apps.git.commands.working_copy import (
+    EXITS,
+    helper_environment,
+    local_git,
+    print_phrases,
+    resolve_repo,
+)
+from lichen.apps.git.process import find_git
+from lichen.apps.git.remote.checks import check_version
+from lichen.cli.command import command, limit_option, section, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.session import Session, member, text_member
+from lichen.cli.since import Since, since_option
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+
+_REMOTE_HELP = _("Name of the remote that is added to the current folder.")
+_no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
+_before = click.option(
+    "--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page.")
+)
+
+
+@command(
+    "create",
+    examples=("lichen git create", "lichen git create notes --private --to @Kwa6Ey"),
+    exits=EXITS,
+)
+@click.argument("name", required=False)
+@click.option("--description", metavar="TEXT", default="", help=_("One line about the project."))
+@click.option("--private", "is_private", is_flag=True, help=_("Encrypt it."))
+@click.option("--to", metavar="WHO", multiple=True, help=_("Another reader; implies --private."))
+@click.option("--remote", metavar="NAME", default="ssb", show_default=True, help=_REMOTE_HELP)
+@_no_remote
+async def create_command(
+    session: Session,
+    name: str | None,
+    description: str,
+    is_private: bool,
+    to: tuple[str, ...],
+    remote: str,
+    no_remote: bool,
+) -> None:
+    """Publish an empty repository, print its URL, and add it as a remote.
+
+    The default name is that of the working copy. What you push cannot be deleted, and the readers
+    of a private repository cannot be changed.
+    """
+    adds_remote = not no_remote and _may_add(remote)
+    if adds_remote:
+        check_version()
+    if adds_remote and local_git("rev-parse", "--show-object-format") == "sha256":
+        raise usage_error(_("Only repositories with SHA-1 object ids can be published."))
+    if name is None:
+        name = Path(local_git("rev-parse", "--show-toplevel") or "").name
+    async with session.client() as client:
+        readers: list[JsonValue] = [await resolve(client, each, FEED) for each in to]
+        recps = readers if is_private or to else None
+        repo = await client.call(
+            "git.create", {"name": name, "description": description, "recps": recps}
+        )
+    _announce(session, repo, remote if adds_remote else None)
+
+
+@command("fork", examples=("lichen git fork", "lichen git fork %Kwa6Ey --no-remote"), exits=EXITS)
+@click.argument("repo", required=False)
+@click.option("--name", metavar="NAME", default="", help=_("Name of the fork."))
+@click.option("--remote", metavar="NAME", default="fork", show_default=True, help=_REMOTE_HELP)
+@_no_remote
+async def fork_command(
+    session: Session, repo: str | None, name: str, remote: str, no_remote: bool
+) -> None:
+    """Publish a fork, print its URL, and add it as a remote.
+
+    A fork has the branches and tags of the original until you push your own, and the same readers.
+    """
+    adds_remote = not no_remote and _may_add(remote)
+    async with session.client() as client:
+        fork = await client.call("git.fork", {"repo": resolve_repo(repo), "name": name})
+    _announce(session, fork, remote if adds_remote else None)
+
+
+def _may_add(remote: str) -> bool:
+    """Return whether this folder is in a repository. Raises ApiError if the name is unusable."""
+    remotes = local_git("remote")
+    if remotes is None:
+        return False
+    if (
+        remote in remotes.split()
+        or local_git("check-ref-format", f"refs/remotes/{remote}/x") is None
+    ):
+        raise usage_error(
+            _("The remote {name} exists already, or its name is not valid.").format(name=remote),
+            _("Choose another name with --remote. Nothing was published."),
+        )
+    return True
+
+
+def _announce(session: Session, repo: JsonValue, remote: str | None) -> None:
+    url = text_member(repo, "url")
+    session.out.value(repo, url)
+    if remote is None or local_git("remote", "add", "--", remote, url) is None:
+        remote = url
+    elif session.named_home:
+        local_git("config", "lichen.home", str(session.home.directory))
+    session.out.words(_("Published. Push to it: git push {remote} HEAD").format(remote=remote))
+    _check_path(session)
+
+
+def _check_path(session: Session) -> None:
+    if shutil.which("git-remote-ssb") is None:
+        words = _("Git cannot find git-remote-ssb. Add this folder to PATH: {path}")
+        session.out.words(words.format(path=sysconfig.get_path("scripts")))
+
+
+@command("clone", examples=("lichen git clone notes", "lichen git clone %Kwa6Ey work"), exits=EXITS)
+@click.argument("repo")
+@click.argument("folder", required=False)
+async def clone_command(session: Session, repo: str, folder: str | None) -> None:
+    """Clone a repository into a folder, by default one with its name, and keep it from now on."""
+    async with session.client() as client:
+        found = await client.call("git.get", {"repo": resolve_repo(repo)})
+        url = text_member(found, "url")
+        warned: JsonValue = None
+        try:
+            async for state in client.source("git.open", {"repo": url}):
+                print_phrases(session, state, "progress")
+                warned = state if member(state, "warnings") else warned
+        except ApiError:  # on success, the remote helper prints them
+            print_phrases(session, warned, "warnings")
+            raise
+    folder = folder or re.sub(r"[^\w.]+", "-", text_member(found, "name")).strip(".-") or "repo"
+    home = ["--config", f"lichen.home={session.home.directory}"] if session.named_home else []
+    git = await asyncio.create_subprocess_exec(
+        *(find_git(), "clone", *home, "--", url, folder),
+        env=helper_environment(session) | {"LICHEN_GIT_WAIT": "0"},
+        stderr=asyncio.subprocess.PIPE if session.out.is_json else None,
+    )
+    _output, errors = await git.communicate()
+    if git.returncode:
+        words = clean_line((errors or b"").decode("utf-8", "replace"))
+        raise ApiError("failed", _("Git could not clone the repository."), words)
+    session.out.value(
+        {"url": url, "folder": folder, "hasWarnings": bool(warned)}, clean_line(folder)
+    )
+    _check_path(session)
+
+
+@command("name", examples=("lichen git name notes", "lichen git name %Kwa6Ey notes"), exits=EXITS)
+@click.argument("words", metavar="[REPO] NAME", nargs=-1, required=True)
+async def name_command(session: Session, words: tuple[str, ...]) -> None:
+    """Give a repository a name. All who can read the repository can read the name."""
+    *repo, name = words
+    if len(repo) > 1:
+        raise usage_error(_("Put a name with spaces in quotes."))
+    async with session.client() as client:
+        named = await client.call("git.name", {"repo": resolve_repo("".join(repo)), "name": name})
+    session.out.value(named, clean_line(text_member(named, "name")))
+
+
+@command(
+    "default-branch",
+    examples=("lichen git default-branch trunk", "lichen git default-branch %Kwa6Ey trunk"),
+    exits=EXITS,
+)
+@click.argument("words", metavar="[[REPO] BRANCH]", nargs=-1)
+async def default_branch_command(session: Session, words: tuple[str, ...]) -> None:
+    """Change the branch on which clones start. Without arguments, print it."""
+    *repo, branch = words or ("",)
+    if len(repo) > 1:
+        raise usage_error(_("Put a name with spaces in quotes."))
+    asked: JsonValue = {"repo": resolve_repo("".join(repo)), "branch": branch}
+    done = await session.call("git.defaultBranch", asked)
+    name = clean_line(text_member(done, "branch"))
+    session.out.value(done, name or _("This repository has no branch yet"))
+
+
+async def _read(
+    session: Session,
+    method: str,
+    asked: dict[str, JsonValue],
+    person: str,
+    since: Since,
+    field: str = "createdMs",
+) -> tuple[list[Any], Names]:
+    """Return the items of a method and the names of their people; with ``--json`` print them."""
+    async with session.client() as client:
+        if asked.get("owner"):
+            asked["owner"] = await resolve(client, str(asked["owner"]), FEED)
+        items: list[Any] = await since.page(client, method, asked, field)
+        names = Names(client)
+        await names.learn(item[person] for item in items)
+    if not session.out.is_json:
+        return items, names
+    for item in items:
+        session.out.line_of_json(item)
+    return [], names
+
+
+def _end_page(session: Session, items: list[Any], limit: int, if_empty: str) -> None:
+    if not items:
+        session.out.words(if_empty)
+    elif len(items) == limit:
+        session.out.words(
+            _("For more, add: --before {number}").format(number=items[-1]["receivedNo"])
+        )
+
+
+@command("list", examples=("lichen git list", "lichen git list --kept --json"), exits=EXITS)
+@click.option("--by", "owner", metavar="WHO", help=_("Only those of this owner."))
+@click.option("--kept", is_flag=True, help=_("Only those that you made, cloned or starred."))
+@limit_option(50)
+@_before
+@since_option
+async def list_command(session: Session, since: Since, limit: int, **asked: JsonValue) -> None:
+    """List repositories, last received first."""
+    repos, names = await _read(session, "git.list", {**asked, "limit": limit}, "owner", since)
+    rows = [
+        (
+            clean_line(repo["name"], 40),
+            names.name(repo["owner"]),
+            ", ".join([_("private")] * bool(repo["recps"]) + [_("kept")] * repo["isKept"]),
+            repo["url"],
+        )
+        for repo in repos
+    ]
+    if rows:
+        session.out.table((_("Name"), _("Owner"), "", "URL"), rows)
+    _end_page(
+        session, repos, limit, since.if_empty(_("No repositories. Make one: lichen git create"))
+    )
+
+
+@command("forks", examples=("lichen git forks",), exits=EXITS)
+@click.argument("repo", required=False)
+async def forks_command(session: Session, repo: str | None) -> None:
+    """Show a repository and the tree of its forks."""
+    forks, names = await _read(session, "git.forks", {"repo": resolve_repo(repo)}, "owner", Since())
+    for fork in forks:
+        cells = (fork["url"], clean_line(fork["name"], 40), names.name(fork["owner"]))
+        session.out.text("  " * fork["depth"] + "  ".join(cells))
+
+
+@command("log", examples=("lichen git log", "lichen git log --all"), exits=EXITS)
+@click.argument("repo", required=False)
+@click.option("--all", "is_all", is_flag=True, help=_("Pushes to all repositories."))
+@limit_option(20)
+@_before
+@since_option
+async def log_command(
+    session: Session, since: Since, repo: str | None, is_all: bool, limit: int, before: int | None
+) -> None:
+    """List pushes, last received first, as their authors describe them."""
+    wanted, out = None if is_all else resolve_repo(repo), session.out
+    pushes, names = await _read(
+        session,
+        "git.log",
+        {"repo": wanted, "limit": limit, "before": before},
+        "author",
+        since,
+        "pushedMs",
+    )
+    for push in pushes:
+        cells = [
+            short_id(push["id"]),
+            names.name(push["author"]),
+            WORDS.moment(push["pushedMs"] / 1000),
+        ]
+        out.text(
+            out.style("  ".join(cells + [clean_line(f"ssb://{push['repo']}")] * is_all), "bold")
+        )
+        for name, sha in push["refs"].items():
+            out.text(f"  {clean_line(name)}: {sha[:8] if sha else _('deleted')}")
+        for commit in push["commits"]:
+            out.text(f"    {commit['sha1'][:8]} {clean_line(commit['title'], 100)}")
+        if push["commitsMore"]:
+            out.text("    " + _("and {count} more").format(count=WORDS.number(push["commitsMore"])))
+    _end_page(session, pushes, limit, since.if_empty(_("Nothing was pushed yet.")))
+
+
+@command(
+    "who", examples=("lichen git who", "lichen git who --add @Kwa6Ey --threshold 2"), exits=EXITS
+)
+@click.argument("repo", required=False)
+@click.option("--add", metavar="WHO", multiple=True, help=_("Let this person's pushes count."))
+@click.option("--remove", metavar="WHO", multiple=True, help=_("Remove a person whom you added."))
+@click.option(
+    "--threshold",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help=_("How many of them must push a commit before a branch moves."),
+)
+async def who_command(
+    session: Session, repo: str | None, threshold: int | None, **people: tuple[str, ...]
+) -> None:
+    """Show or change whose pushes count, and list the proposals of others.
+
+    A change is published. That of the owner holds for everybody, any other only for its author.
+    """
+    asked: dict[str, JsonValue] = {"repo": resolve_repo(repo), "threshold": threshold}
+    async with session.client() as client:
+        for option, given in people.items():
+            asked[option] = [await resolve(client, each, FEED) for each in given]
+        who: Any = await client.call("git.who", asked)
+        roles = dict.fromkeys(who["pushers"], _("does not count"))
+        roles |= dict.fromkeys(who["added"], _("added by you"))
+        roles |= dict.fromkeys(who["named"], _("named by the owner"))
+        roles[who["owner"]] = _("owner")
+        names = Names(client)
+        await names.learn(roles)
+    print_phrases(session, who, "warnings")
+    lines = [f"{names.name(feed)}  {roles[feed]}" for feed in who["counted"]]
+    lines += [
+        f"{names.name(feed)}  {_('does not count')}" for feed in roles if feed not in who["counted"]
+    ]
+    lines.append(_("Threshold: {count}").format(count=who["threshold"]))
+    if who["proposals"]:
+        lines += ["", _("Proposals; get one with git fetch REMOTE REF:")]
+    lines += [
+        f"  {each['sha'][:8]}  {names.name(each['author'])}  {clean_line(each['ref'])}"
+        for each in who["proposals"]
+    ]
+    session.out.value(who, "\n".join(lines))
+    for feed in who["withheld"]:
+        words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
+        session.out.words(words.format(who=names.name(feed), id=feed))
+
+
+@command("sync", examples=("lichen git sync --replicas 2",), exits=(*EXITS, Exit.PARTLY_DONE))
+@click.argument("repo", required=False)
+@click.option(
+    "--replicas",
+    type=click.IntRange(min=0),
+    default=0,
+    metavar="N",
+    help=_("Wait until so many other peers have a copy."),
+)
+@click.option(
+    "--from",
+    "authors",
+    metavar="WHO",
+    multiple=True,
+    help=_("Also fetch all that this person pushed."),
+)
+@click.option(
+    "--timeout",
+    type=click.FloatRange(min=0),
+    default=60,
+    show_default=True,
+    metavar="SECONDS",
+    help=_("How long to wait for the next pack, and for copies."),
+)
+async def sync_command(
+    session: Session,
+    repo: str | None,
+    replicas: int,
+    authors: tuple[str, ...],
+    timeout: float,  # noqa: ASYNC109 (an option)
+) -> Exit:
+    """Keep a repository, fetch its missing packs, and ask connected peers who has a copy."""
+    asked: dict[str, JsonValue] = {
+        "repo": resolve_repo(repo),
+        "replicas": replicas,
+        "wait": timeout,
+    }
+    async with session.client() as client:
+        if replicas and not client.is_live:
+            raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))
+        asked["authors"] = [await resolve(client, each, FEED) for each in authors]
+        if replicas:
+            session.out.words(_("Waiting for other peers to confirm their copies…"))
+        state: Any = None
+        async for state in client.source("git.sync", asked):
+            print_phrases(session, state, "progress")
+        names = Names(client)
+        await names.learn(state["holders"])
+    print_phrases(session, state, "warnings")
+    holders = state["holders"]
+    words = _("Packs here: {here} of {total}. Other peers with a copy: {count}.").format(
+        here=state["packs"] - state["missing"], total=state["packs"], count=len(holders)
+    )
+    session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
+    if len(holders) < replicas:
+        session.out.words(
+            _("Too few copies. Connect to more friends, or to a pub that follows you.")
+        )
+    return Exit.DONE if state["isComplete"] and len(holders) >= replicas else Exit.PARTLY_DONE
+
+
+@command("star", examples=("lichen git star notes",), exits=EXITS)
+@click.argument("repo", required=False)
+@click.option("--undo", is_flag=True, help=_("Take the star back."))
+async def star_command(session: Session, repo: str | None, undo: bool) -> None:
+    """Publish a star for a repository, and keep a copy of it."""
+    async with session.client() as client:
+        done = await client.call("git.star", {"repo": resolve_repo(repo), "starred": not undo})
+    session.out.value(done, _("Not starred.") if undo else _("Starred."))
+
+
+@command("forget", examples=("lichen git forget notes",), exits=EXITS)
+@click.argument("repo")
+async def forget_command(session: Session, repo: str) -> None:
+    """Remove the peer's copy of a cloned repository. Working copies stay."""
+    async with session.client() as client:
+        done = await client.call("git.forget", {"repo": resolve_repo(repo)})
+    session.out.value(done, _("Removed. It is kept again after the next fetch."))
+
+
+@command("quota", examples=("lichen git quota", "lichen git quota 5000"), exits=EXITS)
+@click.argument("megabytes", type=click.IntRange(0, 10**7), required=False)
+async def quota_command(session: Session, megabytes: int | None) -> None:
+    """Show or set how much disk space all repositories may take."""
+    async with session.client() as client:
+        room: Any = await client.call("git.quota", {"quota": megabytes and megabytes * 10**6})
+    sizes = {name: WORDS.size(size) for name, size in room.items()}
+    session.out.value(room, _("Repositories take {used} of {quota}.").format(**sizes))
+
 
 git_command = section(
     "git",
@@ -20,9 +447,9 @@ git_command = section(
         "Git LFS does not work over ssb://. Commit large files directly (git lfs migrate export), "
         "or set lfs.url to a server for them. To clone without them, set GIT_LFS_SKIP_SMUDGE=1."
     ),
-    *making.COMMANDS,
-    *reading.COMMANDS,
-    *keeping.COMMANDS,
+    *(create_command, fork_command, clone_command, name_command, default_branch_command),
+    *(list_command, forks_command, log_command, who_command),
+    *(sync_command, star_command, forget_command, quota_command),
     issue.issue_command,
     pr.pr_command,
 )

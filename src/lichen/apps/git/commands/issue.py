@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from lichen.apps.git.commands.issue_text import issue_lines, state_of, written
-from lichen.apps.git.commands.shared import EXITS, repo_meant
+from lichen.apps.git.commands.issue_text import issue_lines, message_text, state_of
+from lichen.apps.git.commands.working_copy import EXITS, resolve_repo
 from lichen.cli.command import LichenCommand, command, limit_option, section
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.session import Session, text_member
@@ -22,14 +22,14 @@ _remove = click.option("--remove", is_flag=True, help=_("Remove instead of addin
 
 
 def text_options(function: Function) -> Function:
-    """Add the options that give a text."""
+    """Add the options that supply a text."""
     encoding = click.option("--encoding", metavar="NAME", help=_("The encoding of standard input."))
     words = _("The text, in place of the editor; - reads standard input.")
     return click.option("-m", "--message", "text", help=words)(encoding(function))
 
 
 async def publish(session: Session, method: str, asked: dict[str, Any]) -> None:
-    """Call a method that publishes, and print the id of the message."""
+    """Send a request that publishes, and print the id of the message."""
     async with session.client() as client:
         done = await client.call(f"git.issues.{method}", asked)
     session.out.value(done, text_member(done, "id") or _("Nothing to change."))
@@ -43,7 +43,7 @@ async def publish_titled(
         await publish(session, method, asked)
         return
     hint = _("Write the title in the first line, and the description below it.")
-    with written(session, asked, hint, start) as text:
+    with message_text(session, asked, hint, start) as text:
         said = {"text": text}
         if asked["title"] is None and (method == "create" or asked["text"] is None):
             said["title"], said["text"] = text.strip().partition("\n")[::2]
@@ -54,7 +54,7 @@ async def publish_comment(session: Session, asked: dict[str, Any]) -> None:
     """Publish a comment."""
     if asked["text"] is None:
         await _read(session, asked["id"])  # a wrong id fails before the editor opens
-    with written(session, asked, _("Write your comment above this line.")) as text:
+    with message_text(session, asked, _("Write your comment above this line.")) as text:
         await publish(session, "comment", {**asked, "text": text})
 
 
@@ -77,7 +77,7 @@ async def _read(session: Session, key: object) -> tuple[dict[str, Any], Names]:
 @text_options
 async def new_command(session: Session, repo: str | None, **asked: object) -> None:
     """Open an issue, and print its id."""
-    await publish_titled(session, "create", {**asked, "repo": repo_meant(repo)})
+    await publish_titled(session, "create", {**asked, "repo": resolve_repo(repo)})
 
 
 @command("list", examples=("lichen git issue list --state all --label bug",), exits=EXITS)
@@ -98,7 +98,7 @@ async def list_command(
 ) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
-    asked |= {"repo": repo_meant(repo), "pulls": above is not None and above.info_name == "pr"}
+    asked |= {"repo": resolve_repo(repo), "pulls": above is not None and above.info_name == "pr"}
     async with session.client() as client:
         if asked["assignee"]:
             asked["assignee"] = await resolve(client, str(asked["assignee"]), FEED)

@@ -1,4 +1,4 @@
-"""The texts of issues in a terminal: from an option, standard input or the editor; and printed."""
+"""The text of issues in a terminal: reading it from the user, and printing it."""
 
 import os
 import sys
@@ -11,9 +11,7 @@ from typing import Any
 
 import click
 
-from lichen.apps.git.commands.shared import local_git
-from lichen.apps.git.issues.content import title_of
-from lichen.cli.app import Content, Naming
+from lichen.apps.git.commands.working_copy import local_git
 from lichen.cli.command import usage_error
 from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
@@ -27,8 +25,10 @@ _CUT = "# ------------------------ >8 ------------------------"
 
 
 @contextmanager
-def written(session: Session, asked: dict[str, Any], hint: str, start: str = "") -> Iterator[str]:
-    """Give the text of ``--message``, else the editor's; that is printed if the block fails."""
+def message_text(
+    session: Session, asked: dict[str, Any], hint: str, start: str = ""
+) -> Iterator[str]:
+    """Yield the text of ``--message``, or else the editor's, which is printed on an error."""
     if asked["text"] is not None:
         yield read_stdin(asked["encoding"]) if asked["text"] == "-" else asked["text"]
         return
@@ -60,14 +60,14 @@ def _edit(start: str) -> str:
 
 
 def state_of(issue: dict[str, Any]) -> str:
-    """Return the state of an issue in a word."""
+    """Return the translated state of an issue."""
     if issue["state"] == "open":
         return _("Draft") if issue["isDraft"] else _("Open")
     return _("Merged") if issue["state"] == "merged" else _("Closed")
 
 
 def issue_lines(issue: dict[str, Any], names: Names) -> Iterator[str]:
-    """Yield an issue and its events."""
+    """Yield the lines of an issue and its events."""
     yield f"{clean_line(issue['title'])}  [{state_of(issue)}]"
     yield _signed(issue["id"], issue, names)
     if pull := issue["pull"]:
@@ -121,18 +121,3 @@ def _changes(change: dict[str, Any], names: Names) -> Iterator[str]:
         yield f"{_('Labels')}: {'-+'[is_set]}{label}"
     for feed, is_set in change.get("assignees", {}).items():
         yield f"{_('Assignees')}: {'-+'[is_set]}{names.name(feed)}"
-
-
-def issue_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody opens an issue, and below it the title."""
-    return f"{_('opens an issue')}\n{title_of(content)}"
-
-
-def pull_request_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody opens a pull request, and below it the title."""
-    return f"{_('opens a pull request')}\n{title_of(content)}"
-
-
-def issue_edit_line(_content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody changes an issue."""
-    return _("changes an issue or pull request")

@@ -1,6 +1,7 @@
-"""Repositories and pushes in a few words."""
+"""One-line summaries of the git app's messages."""
 
 from lichen.apps.git.content import HEADS, listed
+from lichen.apps.git.issues.content import title_of
 from lichen.cli.app import Content, Naming
 from lichen.cli.session import text_member
 from lichen.cli.terminal import clean_line
@@ -8,13 +9,13 @@ from lichen.cli.words import _
 
 
 def git_repo_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody makes a repository, and below it the name."""
+    """Describe a new repository or fork, with its name on a second line."""
     does = _("forks a repository") if content.get("upstream") else _("creates a repository")
     return f"{does}\n{text_member(content, 'name')}".strip()
 
 
 def git_update_line(content: Content, _author: str, _names: Naming) -> str:
-    """Tell to which refs somebody pushes, and below it the commits."""
+    """Describe a push: its refs, then the titles of its commits."""
     refs = content.get("refs")
     if not refs and (head := clean_line(text_member(content, "head").removeprefix(HEADS), 60)):
         return _("makes {name} the default branch").format(name=head)
@@ -23,3 +24,18 @@ def git_update_line(content: Content, _author: str, _names: Naming) -> str:
     names = clean_line(", ".join(name.removeprefix(HEADS) for name in refs), 60)
     titles = (clean_line(text_member(each, "title")) for each in listed(content.get("commits")))
     return "\n".join([_("pushes to {names}").format(names=names), *titles])
+
+
+def issue_line(content: Content, _author: str, _names: Naming) -> str:
+    """Describe a new issue, with its title on a second line."""
+    return f"{_('opens an issue')}\n{title_of(content)}"
+
+
+def pull_request_line(content: Content, _author: str, _names: Naming) -> str:
+    """Describe a new pull request, with its title on a second line."""
+    return f"{_('opens a pull request')}\n{title_of(content)}"
+
+
+def issue_edit_line(_content: Content, _author: str, _names: Naming) -> str:
+    """Describe a change of an issue."""
+    return _("changes an issue or pull request")

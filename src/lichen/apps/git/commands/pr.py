@@ -1,4 +1,4 @@
-"""``git pr``."""
+"""The ``lichen git pr`` commands."""
 
 import re
 import subprocess
@@ -8,8 +8,8 @@ import click
 
 from lichen.apps.git.commands import issue
 from lichen.apps.git.commands.issue import id_argument, text_options
-from lichen.apps.git.commands.shared import EXITS, local_git, repo_meant, tell
-from lichen.apps.git.running import find_git
+from lichen.apps.git.commands.working_copy import EXITS, local_git, print_phrases, resolve_repo
+from lichen.apps.git.process import find_git
 from lichen.cli.command import command, section, usage_error
 from lichen.cli.session import Session, text_member
 from lichen.cli.terminal import clean_block, clean_line
@@ -48,8 +48,8 @@ async def new_command(
     if not asked["head"]:
         raise usage_error(_("Name the branch with --head."))
     async with session.client() as client:
-        head: Any = await client.call("git.get", {"repo": repo_meant(source or repo)})
-    base = repo_meant(repo) if repo else head["upstream"] or repo_meant(None)
+        head: Any = await client.call("git.get", {"repo": resolve_repo(source or repo)})
+    base = resolve_repo(repo) if repo else head["upstream"] or resolve_repo(None)
     asked |= {"pulls": True, "repo": base, "headRepo": head["id"]}
     await issue.publish_titled(session, "create", asked)
 
@@ -99,11 +99,11 @@ async def diff_command(session: Session, **asked: str | None) -> None:
     async with session.client() as client:
         pieces = client.source("git.pulls.diff", {**asked})
         text = "".join([text_member(each, "text") async for each in pieces])
-    session.out.value({"text": text}, spelled_out(text).removesuffix("\n"))
+    session.out.value({"text": text}, escape_patch(text).removesuffix("\n"))
 
 
-def spelled_out(patch: str) -> str:
-    """Return a patch for a terminal. Removing an escape sequence would hide the code within it."""
+def escape_patch(patch: str) -> str:
+    """Escape a patch for a terminal. Removing an escape sequence would hide the code within it."""
 
     def spell(found: re.Match[str]) -> str:
         sign = found[0]
@@ -140,7 +140,7 @@ async def merge_command(session: Session, **asked: str | None) -> None:
     """Merge a pull request and push the result, as a maintainer. Get it with git pull."""
     async with session.client() as client:
         done: Any = await client.call("git.pulls.merge", {**asked})
-    tell(session, done, "notes")
+    print_phrases(session, done, "notes")
     lines = (clean_line(f"{name} {commit}") for name, commit in done["refs"].items())
     session.out.value(done, "\n".join(lines))
 

@@ -1,6 +1,6 @@
 """The messages of issues and pull requests, as ssb-issues and ssb-pull-requests write them.
 
-Reading is tolerant: a member of the wrong kind counts as absent.
+Parsing is lenient: a member of the wrong type is treated as absent.
 """
 
 import re
@@ -11,7 +11,6 @@ from typing import Annotated, Literal, TypeVar
 import msgspec
 
 from lichen.apps.git.content import Content, listed
-from lichen.apps.git.issues.view import PULL
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
@@ -19,22 +18,24 @@ from lichen.node.errors import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
+ISSUE, PULL = "issue", "pull-request"
+LIKE = "👍"
 TITLE_CHARACTERS_MAX = 250
-"""git-ssb cuts a title here."""
+"""git-ssb truncates titles to this length."""
 LABEL_CHARACTERS_MAX = 40
-"""Several labels stand in one line of a list."""
+"""Several labels must fit on one line of a list."""
 CLOSING = re.compile(
     r"\b(?:(?:clos|resolv)(?:e[sd]?|ing)|fix(?:e[sd]|ing)?):?\s+(?:issue\s+)?(%[a-z0-9+/]{6,43})",
     re.IGNORECASE | re.ASCII,
 )
-"""In a commit text: the beginning of the id of an issue that it closes."""
+"""Matches a closing keyword in a commit message, and captures the prefix of the issue's id."""
 
 _Sha = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{40}\Z")]
 _Value = TypeVar("_Value")
 
 
 class Line(msgspec.Struct, frozen=True):
-    """A line in the changes of a revision."""
+    """A line in the diff of a revision."""
 
     commit: _Sha
     path: str
@@ -64,19 +65,19 @@ class Change(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 def parse_as(kind: type[_Value], value: object) -> _Value | None:
-    """Return a member as a type; None if it is something else."""
+    """Return a member as the given type; None if it has another."""
     with suppress(msgspec.ValidationError):
         return msgspec.convert(value, kind)
     return None
 
 
 def text_in(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return a member that should be a text."""
+    """Return a member if it is a string, else ""."""
     return text if isinstance(text := content.get(name), str) else ""
 
 
 def parse_text(content: Mapping[str, JsonValue]) -> tuple[str, str]:
-    """Return title and description. The title is the first line, or the older member."""
+    """Return the title and description. The title is the first line, or the legacy ``title``."""
     title, text = text_in(content, "title"), text_in(content, "text").strip()
     if not title:
         title, _, rest = text.partition("\n")
@@ -86,22 +87,22 @@ def parse_text(content: Mapping[str, JsonValue]) -> tuple[str, str]:
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
-    """Return the first title of an issue."""
+    """Return the original title of an issue."""
     return parse_text(content)[0]
 
 
 def item_about(issue: MsgId, content: Content) -> Content:
-    """Return what a message says about the state of an issue."""
+    """Return the item of a message that changes this issue; empty if there is none."""
     for item in listed(content.get("issues")):
         if isinstance(item, dict) and item.get("link") == issue:
             return item
-    if content.get("issue") == issue:  # the first schema
+    if content.get("issue") == issue:  # git-ssb's original schema
         return {name: content.get(name) for name in ("open", "title")}
     return {}
 
 
 def parse_change(item: Content) -> Change:
-    """Read an item of ``issues``."""
+    """Parse an item of ``issues``."""
     labels = parse_as(dict[str, bool], item.get("labels")) or {}
     people = parse_as(dict[str, bool], item.get("assignees")) or {}
     commit = text_in(item, "object")
@@ -118,7 +119,7 @@ def parse_change(item: Content) -> Change:
 
 
 def label_of(text: str) -> str:
-    """Return a label as it is compared and shown."""
+    """Normalise a label for comparison and display."""
     return clean_line(text.lower().replace(",", " "), LABEL_CHARACTERS_MAX)
 
 
@@ -132,11 +133,11 @@ def checked_title(title: str) -> str:
 
 
 def encode_text(title: str, text: str) -> str:
-    """Return the member ``text``: git-ssb lists its first line. Raises ApiError."""
+    """Return the ``text`` member, whose first line git-ssb uses as the title. Raises ApiError."""
     return f"{checked_title(title)}\n\n{text}".strip()
 
 
 def encode_pull(repo: MsgId, base: str, head_repo: MsgId, head: str, commit: str) -> Content:
-    """Return a pull request without its text."""
+    """Return the content of a pull request, without its text."""
     content: Content = {"type": PULL, "project": repo, "repo": repo, "branch": base}
     return content | {"head_repo": head_repo, "head_branch": head, "head_commit": commit}

@@ -1,4 +1,4 @@
-"""The commits of a pull request: its revisions, and a repository in which they can be compared."""
+"""The revisions of a pull request, and their comparison with the base branch."""
 
 import asyncio
 import time
@@ -8,14 +8,13 @@ from pathlib import Path
 
 import msgspec
 
-from lichen.apps.git.content import HEADS, Update, parse_update
+from lichen.apps.git.content import HEADS, Repo, Update, parse_update
 from lichen.apps.git.issues.rules import Issue, Pull, Revision, revisions_of
-from lichen.apps.git.repos import bare, checking, reading
-from lichen.apps.git.repos.keeping import POLL_S
-from lichen.apps.git.repos.mirror import Mirror, filler_of, open_mirror
-from lichen.apps.git.repos.reading import Repo
+from lichen.apps.git.process import read_git, run_git
+from lichen.apps.git.repos import bare, checks, queries
+from lichen.apps.git.repos.mirror import Mirror, builder_of, open_mirror
+from lichen.apps.git.repos.replication import POLL_S
 from lichen.apps.git.rules import in_order
-from lichen.apps.git.running import read_git, run_git
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer
@@ -23,18 +22,18 @@ from lichen.text.lines import clean_line
 from lichen.words import N_
 
 COMMITS_MAX = 250
-"""Commits of one revision that are listed."""
+"""The number of commits listed for one revision."""
 
 
-class Compared(msgspec.Struct, frozen=True):
-    """A revision in a repository at ``path``, which also has the base branch."""
+class Comparison(msgspec.Struct, frozen=True):
+    """A revision in a scratch repository at ``path``, which also has the base branch."""
 
     path: Path
     base: Mirror
     head: Mirror
     commit: str
     start: str
-    """Where the revision leaves the base branch."""
+    """The merge base of the revision and the base branch."""
 
 
 def pull_of(issue: Issue) -> Pull:
@@ -45,36 +44,38 @@ def pull_of(issue: Issue) -> Pull:
 
 
 def no_branch(name: str) -> ApiError:
-    """Return the fault of a branch that is not there."""
+    """Return the error for a missing branch."""
     return ApiError("not-found", N_("There is no branch {name}.", name=clean_line(name, 100)))
 
 
 def may_offer(head: Repo, base: Repo) -> bool:
-    """Tell whether all readers of the base may read the head: a merge must not disclose it."""
+    """Return whether all readers of the base may read the head, which a merge would disclose."""
     return not head.is_private or (base.is_private and {*base.recps} <= {*head.recps})
 
 
 def head_of(peer: Peer, issue: Issue) -> Repo | None:
-    """Return the repository that a pull request comes from, if it is here and may be used."""
-    head = reading.get_repo(peer, pull_of(issue).head_repo)
-    is_usable = head and may_offer(head, issue.repo) and not reading.is_blocked(peer, head.owner)
+    """Return the head repository of a pull request, if it is stored and may be used."""
+    head = queries.get_repo(peer, pull_of(issue).head_repo)
+    is_usable = head and may_offer(head, issue.repo) and not queries.is_blocked(peer, head.owner)
     return head if is_usable else None
 
 
 def read_revisions(peer: Peer, issues: Iterable[Issue]) -> dict[MsgId, list[Revision]]:
-    """Return the revisions of pull requests, from messages alone. For a thread."""
+    """Return the revisions of pull requests, using only messages. Blocking."""
     updates: dict[MsgId, list[Update]] = {}
     found = {}
     for issue in issues:
         if issue.pull and (head := head_of(peer, issue)):
             if head.id not in updates:
-                said = reading.said_in(peer, head, reading.keys_of(peer, head, "git-update"))
+                messages = queries.messages_in(
+                    peer, head, queries.keys_of(peer, head, "git-update")
+                )
                 updates[head.id] = in_order(
                     parse_update(each.key, each.author, each.sequence, each.shown_ms, each.content)
-                    for each in said
+                    for each in messages
                 )
             found[issue.id] = revisions_of(
-                issue, updates[head.id], reading.trust_of(peer, head).counted
+                issue, updates[head.id], queries.trust_of(peer, head).counted
             )
     return found
 
@@ -84,20 +85,23 @@ async def revisions(peer: Peer, issue: Issue) -> list[Revision]:
     return (await asyncio.to_thread(read_revisions, peer, [issue])).get(issue.id, [])
 
 
-def pick(known: Sequence[Revision], meant: str = "") -> Revision:
-    """Return a revision by its number or commit; by default the last. Raises ApiError."""
+def pick(known: Sequence[Revision], wanted: str = "") -> Revision:
+    """Return a revision by its number or commit; by default the latest. Raises ApiError."""
     if not known:
         raise ApiError(
             "not-found",
             N_("The branch of this pull request is not here."),
             N_("The feed of its repository's owner may be missing, or the repository is private."),
         )
-    if len(meant) > 6 and len({each.commit for each in known if each.commit.startswith(meant)}) > 1:
-        raise ApiError("usage", N_("Several ids begin with {text}.", text=meant))
+    if (
+        len(wanted) > 6
+        and len({each.commit for each in known if each.commit.startswith(wanted)}) > 1
+    ):
+        raise ApiError("usage", N_("Several ids begin with {text}.", text=wanted))
     for each in reversed(known):
-        if meant in {"", str(each.number)} or (len(meant) > 6 and each.commit.startswith(meant)):
+        if wanted in {"", str(each.number)} or (len(wanted) > 6 and each.commit.startswith(wanted)):
             return each
-    raise ApiError("not-found", N_("There is no revision {name}.", name=clean_line(meant, 40)))
+    raise ApiError("not-found", N_("There is no revision {name}.", name=clean_line(wanted, 40)))
 
 
 async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0) -> Mirror:
@@ -105,9 +109,9 @@ async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 
     repo, end = head_of(peer, issue) or issue.repo, time.monotonic() + wait_s
     while True:
         mirror = await open_mirror(peer, repo)
-        if filler_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
+        if builder_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
             return mirror
-        if not (mirror.arrival.wanted and peer.neighbours()) or time.monotonic() >= end:
+        if not (mirror.fetch.wanted and peer.neighbours()) or time.monotonic() >= end:
             raise ApiError(
                 "unreachable",
                 N_("The commits of this revision are not here yet."),
@@ -119,39 +123,41 @@ async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 
 
 
 @asynccontextmanager
-async def comparing(
+async def compare(
     peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0
-) -> AsyncIterator[Compared]:
-    """Give a revision beside its base for a block. Raises ApiError."""
+) -> AsyncIterator[Comparison]:
+    """Yield a revision in a scratch repository that also has its base. Raises ApiError."""
     base = await open_mirror(peer, issue.repo)
     head = await fetched(peer, issue, revision, wait_s)
     if wait_s:
         base = await open_mirror(peer, issue.repo)
     with bare.scratch(base.path, head.path) as path:
         tips = _tips(peer, base, pull_of(issue).base)
-        yield Compared(path, base, head, revision.commit, await _start(path, tips, revision.commit))
+        yield Comparison(
+            path, base, head, revision.commit, await _start(path, tips, revision.commit)
+        )
 
 
 def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:
-    """Return the values that a branch had, the present one last."""
-    whole = filler_of(peer, base.repo.id).record.whole
-    said = [
+    """Return the successive tips of a branch, the current one last."""
+    whole = builder_of(peer, base.repo.id).record.whole
+    claimed = [
         claim.sha
         for history in base.lineage
         for claim in history.claims
         if claim.name == HEADS + branch and claim.author in history.trust.counted
     ]
-    if tips := [sha for sha in (*said, base.refs.get(HEADS + branch)) if sha and sha in whole]:
+    if tips := [sha for sha in (*claimed, base.refs.get(HEADS + branch)) if sha and sha in whole]:
         return tips
     raise no_branch(branch)
 
 
 async def _start(path: Path, tips: Sequence[str], commit: str) -> str:
-    """Return the merge base with the last tip that does not contain a commit."""
+    """Return the merge base of a commit with the latest tip that does not contain it."""
     low, high = 0, len(tips) - 1
     middle = high
     while low < high:
-        if await checking.contains(path, tips[middle], commit):
+        if await checks.contains(path, tips[middle], commit):
             high = middle - 1
         else:
             low = middle
@@ -162,27 +168,27 @@ async def _start(path: Path, tips: Sequence[str], commit: str) -> str:
     return ended.output.decode().strip()
 
 
-async def commits_of(one: Compared) -> list[tuple[str, str]]:
+async def commits_of(one: Comparison) -> list[tuple[str, str]]:
     """Return ids and titles of the commits of a revision, newest first."""
-    said = await _text(one, "log", f"-{COMMITS_MAX}", "-z", "--format=%H%s", _range(one))
-    return [(each[:40], clean_line(each[40:], 200)) for each in said.split("\0") if each]
+    output = await _text(one, "log", f"-{COMMITS_MAX}", "-z", "--format=%H%s", _range(one))
+    return [(each[:40], clean_line(each[40:], 200)) for each in output.split("\0") if each]
 
 
-async def patch_of(one: Compared) -> str:
-    """Return the changes of a revision."""
+async def patch_of(one: Comparison) -> str:
+    """Return the diff of a revision."""
     return await _text(one, "diff", "-M", one.start, one.commit)
 
 
-async def range_diff(peer: Peer, issue: Issue, earlier: Revision, one: Compared) -> str:
+async def range_diff(peer: Peer, issue: Issue, earlier: Revision, one: Comparison) -> str:
     """Return how the commits of a revision differ from those of an earlier one."""
-    async with comparing(peer, issue, earlier) as other:
+    async with compare(peer, issue, earlier) as other:
         return await _text(one, "range-diff", "--no-color", _range(other), _range(one))
 
 
-def _range(one: Compared) -> str:
+def _range(one: Comparison) -> str:
     return f"{one.start}..{one.commit}"
 
 
-async def _text(one: Compared, *arguments: str) -> str:
-    said = await read_git(one.path, "-c", "core.quotePath=false", *arguments)
-    return said.decode("utf-8", "replace")
+async def _text(one: Comparison, *arguments: str) -> str:
+    output = await read_git(one.path, "-c", "core.quotePath=false", *arguments)
+    return output.decode("utf-8", "replace")

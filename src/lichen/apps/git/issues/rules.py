@@ -1,4 +1,4 @@
-"""The state of an issue or pull request, and whose change counts. Pure.
+"""Pure rules for the state of an issue or pull request, and for whose changes count.
 
 The same messages and maintainers give the same state, in whatever order they arrived.
 """
@@ -9,11 +9,9 @@ from typing import TypeVar
 
 import msgspec
 
-from lichen.apps.git.content import HEADS, Content, Update, is_sha, listed
+from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed
 from lichen.apps.git.issues import content
-from lichen.apps.git.issues.content import Change, Line, Review, parse_as, text_in
-from lichen.apps.git.issues.view import PULL
-from lichen.apps.git.repos.reading import Repo, Said
+from lichen.apps.git.issues.content import PULL, Change, Line, Review, parse_as, text_in
 from lichen.apps.git.rules import in_order
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -22,7 +20,7 @@ _Name = TypeVar("_Name", bound=str)
 
 
 class Event(msgspec.Struct, rename="camel"):
-    """A comment, a review or a change. What does not count is in ``ignored``."""
+    """A comment, a review or a change. A change that does not count is in ``ignored``."""
 
     id: MsgId
     author: FeedId
@@ -36,18 +34,18 @@ class Event(msgspec.Struct, rename="camel"):
 
 
 class Pull(msgspec.Struct, frozen=True, rename="camel"):
-    """What a pull request asks to merge, and into which branch."""
+    """The head and base of a pull request."""
 
     base: str
     head_repo: str
     head: str
     first: str | None
     sequence: int
-    """Its place in the feed of its author."""
+    """The sequence of the pull request in its author's feed."""
 
 
 class Revision(msgspec.Struct, frozen=True, rename="camel"):
-    """A value that the head branch of a pull request had; the first has the ``number`` 1."""
+    """A tip that the head branch of a pull request has had. Numbers start at 1."""
 
     number: int
     commit: str
@@ -56,7 +54,7 @@ class Revision(msgspec.Struct, frozen=True, rename="camel"):
 
 
 class Issue(msgspec.Struct, rename="camel"):
-    """An issue, or with ``pull`` a pull request. ``state``: open, closed or merged."""
+    """An issue, or with ``pull`` a pull request. ``state`` is open, closed or merged."""
 
     id: MsgId
     repo: Repo
@@ -79,10 +77,10 @@ class Issue(msgspec.Struct, rename="camel"):
     events: list[Event] = []
 
 
-def settle(
-    repo: Repo, root: Said, answers: Iterable[Said], maintainers: Collection[FeedId]
+def resolve_issue(
+    repo: Repo, root: Message, answers: Iterable[Message], maintainers: Collection[FeedId]
 ) -> Issue:
-    """Return an issue with all that its answers say."""
+    """Return the state of an issue after applying all its answers."""
     title, text = content.parse_text(root.content)
     title = title or root.key[:9]
     issue = Issue(
@@ -95,8 +93,8 @@ def settle(
         )
         issue.pull = Pull(base, source, head, first if is_sha(first) else None, root.sequence)
         issue.is_draft = root.content.get("draft") is True
-    for said in _ordered(root.key, answers):
-        event = _event_of(issue, said, said.author in maintainers)
+    for message in _ordered(root.key, answers):
+        event = _event_of(issue, message, message.author in maintainers)
         if event.text or event.review or event.change != Change() or event.ignored != Change():
             _apply(issue, event)
     return issue
@@ -115,7 +113,7 @@ def allowed(issue: Issue, change: Change, author: FeedId, is_maintainer: bool) -
 
 
 def latest_of(issue: Issue) -> list[MsgId]:
-    """Return what a new message links, so that it comes after all that is known."""
+    """Return the messages that a new one must link to be ordered after all known ones."""
     changes = [each.id for each in issue.events if each.change != Change()]
     return list(dict.fromkeys([*changes[-1:], issue.events[-1].id if issue.events else issue.id]))
 
@@ -125,27 +123,31 @@ def encode_change(issue: Issue, change: Change) -> Content:
     return {"link": issue.id, **msgspec.to_builtins(change), "branch": [*latest_of(issue)]}
 
 
-def _ordered(issue: MsgId, answers: Iterable[Said]) -> list[Said]:
-    by_key, steps = {said.key: said for said in answers}, []
-    for said in by_key.values():
-        links = content.item_about(issue, said.content).get("branch") or said.content.get("branch")
+def _ordered(issue: MsgId, answers: Iterable[Message]) -> list[Message]:
+    by_key, steps = {message.key: message for message in answers}, []
+    for message in by_key.values():
+        links = content.item_about(issue, message.content).get("branch") or message.content.get(
+            "branch"
+        )
         after = tuple(link for link in listed(links) if is_msg_id(link))
-        steps.append(Update(said.key, said.author, said.sequence, said.claimed_ms, after=after))
+        steps.append(
+            Update(message.key, message.author, message.sequence, message.claimed_ms, after=after)
+        )
     return [by_key[each.key] for each in in_order(steps)]
 
 
-def _event_of(issue: Issue, said: Said, is_maintainer: bool) -> Event:
-    members = said.content
-    asked = content.parse_change(content.item_about(issue.id, members))
+def _event_of(issue: Issue, message: Message, is_maintainer: bool) -> Event:
+    members = message.content
+    requested = content.parse_change(content.item_about(issue.id, members))
     is_proposal = members.get("type") == "git-update" and not is_maintainer
-    change = Change() if is_proposal else allowed(issue, asked, said.author, is_maintainer)
-    ignored = asked if change == Change() else Change()
-    event = Event(said.key, said.author, said.shown_ms, "", change, ignored)
+    change = Change() if is_proposal else allowed(issue, requested, message.author, is_maintainer)
+    ignored = requested if change == Change() else Change()
+    event = Event(message.key, message.author, message.shown_ms, "", change, ignored)
     if members.get("type") == "post" and issue.id in (members.get("root"), members.get("issue")):
         event.text = text_in(members, "text")
         if issue.pull:
             event.line = parse_as(Line, members.get("line"))
-        if issue.pull and said.author != issue.author:
+        if issue.pull and message.author != issue.author:
             event.review = parse_as(Review, members.get("review"))
     return event
 
@@ -186,7 +188,7 @@ def revisions_of(
     name = HEADS + pull.head
     updates = [each for each in updates if each.author in people and each.refs.get(name)]
     pushes = [(str(each.refs[name]), each.author, each.claimed_ms) for each in updates]
-    # The author's feed tells what came later: a false date must not take a revision's number.
+    # Order by the author's feed: a false date must not take over a revision's number.
     before = list(
         takewhile(
             lambda each: each.author != issue.author or each.sequence < pull.sequence, updates

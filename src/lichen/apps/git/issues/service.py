@@ -5,12 +5,12 @@ from collections.abc import AsyncIterator
 
 import msgspec
 
-from lichen.apps.git.issues import merging, pulls, reading, writing
+from lichen.apps.git.issues import actions, pulls, queries
+from lichen.apps.git.issues.actions import Asked, parse_asked
+from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.issues.rules import Issue
-from lichen.apps.git.issues.view import ISSUE, PULL
-from lichen.apps.git.issues.writing import Asked, parse_asked
 from lichen.apps.git.limits import WAIT_S
-from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.repos.lookup import open_repo
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import Call, answer, source, to_json
 from lichen.node.peer import Peer
@@ -22,7 +22,7 @@ PIECE_CHARACTERS = 8_000
 
 async def _open(call: Call) -> tuple[Peer, Issue, Asked]:
     asked = parse_asked(call.options())
-    return call.peer, await reading.open_issue(call.peer, asked.id), asked
+    return call.peer, await queries.open_issue(call.peer, asked.id), asked
 
 
 def _published(key: str | None) -> JsonValue:
@@ -32,18 +32,18 @@ def _published(key: str | None) -> JsonValue:
 async def list_some(call: Call) -> AsyncIterator[JsonValue]:
     """Yield issues: ``{repo, pulls, state, label, assignee, search, limit, before}``."""
     peer, asked = call.peer, parse_asked(call.options())
-    await reading.folded(peer)
+    await queries.folded(peer)
     repo = await open_repo(peer, asked.repo)
-    issues = reading.issues_of(peer, repo, PULL if asked.pulls else ISSUE, asked.before)
+    issues = queries.issues_of(peer, repo, PULL if asked.pulls else ISSUE, asked.before)
     wishes = {name: getattr(asked, name) for name in ("state", "label", "assignee", "search")}
-    for each in await asyncio.to_thread(reading.choose, peer, issues, asked.limit, **wishes):
+    for each in await asyncio.to_thread(queries.filter_issues, peer, issues, asked.limit, **wishes):
         yield to_json(each)
 
 
 async def read(call: Call) -> AsyncIterator[JsonValue]:
     """Yield an issue with its ``revisions``, and then each of its events: ``{id}``."""
     peer, issue, _ = await _open(call)
-    await asyncio.to_thread(reading.add_reactions, peer, issue)
+    await asyncio.to_thread(queries.add_reactions, peer, issue)
     known = await pulls.revisions(peer, issue)
     yield to_json({**msgspec.to_builtins(issue), "events": [], "revisions": known})
     for event in issue.events:
@@ -54,24 +54,24 @@ async def create(call: Call) -> JsonValue:
     """Open an issue: ``{repo, title, text}``; with ``{pulls, base, headRepo, head, draft}``."""
     asked = parse_asked(call.options())
     return _published(
-        await writing.create(call.peer, await open_repo(call.peer, asked.repo), asked)
+        await actions.create(call.peer, await open_repo(call.peer, asked.repo), asked)
     )
 
 
 async def comment(call: Call) -> JsonValue:
     """Comment or review: ``{id, text, verdict, revision, path, line, side}``."""
-    return _published(await writing.comment(*await _open(call)))
+    return _published(await actions.comment(*await _open(call)))
 
 
 async def edit(call: Call) -> JsonValue:
     """Change an issue: ``{id, open, draft, title, text, labels, assignees}``."""
     asked = parse_asked(call.options())
-    return _published(await writing.edit(call.peer, asked.id, asked))
+    return _published(await actions.edit(call.peer, asked.id, asked))
 
 
 async def react(call: Call) -> JsonValue:
     """React: ``{id, comment, emoji}``."""
-    return _published(await writing.react(*await _open(call)))
+    return _published(await actions.react(*await _open(call)))
 
 
 async def diff(call: Call) -> AsyncIterator[JsonValue]:
@@ -79,7 +79,7 @@ async def diff(call: Call) -> AsyncIterator[JsonValue]:
     peer, issue, asked = await _open(call)
     pulls.pull_of(issue)
     known = await pulls.revisions(peer, issue)
-    async with pulls.comparing(peer, issue, pulls.pick(known, asked.revision), WAIT_S) as one:
+    async with pulls.compare(peer, issue, pulls.pick(known, asked.revision), WAIT_S) as one:
         if asked.since:
             text = await pulls.range_diff(peer, issue, pulls.pick(known, asked.since), one)
         else:
@@ -100,9 +100,9 @@ async def locate(call: Call) -> JsonValue:
 async def merge(call: Call) -> JsonValue:
     """Merge a pull request: ``{id, revision}``."""
     peer, issue, asked = await _open(call)
-    push = await merging.merge(peer, issue, asked.revision)
+    push = await actions.merge(peer, issue, asked.revision)
     notes = [each.to_json() for each in push.notes if isinstance(each, Phrase)]
-    state = (await reading.open_issue(peer, issue.id)).state
+    state = (await queries.open_issue(peer, issue.id)).state
     return to_json({"id": issue.id, "state": state, "refs": push.refs, "notes": notes})
 
 

@@ -10,8 +10,6 @@ from lichen.people.abouts import link_of
 from lichen.store.views import FoldRow
 from lichen.words import N_
 
-ISSUE, PULL = "issue", "pull-request"
-
 
 class IssuesView:
     """Public issues and pull requests by repository."""
@@ -19,7 +17,7 @@ class IssuesView:
     name = "git_issues"
     title = N_("Issues and pull requests")
     version = 1
-    types = frozenset({ISSUE, PULL})
+    types = frozenset({"issue", "pull-request"})
     schema = """
     CREATE TABLE git_issues(
         repo TEXT NOT NULL, type TEXT NOT NULL, received_no INTEGER NOT NULL, key TEXT NOT NULL,
@@ -38,7 +36,7 @@ class IssuesView:
 
 
 class PrivateIssuesView(IssuesView):
-    """The private ones, and the private messages that may answer one."""
+    """Private issues and pull requests, and the private messages that may answer one."""
 
     name = "private_git_issues"
     title = N_("Private issues and pull requests")
@@ -55,7 +53,7 @@ class PrivateIssuesView(IssuesView):
         for row in rows:
             if isinstance(row.content, dict) and row.type in self.types:
                 issues = row.content.get("issues")
-                # Not by root: a private conversation continues the thread of its last post.
+                # Not by root, because a private conversation continues the thread of its last post.
                 links = [row.content.get(name) for name in ("issue", "vote")]
                 links += issues if isinstance(issues, list) else []
                 for target in filter(is_msg_id, map(link_of, links)):

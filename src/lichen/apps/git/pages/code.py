@@ -1,4 +1,4 @@
-"""Folders and files. ``?at=`` is the revision and ``?path=`` the path: both may contain slashes."""
+"""Folders and files. ``?at=`` is the revision and ``?path=`` the path; both may contain slashes."""
 
 import asyncio
 import re
@@ -7,28 +7,28 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from lichen.apps.git.browsing import trees
-from lichen.apps.git.browsing.formatting import highlight, render_markdown
-from lichen.apps.git.browsing.text import file_text
-from lichen.apps.git.browsing.trees import Item
-from lichen.apps.git.pages.fetching import clone_url
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.pages.smart_http import clone_url
+from lichen.apps.git.process import read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.running import read_git
+from lichen.apps.git.viewer import trees
+from lichen.apps.git.viewer.markup import highlight, render_markdown
+from lichen.apps.git.viewer.text import file_text
+from lichen.apps.git.viewer.trees import Item
 from lichen.node.attachments.kinds import OTHER, media_type
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Download, Sent, Visit
 
 ITEMS_MAX = 2_000
-"""Entries of a folder on one page."""
+"""The number of a folder's entries on one page."""
 SHOWN_BYTES_MAX = 1 << 20
 """Larger files are only offered for download."""
 SHOWN_LINES_MAX = 20_000
 """So are files with more lines."""
 CHOICES_MAX = 300
-"""Branches and tags in the menu; the page of branches has all."""
+"""The number of branches and tags in the menu. The page of branches has them all."""
 READMES_MAX = 3
-"""Readmes of one folder that are tried; a symbolic link may lead nowhere."""
+"""The number of readmes tried in one folder, since a symbolic link may be dangling."""
 _MARKDOWN = (".md", ".markdown")
 _README = re.compile(r"readme(\.(md|markdown|txt|rst|org|adoc))?", re.IGNORECASE)
 
@@ -44,7 +44,7 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
         "clone_url": clone_url(visit, mirror.repo),
         "folder_name": _folder_name(mirror),
         "may_push": visit.peer.id in mirror.trust.counted,
-        "proposal_count": len(mirror.decided.proposals),
+        "proposal_count": len(mirror.resolved.proposals),
         "commit": None,
     }
     if at or mirror.head in mirror.refs:
@@ -74,7 +74,7 @@ async def _folder(
 async def _readme(
     visit: Visit, mirror: Mirror, commit: str, folder: str, items: Sequence[Item]
 ) -> dict[str, object] | None:
-    """Return a folder's readme, Markdown first; for a symbolic link, the file that it leads to."""
+    """Return a folder's readme, preferring Markdown and following symbolic links."""
     readmes = [each for each in items if each.kind != "folder" and _README.fullmatch(each.name)]
     for each in sorted(readmes, key=lambda each: not _is_markdown(each.name))[:READMES_MAX]:
         path = f"{folder}/{each.name}".lstrip("/")
@@ -110,7 +110,7 @@ async def _file(
 
 
 async def send_file(visit: Visit, mirror: Mirror) -> Answer:
-    """Send a file to save. A picture can also be embedded; nothing in it can run."""
+    """Send a file as a download. An image can also be embedded, but nothing in it can run."""
     commit = await trees.find_commit(mirror, visit.query.get("at", ""))
     path = trees.checked_path(visit.query.get("path", ""))
     item = await trees.find_item(mirror.path, commit.sha, path)
@@ -135,5 +135,5 @@ async def send_archive(visit: Visit, mirror: Mirror) -> Answer:
 
 
 def _folder_name(mirror: Mirror) -> str:
-    """Return the name of a repository so that it is safe in a command that people paste."""
+    """Return the name of a repository in a form that is safe to paste into a shell."""
     return re.sub(r"[^\w.-]+", "-", mirror.repo.name).strip(".-") or "repository"

@@ -1,4 +1,4 @@
-"""What all pages of a repository share: finding it, and the data of ``git/repo.html``."""
+"""What the pages of a repository share: its lookup, and the data of ``git/repo.html``."""
 
 import asyncio
 import re
@@ -6,10 +6,11 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 
 import msgspec
 
-from lichen.apps.git.repos.finding import open_repo
+from lichen.apps.git.content import Repo
+from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.reading import Repo, get_repo, keys_of, stars_of
-from lichen.apps.git.repos.telling import warnings_of
+from lichen.apps.git.repos.queries import get_repo, keys_of, stars_of
+from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError
 from lichen.node.errors import ApiError
@@ -22,7 +23,7 @@ NO_PAGE = N_("This page does not exist.")
 
 
 class Heading(msgspec.Struct, frozen=True):
-    """What stands above the tabs. ``state`` changes when refs or packs do."""
+    """The header above the tabs. ``state`` changes when refs or packs do."""
 
     upstream: Repo | None
     stars: int
@@ -32,7 +33,7 @@ class Heading(msgspec.Struct, frozen=True):
 
 
 def repo_path(repo: Repo) -> str:
-    """Return the path of a repository's first page."""
+    """Return the path of a repository's main page."""
     return f"/git/{segment_of(repo.id)}"
 
 
@@ -46,14 +47,14 @@ async def repo_of(visit: Visit) -> Repo:
 
 
 async def mirror_of(visit: Visit) -> Mirror:
-    """Return its bare repository. Raises ApiError."""
+    """Return the mirror of the repository that the path names. Raises ApiError."""
     return await open_mirror(visit.peer, await repo_of(visit))
 
 
 def state_of(peer: Peer, mirror: Mirror) -> str:
-    """Return a short text that changes when refs or packs do."""
+    """Return a digest that changes when refs or packs do."""
     return digest_of(
-        [mirror.refs, mirror.arrival.missing, keys_of(peer, mirror.repo, "git-update", 1)]
+        [mirror.refs, mirror.fetch.missing, keys_of(peer, mirror.repo, "git-update", 1)]
     )
 
 
@@ -81,7 +82,7 @@ async def show_in_repo(
 
 
 def number_in(fields: Mapping[str, str], name: str) -> int:
-    """Return a number of a query or form; 0 for anything else."""
+    """Return a number from a query or form; 0 for anything else."""
     text = fields.get(name, "").strip()
     return int(text) if re.fullmatch("[0-9]{1,9}", text) else 0
 
@@ -89,7 +90,7 @@ def number_in(fields: Mapping[str, str], name: str) -> int:
 def in_repo(
     page: Callable[[Visit, Mirror], Awaitable[Answer]],
 ) -> Callable[[Visit], Awaitable[Answer]]:
-    """Give a page its repository. What is not found is shown below the warnings, which say why."""
+    """Pass a page its mirror. A not-found error is shown below the warnings that explain it."""
 
     async def show(visit: Visit) -> Answer:
         mirror = await mirror_of(visit)

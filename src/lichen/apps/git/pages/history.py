@@ -2,22 +2,22 @@
 
 import asyncio
 
-from lichen.apps.git.browsing.commits import read_commits
-from lichen.apps.git.browsing.diffs import read_diff
-from lichen.apps.git.browsing.trees import checked_path, find_commit, is_outside, newest_first
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
-from lichen.apps.git.remote.pushing import set_default_branch
+from lichen.apps.git.process import run_git
+from lichen.apps.git.remote.actions import set_default_branch
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.repos.reading import pushes_of
-from lichen.apps.git.running import run_git
+from lichen.apps.git.repos.queries import pushes_of
+from lichen.apps.git.viewer.commits import read_commits
+from lichen.apps.git.viewer.diffs import read_diff
+from lichen.apps.git.viewer.trees import checked_path, find_commit, is_outside, newest_first
 from lichen.node.page import Answer, Moved, Visit
 from lichen.store.views.queries import EVERYTHING
 
 PAGE_ITEMS = 50
-"""Commits or pushes on one page."""
+"""The number of commits or pushes on one page."""
 PAGE_REFS = 200
-"""Branches, tags or proposals on one page."""
+"""The number of branches, tags or proposals on one page."""
 
 
 async def show_commits(visit: Visit, mirror: Mirror) -> Answer:
@@ -67,17 +67,17 @@ async def show_comparison(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     """List conflicts, branches, proposals and tags, each with who pushed it."""
-    decided, skip = mirror.decided, number_in(visit.query, "skip")
-    refs = sorted(decided.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
-    tags = newest_first(ref for ref in decided.chosen if not ref.startswith(HEADS))
+    resolved, skip = mirror.resolved, number_in(visit.query, "skip")
+    refs = sorted(resolved.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
+    tags = newest_first(ref for ref in resolved.chosen if not ref.startswith(HEADS))
     lists = {
         "branches": [each for each in refs if each[0].startswith(HEADS)],
-        "tags": [(ref, decided.chosen[ref]) for ref in tags],
-        "proposals": list(decided.proposals.items()),
+        "tags": [(ref, resolved.chosen[ref]) for ref in tags],
+        "proposals": list(resolved.proposals.items()),
     }
     end = skip + PAGE_REFS
     shown = {name: dict(found[skip:end]) for name, found in lists.items()}
-    conflicts = decided.conflicts[:PAGE_REFS]
+    conflicts = resolved.conflicts[:PAGE_REFS]
     claims = [claim for found in shown.values() for claim in found.values()]
     claims += [claim for each in conflicts for claim in (each.chosen, each.other)]
     data = {
@@ -93,7 +93,7 @@ async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
 
 
 async def choose_default_branch(visit: Visit, mirror: Mirror) -> Answer:
-    """Change the branch on which clones start."""
+    """Change the default branch."""
     await set_default_branch(visit.peer, mirror.repo, visit.form.get("branch", ""))
     return Moved(f"{repo_path(mirror.repo)}/branches")
 
@@ -104,13 +104,13 @@ async def show_activity(visit: Visit, mirror: Mirror) -> Answer:
     found = await asyncio.to_thread(pushes_of, visit.peer, mirror.repo, PAGE_ITEMS + 1, before)
     pushes = [
         {
-            "author": said.author,
-            "shown_ms": said.shown_ms,
-            "counts": said.author in mirror.trust.counted,
-            **{name: said.content.get(name) for name in ("refs", "commits", "commits_more")},
+            "author": message.author,
+            "shown_ms": message.shown_ms,
+            "counts": message.author in mirror.trust.counted,
+            **{name: message.content.get(name) for name in ("refs", "commits", "commits_more")},
         }
-        for said in found[:PAGE_ITEMS]
+        for message in found[:PAGE_ITEMS]
     ]
     data = {"pushes": pushes, "next": found[-2].received_no if found[PAGE_ITEMS:] else 0}
-    people = (said.author for said in found)
+    people = (message.author for message in found)
     return await show_in_repo(visit, mirror, "git/history/activity.html", data, people)

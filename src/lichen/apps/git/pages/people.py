@@ -1,12 +1,12 @@
-"""Whose pushes count, who has a copy, and who has given a star."""
+"""The people of a repository: maintainers, holders of copies, and those who starred it."""
 
 import asyncio
 
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
-from lichen.apps.git.repos.keeping import ask_holders, holders_of, keep
+from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.repos.reading import stars_of
-from lichen.apps.git.repos.writing import change_trust
+from lichen.apps.git.repos.queries import stars_of
+from lichen.apps.git.repos.replication import ask_holders, holders_of, keep
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
@@ -18,17 +18,17 @@ from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 
 PEOPLE_MAX = 100
-"""People in one list."""
+"""The number of people in one list."""
 
 
 async def people_in(visit: Visit, field: str) -> list[FeedId]:
-    """Return whom the names or ids in a field mean. Raises ApiError."""
+    """Resolve the names or ids in a form field. Raises ApiError."""
     texts = filter(None, map(clean_pasted, split_commas(visit.form.get(field, ""))))
     return [await asyncio.to_thread(_person, visit.peer, text) for text in texts]
 
 
 def _person(peer: Peer, text: str) -> FeedId:
-    """Return whom a text means. Only names of followed people count: anybody can take one."""
+    """Resolve a name or id. Only followed people match by name, since anybody can take a name."""
     if feed := text if is_feed_id(text) else feed_in(text):
         return FeedId(feed)
     named = feeds_named(peer, peer.id, text.removeprefix("@"))
@@ -42,7 +42,7 @@ def _person(peer: Peer, text: str) -> FeedId:
     return found[0]
 
 
-async def show_people(visit: Visit, mirror: Mirror, fault: ApiError | None = None) -> Answer:
+async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """Show the people of a repository."""
     peer, repo, trust = visit.peer, mirror.repo, mirror.trust
     pushers = {claim.author for claim in mirror.lineage[-1].claims} - {*trust.counted}
@@ -57,14 +57,14 @@ async def show_people(visit: Visit, mirror: Mirror, fault: ApiError | None = Non
         **lists,
         "trust": trust,
         "holders": holders,
-        "withheld": mirror.arrival.withheld,
-        "is_kept": mirror.arrival.is_kept,
+        "withheld": mirror.fetch.withheld,
+        "is_kept": mirror.fetch.is_kept,
         "was_asked": "asked" in visit.query,
         "typed": visit.form,
-        "fault": fault,
+        "fault": error,
     }
     people = [*holders, *(feed for found in lists.values() for feed in found)]
-    return await show_in_repo(visit, mirror, "git/people.html", data, people, 400 if fault else 200)
+    return await show_in_repo(visit, mirror, "git/people.html", data, people, 400 if error else 200)
 
 
 async def change(visit: Visit, mirror: Mirror) -> Answer:
@@ -84,7 +84,7 @@ async def ask_for_copies(visit: Visit, mirror: Mirror) -> Answer:
     return Moved(f"{repo_path(mirror.repo)}/people?asked#copies")
 
 
-async def fetch(visit: Visit, mirror: Mirror) -> Answer:
-    """Keep a copy, with all packs of the person ``from``."""
+async def keep_repo(visit: Visit, mirror: Mirror) -> Answer:
+    """Keep the repository, including all packs of the people in ``from``."""
     await keep(visit.peer, mirror.repo, await people_in(visit, "from"))
     return Moved(f"{repo_path(mirror.repo)}/people")

@@ -2,19 +2,19 @@
 
 import asyncio
 
-from lichen.apps.git.browsing.releases import publish_release, releases_of
-from lichen.apps.git.browsing.trees import TAGS, newest_first
-from lichen.apps.git.browsing.view import PrivateReleasesView, ReleasesView
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.repos.view import PrivateReleasesView, ReleasesView
+from lichen.apps.git.viewer.releases import publish_release, releases_of
+from lichen.apps.git.viewer.trees import TAGS, newest_first
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Visit
 
 PAGE_RELEASES = 20
-"""Releases on one page."""
+"""The number of releases on one page."""
 
 
-async def show_releases(visit: Visit, mirror: Mirror, fault: ApiError | None = None) -> Answer:
+async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """List releases, newest first."""
     peer, skip = visit.peer, number_in(visit.query, "skip")
     if mirror.repo.is_private:
@@ -28,9 +28,9 @@ async def show_releases(visit: Visit, mirror: Mirror, fault: ApiError | None = N
         "tags": newest_first(ref.removeprefix(TAGS) for ref in mirror.refs if ref.startswith(TAGS)),
         "may_push": peer.id in mirror.trust.counted,
         "typed": visit.form,
-        "fault": fault,
+        "fault": error,
     }
-    people, status = (each.author for each in found), 400 if fault else 200
+    people, status = (each.author for each in found), 400 if error else 200
     return await show_in_repo(visit, mirror, "git/releases.html", data, people, status)
 
 

@@ -1,1 +1,1 @@
-"""The remote helper, and what turns a push into messages and blobs."""
+"""The remote helper, and the conversion of a push into messages and blobs."""

@@ -1,4 +1,4 @@
-"""What the remote helper asks the user's git: its version, its branch, and features that fail."""
+"""The remote helper's checks of the user's git: version, branch and unsupported features."""
 
 import os
 import re
@@ -10,12 +10,12 @@ from lichen.node.errors import ApiError
 from lichen.words import N_
 
 PUSHING_VERSION_MIN = (2, 29)
-"""Earlier versions have no hook ``proc-receive``."""
+"""Earlier versions have no ``proc-receive`` hook."""
 ALLOW_SUBMODULES = "git config --global protocol.ssb.allow always"
 
 
 def ask_git(*arguments: str, environment: Mapping[str, str] | None = None) -> str:
-    """Return what git prints, by default in the user's repository; nothing if it fails."""
+    """Run git, by default in the user's repository, and return its output; "" if it fails."""
     command = ("git", *arguments)
     done = subprocess.run(  # noqa: S603 (the user's git)
         command, stdin=subprocess.DEVNULL, capture_output=True, env=environment, check=False
@@ -24,7 +24,7 @@ def ask_git(*arguments: str, environment: Mapping[str, str] | None = None) -> st
 
 
 def check_version() -> None:
-    """Refuse a git that cannot push. Raises ApiError."""
+    """Raise ApiError if git is too old to push."""
     found = re.search(r"([0-9]+)\.([0-9]+)[0-9.]*", ask_git("--version"))
     if found and (int(found[1]), int(found[2])) < PUSHING_VERSION_MIN:
         raise ApiError(
@@ -35,22 +35,22 @@ def check_version() -> None:
 
 
 def current_branch(commands: Sequence[Sequence[str]]) -> str:
-    """Return the ref to which the checked-out branch is pushed; else that branch, or nothing."""
+    """Return the ref to which the checked-out branch is pushed, or else that branch, or ""."""
     sha, _, name = ask_git("rev-parse", "HEAD", "--symbolic-full-name", "HEAD").partition("\n")
     at_head = [ref for _old, new, ref in commands if new == sha and ref.startswith("refs/heads/")]
     local = ask_git("for-each-ref", "--format=%(refname)", "refs/heads").splitlines()
-    renamed = [ref for ref in at_head if ref not in local]  # the others are branches of their own
+    renamed = [ref for ref in at_head if ref not in local]  # the others are separate branches
     return name if name in at_head or not renamed else renamed[0]
 
 
 def is_cloning() -> bool:
-    """Tell a clone from a later fetch. Git does not say so to a helper that connects."""
+    """Return whether this is a clone rather than a fetch. Git does not pass that to the helper."""
     folder = os.environ.get("GIT_DIR")
     return bool(folder) and not any(Path(str(folder), n).exists() for n in ("index", "FETCH_HEAD"))
 
 
 def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> Iterator[str]:
-    """Yield a warning if ``HEAD`` uses Git LFS, unless that has a server of its own."""
+    """Yield a warning if ``HEAD`` uses Git LFS without a server of its own."""
 
     def has(pattern: str, file: str) -> bool:
         return bool(
@@ -67,7 +67,7 @@ def lfs_warnings(*place: str, environment: Mapping[str, str] | None = None) -> I
 
 
 def clone_warnings(path: Path, environment: Mapping[str, str]) -> Iterator[str]:
-    """Yield what will fail after a clone of the bare repository at ``path``, and the remedy."""
+    """Yield warnings about what will fail after a clone of the bare repository at ``path``."""
     place = f"--git-dir={path}"
     yield from lfs_warnings(place, environment=environment)
     modules = (

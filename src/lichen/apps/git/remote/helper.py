@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from lichen.apps.git.remote import checks
-from lichen.apps.git.remote.receiving import receiving
+from lichen.apps.git.remote.hook import receive_pack
 from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
@@ -27,21 +27,21 @@ if TYPE_CHECKING:
 
 
 def main() -> None:
-    """Serve one command of git."""
+    """Serve one git command."""
     os.umask(0o077)
     try:
         if len(sys.argv) != 3:
-            _say(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
+            _print(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
             sys.exit(2)
         _serve(sys.argv[2])
     except ApiError as error:
-        _say(error.message, error.hint)
+        _print(error.message, error.hint)
         sys.exit(error.exit_code)
     except KeyboardInterrupt:
         sys.exit(130)
-    except BrokenPipeError:  # git has ended
+    except BrokenPipeError:  # git has exited
         sys.exit(1)
-    gc.freeze()  # git waits for the exit, so the modules are not collected
+    gc.freeze()  # git waits for this process, so skip collecting the modules
 
 
 def _serve(url: str) -> None:
@@ -57,13 +57,13 @@ def _serve(url: str) -> None:
                     os.write(1, b"ok\n")
                 case ["connect", "git-receive-pack"]:
                     checks.check_version()
-                    _say(*checks.lfs_warnings())
+                    _print(*checks.lfs_warnings())
                     asyncio.run(_push(url, is_quiet))
                     return
                 case ["connect", "git-upload-pack" | "git-upload-archive" as service]:
                     path = asyncio.run(_fetch(url, is_quiet))
                     if checks.is_cloning():
-                        _say(*checks.clone_warnings(path, _environment()))
+                        _print(*checks.clone_warnings(path, _environment()))
                     os.write(1, b"\n")
                     command = ["git", service.removeprefix("git-"), str(path)]
                     os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
@@ -98,7 +98,7 @@ async def _open(client: "Client", url: str, is_quiet: bool, *, is_push: bool) ->
     async for state in client.source(
         "git.open", {"repo": url, "push": is_push, "wait": int(wait) if wait.isdecimal() else None}
     ):
-        _say(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
+        _print(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
     return Path(state["path"])
 
 
@@ -112,33 +112,33 @@ async def _push(url: str, is_quiet: bool) -> None:
         path = await _open(client, url, is_quiet, is_push=True)
         try:
             os.write(1, b"\n")
-            with receiving(path, _environment()) as hook:
+            with receive_pack(path, _environment()) as hook:
                 commands, options = hook.receive()
                 if commands:
-                    asked = {
+                    request = {
                         "repo": url,
                         "path": str(path),
                         "commands": commands,
                         "options": options,
                         "branch": checks.current_branch(commands),
                     }
-                    hook.write(await _publish(client, asked, is_quiet))
+                    hook.write(await _publish(client, request, is_quiet))
         finally:
             shutil.rmtree(path, ignore_errors=True)
 
 
-async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> list[str]:
-    """Have the peer publish a push; return the report for git."""
-    names = [name for _old, _new, name in asked["commands"]]
+async def _publish(client: "Client", request: dict[str, Any], is_quiet: bool) -> list[str]:
+    """Have the peer publish a push, and return the report for git."""
+    names = [name for _old, _new, name in request["commands"]]
     if not is_quiet:
-        _say(N_("Packing and publishing…"))
+        _print(N_("Packing and publishing…"))
     try:
-        done: Any = await client.call("git.push", asked)
+        done: Any = await client.call("git.push", request)
     except ApiError as error:
-        _say(error.message, error.hint)
+        _print(error.message, error.hint)
         return [f"ng {name} {error.slug}" for name in names]
     if not is_quiet:
-        _say(*done["notes"])
+        _print(*done["notes"])
     report = []
     for name in names:
         report.append(f"ok {name}")
@@ -148,7 +148,7 @@ async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> l
 
 
 def _environment() -> dict[str, str]:
-    """Return the environment without what points git to the user's repository and settings."""
+    """Return the environment without the variables that select the user's repository and config."""
     kept = {
         name: value
         for name, value in os.environ.items()
@@ -157,7 +157,7 @@ def _environment() -> dict[str, str]:
     return kept | {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
 
 
-def _say(*phrases: object) -> None:
+def _print(*phrases: object) -> None:
     for phrase in filter(None, phrases):
         words = words_for(language_of_environment(os.environ))
         text = words.tell(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")

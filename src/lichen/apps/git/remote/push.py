@@ -1,4 +1,4 @@
-"""A push on its way into the log."""
+"""The state of a push while it is being published."""
 
 from collections.abc import Awaitable, Callable
 from pathlib import Path
@@ -11,27 +11,27 @@ from lichen.feed.message import MsgId
 
 
 class Push(msgspec.Struct):
-    """A push. ``issues.pushing.before_push`` may change it before anything is published."""
+    """A push. ``issues.push_hook.before_push`` may change it before anything is published."""
 
     mirror: Mirror
     """The repository before the push."""
     path: Path
     """A repository with the old and the new objects."""
     refs: Refs
-    """What is published. Refs that have this value already are left out afterwards."""
+    """The refs to publish. Those that already have their value are dropped later."""
     requests: Refs = {}
-    """What was pushed to ``refs/for/…``, by full name. It is published only through ``refs``."""
+    """Refs pushed to ``refs/for/…``, by full name. They are published only through ``refs``."""
     options: dict[str, str] = {}
-    """Push options; one without ``=`` has the empty text."""
+    """The push options. One without ``=`` has the value ""."""
     members: Content = {}
-    """More members for the last update. A long list of ``issues`` is spread over several."""
+    """Extra members of the last update. A long list of ``issues`` is spread over several."""
     reported: dict[str, str] = {}
-    """For a request: the ref that git reports in its place."""
+    """For each of ``requests``, the ref that git reports instead."""
     notes: list[str] = []
-    """Phrases for the person who pushes."""
-    afterwards: list[Callable[[], Awaitable[None]]] = []
-    """Called once the updates are published, also if there were none."""
+    """Phrases to show to the user."""
+    callbacks: list[Callable[[], Awaitable[None]]] = []
+    """Callbacks that run after the updates are published, even if there were none."""
     published: list[MsgId] = []
     """The updates, in order."""
     is_proposal: bool = False
-    """It does not move the refs by itself."""
+    """The push does not move the refs by itself."""

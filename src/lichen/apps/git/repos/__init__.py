@@ -1,1 +1,1 @@
-"""Repositories: their messages, their refs, and the bare repositories made of them."""
+"""Repositories: their messages, their refs, and the bare repositories built from them."""

@@ -1,7 +1,7 @@
-"""Bare repositories as files: their place, their refs, their record, the room they take.
+"""Bare repositories on disk: their location, refs, record and disk usage.
 
-Refs are written as one file, so readers see all changes or none, and no name of a ref ever becomes
-the name of a file.
+Refs are written as one file, so readers see all changes or none, and a ref name never becomes a
+file name.
 """
 
 import os
@@ -35,28 +35,28 @@ allowReachableSHA1InWant = true
 
 
 class Record(msgspec.Struct):
-    """What is known of one bare repository. Without it, all packs are checked again."""
+    """The saved state of a bare repository. Without it, all packs are checked again."""
 
     is_cloned: bool = False
     asked: set[FeedId] = set()
-    """People whose packs the user asked for."""
+    """People whose packs the user requested."""
     taken: set[MsgId] = set()
     """Updates whose packs are in the repository."""
     refused: dict[MsgId, str] = {}
-    """Updates whose packs git refused, with its words."""
+    """Updates whose packs git refused, with its error message."""
     whole: dict[str, str] = {}
-    """Objects below which everything is here and whose files can be listed, with their types."""
+    """The types of objects whose history is complete and whose files can be listed."""
     unlistable: set[tuple[str, str]] = set()
-    """Objects with too many files, each after who proposed it; no one for pushes that count."""
+    """Pairs of a proposer ("" for maintainers) and an object with too many files."""
     pinned: set[BlobId] = set()
-    """Blobs that were pinned for it."""
+    """Blobs that were pinned for this repository."""
     holders: dict[FeedId, float] = {}
     """Peers that confirmed a full copy, and when (ms)."""
 
 
 @contextmanager
-def disk_faults() -> Iterator[None]:
-    """Turn what the disk raises into ApiError."""
+def disk_errors() -> Iterator[None]:
+    """Convert OSError to ApiError."""
     try:
         yield
     except OSError as error:
@@ -66,7 +66,7 @@ def disk_faults() -> Iterator[None]:
 
 
 def path_of(peer: Peer, repo: MsgId) -> Path:
-    """Return where the bare repository of a project is."""
+    """Return the path of a repository's bare repository."""
     return peer.folder() / f"{msg_key_bytes(repo).hex()}.git"
 
 
@@ -77,7 +77,7 @@ def stored_repos(peer: Peer) -> dict[MsgId, Path]:
 
 
 def make_bare(path: Path) -> None:
-    """Make a bare repository that only its owner can enter, unless it is there."""
+    """Create a bare repository that only the current user can access, unless it exists."""
     for folder in (
         path,
         path / "refs",
@@ -99,7 +99,7 @@ def write_refs(path: Path, refs: Mapping[str, str], head: str) -> None:
 
 
 def read_record(path: Path) -> Record:
-    """Return the record of a bare repository; a new one if it is missing or damaged."""
+    """Return the record of a bare repository; an empty one if it is missing or damaged."""
     try:
         return msgspec.json.decode((path / RECORD).read_bytes(), type=Record)
     except (FileNotFoundError, msgspec.DecodeError):
@@ -121,7 +121,7 @@ def _replace(file: Path, data: bytes) -> None:
 
 
 def make_scratch(first: Path, *others: Path) -> Path:
-    """Make a repository without refs that reads the objects of bare ones. The caller removes it."""
+    """Create a repository without refs that borrows others' objects. The caller removes it."""
     path = Path(tempfile.mkdtemp(prefix=SCRATCH, dir=first.parent))
     make_bare(path)
     lent = b"".join(os.fsencode(f"../../{each.name}/objects\n") for each in (first, *others))
@@ -131,8 +131,8 @@ def make_scratch(first: Path, *others: Path) -> Path:
 
 @contextmanager
 def scratch(first: Path, *others: Path) -> Iterator[Path]:
-    """Give such a repository for a block: to compare two projects, or to write new objects."""
-    with disk_faults():
+    """Yield a temporary scratch repository, to compare repositories or to write new objects."""
+    with disk_errors():
         path = make_scratch(first, *others)
     try:
         yield path
@@ -141,13 +141,13 @@ def scratch(first: Path, *others: Path) -> Iterator[Path]:
 
 
 def quota_of(peer: Peer) -> int:
-    """Return how many bytes all bare repositories may take."""
+    """Return how many bytes all bare repositories may use."""
     chosen = peer.note("quota")
     return chosen if isinstance(chosen, int) else QUOTA_BYTES
 
 
 def used_bytes(peer: Peer) -> int:
-    """Return how many they take. It looks at all their packs: for a thread."""
+    """Return how many bytes all bare repositories use. Blocking: it visits every pack."""
     total = 0
     for file in peer.folder().glob("*.git/objects/pack/*"):
         with suppress(FileNotFoundError):  # repacked meanwhile

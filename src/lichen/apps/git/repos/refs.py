@@ -1,4 +1,4 @@
-"""The refs of a repository as the viewer sees them: the rules, applied to what git has."""
+"""Resolves the refs of a repository by applying the rules to the objects that git has."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -9,42 +9,42 @@ import msgspec
 from lichen.apps.git import rules
 from lichen.apps.git.content import HEADS, Update
 from lichen.apps.git.limits import PROPOSALS_MAX, STRANGER_HALVINGS_MAX
-from lichen.apps.git.repos import checking
+from lichen.apps.git.process import lines_of, run_git
+from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.bare import Record
 from lichen.apps.git.rules import Claim, Conflict, Trust
-from lichen.apps.git.running import lines_of, run_git
 from lichen.feed.message import FeedId
 
 
 class History(msgspec.Struct, frozen=True):
-    """The updates of one repository in causal order, and whose count."""
+    """The updates of one repository in causal order, and whose pushes count."""
 
     trust: Trust
     updates: list[Update]
     clocks: rules.Clocks
     claims: list[Claim]
-    """Without those of blocked people."""
+    """The claims of everybody who is not blocked."""
 
 
-class Decided(msgspec.Struct):
-    """The refs of a repository. Everything below them is here."""
+class ResolvedRefs(msgspec.Struct):
+    """The resolved refs of a repository. All objects that they reach are stored."""
 
     chosen: dict[str, Claim] = {}
-    """Each ref with the push that gave it its value; also inherited ones and those of conflicts."""
+    """Each ref with the push that set it, including inherited refs and those of conflicts."""
     head: str = ""
     conflicts: list[Conflict] = []
     pushed: dict[FeedId, dict[str, Claim]] = {}
     """What each person last pushed to each ref of this repository, whether it counts or not."""
     proposals: dict[str, Claim] = {}
-    """Pushes that do not count and are not merged, by the ref under which they can be fetched."""
+    """Unmerged pushes that do not count, by the ref under which they can be fetched."""
     concurrent: list[Claim] = []
-    """The values of refs with concurrent pushes, also where one contains the other."""
+    """The values of refs with concurrent pushes, even where one contains the other."""
     behind: list[Claim] = []
     """Newer values of refs that would count, but whose objects are missing or refused."""
 
 
-class Referee:
-    """Decides the refs of one bare repository, and remembers what git has answered."""
+class RefResolver:
+    """Resolves the refs of one bare repository, and caches git's answers."""
 
     def __init__(self, path: Path, record: Record) -> None:
         self._path, self._record = path, record
@@ -52,9 +52,9 @@ class Referee:
         self._broken: set[tuple[str, str]] = set()
         self._taken_count = 0
 
-    async def decide(self, lineage: Sequence[History]) -> Decided:
+    async def decide(self, lineage: Sequence[History]) -> ResolvedRefs:
         """Return the refs of the last repository, which inherits from those before it."""
-        own, decided = lineage[-1], Decided()
+        own, resolved = lineage[-1], ResolvedRefs()
         by_author: dict[FeedId, dict[str, list[Claim]]] = defaultdict(dict)
         for claim in own.claims:
             named = by_author[claim.author]
@@ -68,26 +68,28 @@ class Referee:
             for author, named in by_author.items()
             if author not in own.trust.counted
         }
-        await self._check_whole(counting, others)
+        await self._check_complete(counting, others)
         for history in lineage:
-            await self._apply(history, decided)
-        for name, above in rules.clashing(decided.chosen).items():
-            claim = decided.chosen[name]
-            decided.conflicts.append(
-                Conflict(rules.conflict_ref(claim), decided.chosen[above], claim)
+            await self._apply(history, resolved)
+        for name, above in rules.clashing(resolved.chosen).items():
+            claim = resolved.chosen[name]
+            resolved.conflicts.append(
+                Conflict(rules.conflict_ref(claim), resolved.chosen[above], claim)
             )
-        decided.chosen |= {each.ref: each.other for each in decided.conflicts}
-        for name in rules.clashing(decided.chosen):
-            del decided.chosen[name]
-        decided.head = rules.choose_head(decided.head, decided.chosen)
+        resolved.chosen |= {each.ref: each.other for each in resolved.conflicts}
+        for name in rules.clashing(resolved.chosen):
+            del resolved.chosen[name]
+        resolved.head = rules.choose_head(resolved.head, resolved.chosen)
         for author, named in by_author.items():
             latest = [next(filter(self._is_usable, each[::-1]), None) for each in named.values()]
-            decided.pushed[author] = {each.name: each for each in latest if each and each.sha}
-        decided.proposals = await self._proposals(own.trust, decided)
-        return decided
+            resolved.pushed[author] = {each.name: each for each in latest if each and each.sha}
+        resolved.proposals = await self._proposals(own.trust, resolved)
+        return resolved
 
-    async def _check_whole(self, counting: list[Claim], others: Mapping[str, list[Claim]]) -> None:
-        """Check new values. A failure holds for one person: good values can fail with bad ones."""
+    async def _check_complete(
+        self, counting: list[Claim], others: Mapping[str, list[Claim]]
+    ) -> None:
+        """Check new values. A failure is recorded per person, as good values can fail with bad."""
         record, whole = self._record, self._record.whole
         if self._taken_count != len(record.taken):
             self._taken_count, self._broken = len(record.taken), set()
@@ -98,14 +100,14 @@ class Referee:
             )
             for who, claims in {"": counting, **others}.items()
         }
-        types = await checking.types_of(self._path, set().union(*unknown.values()))
+        types = await checks.types_of(self._path, set().union(*unknown.values()))
         for who, shas in unknown.items():
             found = [sha for sha in shas if sha in types and sha not in whole]
             if found:
                 tips = {each.name: each.sha for each in counting if each.sha and each.sha in whole}
                 halvings = STRANGER_HALVINGS_MAX if who else -1
-                found = await checking.find_whole(self._path, found, tips.values(), halvings)
-                for sha in await checking.find_listable(self._path, found, halvings):
+                found = await checks.find_complete(self._path, found, tips.values(), halvings)
+                for sha in await checks.find_listable(self._path, found, halvings):
                     whole[sha] = types[sha]
                 record.unlistable.update((who, sha) for sha in found if sha not in whole)
             self._broken.update((who, sha) for sha in shas.keys() - found)
@@ -116,31 +118,31 @@ class Referee:
         kind = self._record.whole.get(claim.sha)
         return kind == "commit" if claim.name.startswith(HEADS) else kind is not None
 
-    async def _apply(self, history: History, decided: Decided) -> None:
+    async def _apply(self, history: History, resolved: ResolvedRefs) -> None:
         by_name = defaultdict(list)
         for claim in history.claims:
             if claim.author in history.trust.counted:
                 by_name[claim.name].append(claim)
-        decided.conflicts = [each for each in decided.conflicts if each.other.name not in by_name]
+        resolved.conflicts = [each for each in resolved.conflicts if each.other.name not in by_name]
         for name, claims in by_name.items():
             found = await self._decide_ref(history, claims)
-            standing = rules.standing(claims, history.clocks)
-            decided.behind += [claim for claim in standing if not self._is_usable(claim)]
-            if len(list(filter(self._is_usable, standing))) > 1:
-                decided.concurrent += found[:1]
+            current = rules.unreplaced(claims, history.clocks)
+            resolved.behind += [claim for claim in current if not self._is_usable(claim)]
+            if len(list(filter(self._is_usable, current))) > 1:
+                resolved.concurrent += found[:1]
             if found and found[0].sha:
-                decided.chosen[name] = found[0]
+                resolved.chosen[name] = found[0]
             elif found:
-                decided.chosen.pop(name, None)
-            decided.conflicts += [
+                resolved.chosen.pop(name, None)
+            resolved.conflicts += [
                 Conflict(rules.conflict_ref(other), found[0], other) for other in found[1:]
             ]
         for update in history.updates:
             if update.head and history.trust.sets_head(update.author):
-                decided.head = update.head
+                resolved.head = update.head
 
     async def _decide_ref(self, history: History, claims: Sequence[Claim]) -> list[Claim]:
-        """Apply the rule until it asks nothing that git has not answered."""
+        """Apply the rule repeatedly, until git has answered every ancestry query it makes."""
         asked: set[tuple[str, str]] = set()
         usable = list(filter(self._is_usable, claims))
 
@@ -156,28 +158,28 @@ class Referee:
                 return found
             while asked:
                 pair = asked.pop()
-                self._contains[pair] = await checking.contains(self._path, *pair)
+                self._contains[pair] = await checks.contains(self._path, *pair)
 
-    async def _proposals(self, trust: Trust, decided: Decided) -> dict[str, Claim]:
+    async def _proposals(self, trust: Trust, resolved: ResolvedRefs) -> dict[str, Claim]:
         by_name = defaultdict(list)
-        shown = {each.other for each in decided.conflicts}
-        for author, claims in decided.pushed.items():
+        shown = {each.other for each in resolved.conflicts}
+        for author, claims in resolved.pushed.items():
             proposes = author not in trust.counted or trust.threshold > 1
-            # The others push over a person who counts only here, without force.
+            # Other maintainers push without force over somebody whom only the viewer added.
             is_added = author != trust.owner and author not in trust.named
             for name, claim in claims.items():
-                base = decided.chosen.get(name)
+                base = resolved.chosen.get(name)
                 is_replaced = is_added and base is not None and claim not in shown
                 if (proposes or is_replaced) and (base is None or base.sha != claim.sha):
                     by_name[name].append(claim)
         found: dict[str, Claim] = {}
         for name, offered in by_name.items():
             unmerged = {str(claim.sha) for claim in offered}
-            base = decided.chosen.get(name)
+            base = resolved.chosen.get(name)
             if base and name.startswith(HEADS):
                 asked = lines_of(*unmerged, f"^{base.sha}")
                 ended = await run_git(self._path, "rev-list", "--stdin", data=asked)
-                if ended.code == 0:  # a proposal beyond the limits must not close the repository
+                if ended.code == 0:  # a proposal beyond the limits must not break the repository
                     unmerged &= set(ended.output.decode().split())
             found |= {rules.proposal_ref(c.author, name): c for c in offered if c.sha in unmerged}
         clashing = rules.clashing(found)

@@ -1,7 +1,7 @@
-"""The view of repositories: which there are, and which messages belong to each.
+"""The views of repositories, their messages and their releases.
 
-Private ones have the same tables in private.db, with ``private_`` before each name. Public stars
-and names are in the views that all apps share.
+Private ones have the same tables in private.db, with the prefix ``private_``. Public stars and
+names are in the views that all apps share.
 """
 
 from collections.abc import Sequence
@@ -21,19 +21,19 @@ Rows = list[tuple[SqlValue, ...]]
 
 
 def private_sql(sql: str) -> str:
-    """Return SQL about the public tables of this app for the private ones."""
+    """Rewrite SQL for this app's public tables to use the private ones."""
     return sql.replace(" git_", " private_git_")
 
 
 def read(peer: Peer, is_private: bool, sql: str, *bindings: SqlValue) -> Rows:
-    """Ask the public or the private tables; the SQL names the public ones."""
+    """Query the public or the private tables. The SQL names the public ones."""
     if is_private:
         return peer.private.views.read(private_sql(sql), bindings)
     return peer.views.read(sql, bindings)
 
 
 def read_both(peer: Peer, sql: str, *bindings: SqlValue) -> Rows:
-    """Ask the public tables, and the private ones if the caller may read them."""
+    """Query the public tables, and the private ones if the caller may read them."""
     rows = read(peer, False, sql, *bindings)
     with suppress(ApiError):
         rows += read(peer, True, sql, *bindings)
@@ -85,3 +85,34 @@ class PrivateReposView(ReposView):
     schema = private_sql(ReposView.schema)
     _add_repo = private_sql(ReposView._add_repo)
     _add_message = private_sql(ReposView._add_message)
+
+
+class ReleasesView:
+    """Releases by repository and author, so that strangers' releases are never read."""
+
+    name = "git_releases"
+    title = N_("Repositories")
+    version = 1
+    types = frozenset({"git-release"})
+    schema = """
+    CREATE TABLE git_releases(
+        repo TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL, key TEXT NOT NULL,
+        PRIMARY KEY (repo, author, sequence)) STRICT, WITHOUT ROWID;
+    """
+    _add = "INSERT OR IGNORE INTO git_releases VALUES (?, ?, ?, ?)"
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add releases."""
+        for row in rows:
+            repo = None if isinstance(row.content, str) else row.content.get("repo")
+            if row.type in self.types and is_msg_id(repo):
+                db.execute(self._add, (repo, row.feed, row.sequence, row.key))
+
+
+class PrivateReleasesView(ReleasesView):
+    """The releases of private repositories."""
+
+    name = "private_git_releases"
+    title = N_("Private repositories")
+    schema = private_sql(ReleasesView.schema)
+    _add = private_sql(ReleasesView._add)

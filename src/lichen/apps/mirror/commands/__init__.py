@@ -1,4 +1,4 @@
-"""The mirror in a terminal."""
+"""The commands of the mirror app."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _

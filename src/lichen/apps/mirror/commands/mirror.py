@@ -1,4 +1,4 @@
-"""``mirror``: add, remove, list, publish, copies and quota."""
+"""The ``lichen mirror`` commands."""
 
 import json
 from collections.abc import Sequence
@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from lichen.apps.mirror import telling
+from lichen.apps.mirror import texts
 from lichen.apps.mirror.commands import SUMMARY
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX
 from lichen.cli.app import Content, Naming
@@ -63,20 +63,20 @@ async def list_command(session: Session, who: str | None) -> None:
         status: Any = {"lists": []} if owner else await client.call("mirror.quota")
         await names.learn(entry["id"] for entry in entries)
     for entry in entries:
-        feed, source, lines = entry["id"], entry["listedBy"], telling.entry_lines(WORDS, entry)
-        lines[0] += f" · {telling.copies_text(WORDS, entry['copies'])}"
+        feed, source, lines = entry["id"], entry["listedBy"], texts.entry_lines(WORDS, entry)
+        lines[0] += f" · {texts.copies_text(WORDS, entry['copies'])}"
         if feed in status["lists"]:
             lines.append(_("You follow their list."))
         elif source in status["lists"]:
             lines.append(_("From the list of {name}").format(name=names.name(source)))
-        # The beginning of an id finds only feeds that have messages here.
+        # An id prefix finds only feeds that have stored messages.
         title = names.name(feed) if entry["size"] else feed
         session.out.value(entry, "\n".join([title, *map(indented, lines)]))
     session.out.flush()
     if not entries:
         session.out.words(_("No feeds are listed."))
     if not owner:
-        session.out.words("\n".join(telling.status_lines(WORDS, status)))
+        session.out.words("\n".join(texts.status_lines(WORDS, status)))
 
 
 @command(
@@ -110,9 +110,9 @@ async def copies_command(session: Session, who: str | None) -> None:
         feed, names = None if who is None else await resolve(client, who, FEED), Names(client)
         copies: Any = await client.call("mirror.copies", {"id": feed})
         await names.learn(holder["id"] for holder in copies["holders"])
-    lines = [telling.copies_text(WORDS, copies)]
+    lines = [texts.copies_text(WORDS, copies)]
     for each in copies["holders"]:
-        parts = names.name(each["id"]), telling.messages_text(WORDS, each), local_time(each["time"])
+        parts = names.name(each["id"]), texts.messages_text(WORDS, each), local_time(each["time"])
         lines.append(indented("  ".join(parts)))
     session.out.value(copies, "\n".join(lines))
     session.out.flush()
@@ -130,11 +130,11 @@ async def quota_command(
     sizes = {"total": total and total * MEGABYTE, "perFeed": per_feed and per_feed * MEGABYTE}
     async with session.client() as client:
         status: Any = await client.call("mirror.quota", {**sizes, "feeds": feeds})
-    session.out.value(status, "\n".join(telling.status_lines(WORDS, status)))
+    session.out.value(status, "\n".join(texts.status_lines(WORDS, status)))
 
 
 def mirror_line(_content: Content, _author: str, _names: Naming) -> str:
-    """Tell that somebody has changed their list."""
+    """Describe a change of somebody's list."""
     return _("updates their list of mirrored feeds")
 
 

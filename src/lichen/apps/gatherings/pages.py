@@ -1,0 +1,271 @@
+"""The pages of gatherings: lists, details, the form, reminders and calendars.
+
+The form carries a digest of each detail as it was displayed. Only the details that the user changed
+are published, so a form that was open for a long time does not undo other people's changes.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterable, Mapping
+from functools import partial
+from urllib.parse import quote
+
+from lichen.apps.gatherings import actions, icalendar, reminders, times
+from lichen.apps.gatherings.app import path_of
+from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
+from lichen.apps.gatherings.queries import (
+    LISTS,
+    Gathering,
+    attendees_of,
+    cause_of,
+    folded,
+    host_version,
+    list_gatherings,
+    open_gathering,
+    read_gatherings,
+)
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.node.attachments.attaching import label_of
+from lichen.node.attachments.pictures import prepare_picture
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Page, Sent, Shown, Visit, Watch, digest_of
+from lichen.node.paths import message_of, segment_of
+from lichen.node.times.zones import zone_names
+from lichen.people.circle import BLOCKS, circle_of
+from lichen.words import Words
+
+PAGE_ROWS = 30
+"""The number of gatherings on a page."""
+ATTENDEES_SHOWN_MAX = 200
+"""The number of attendees shown with name and picture. The rest are only counted."""
+TIMES = frozenset({"start", "end", "zone"})
+"""Details that are only published together."""
+FEEDS = {"attending": "/gatherings/attending.ics", "upcoming": "/gatherings/all.ics"}
+MEDIA_TYPE = "text/calendar; charset=utf-8"
+_DOWNLOAD = {"content-disposition": "attachment"}
+
+
+def key_in(segment: str) -> MsgId | None:
+    """Return the message id in a URL segment, or None."""
+    try:
+        return message_of(segment)
+    except ValueError:
+        return None
+
+
+async def gathering_at(visit: Visit) -> Gathering:
+    """Return the gathering that the path names. Raises ApiError."""
+    return await open_gathering(visit.peer, key_in(visit.path["gathering"]))
+
+
+async def show_list(visit: Visit) -> Answer:
+    """Show the reminders that are due, and a page of a list."""
+    peer, query, now_ms = visit.peer, visit.query, visit.now * 1000
+    which = query["list"] if query.get("list") in LISTS else "upcoming"
+    await folded(peer)
+    after = await open_gathering(peer, key_in(query["after"])) if "after" in query else None
+    found = await asyncio.to_thread(list_gatherings, peer, which, now_ms, PAGE_ROWS + 1, after)
+    due = await asyncio.to_thread(reminders.due, peer, now_ms)
+    return Shown(
+        "gatherings/all.html",
+        {
+            "which": which,
+            "gatherings": found[:PAGE_ROWS],
+            "has_more": len(found) > PAGE_ROWS,
+            "due": due,
+            "spans": await asyncio.to_thread(_spans, visit.words, [*found, *due]),
+            "faces": await peer.faces(each.host for each in found),
+        },
+    )
+
+
+async def show_one(visit: Visit) -> Answer:
+    """Show a gathering and who attends."""
+    peer, words, now_ms = visit.peer, visit.words, visit.now * 1000
+    one = await gathering_at(visit)
+    attendees = (await asyncio.to_thread(attendees_of, peer, one.id))[:ATTENDEES_SHOWN_MAX]
+    due = await asyncio.to_thread(reminders.due, peer, now_ms)
+    cause = cause_of(circle_of(peer, peer.id), one)
+    named = cause.named if cause else ()
+    hosts = await asyncio.to_thread(host_version, peer, one)
+    return Shown(
+        "gatherings/one.html",
+        {
+            "gathering": one,
+            "spans": await asyncio.to_thread(_spans, words, [one]),
+            "local_span": times.format_span(words, one.start_ms, one.end_ms, times.local_zone()),
+            "hosts": hosts,
+            "hosts_span": times.format_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
+            "picture": _picture(visit, one),
+            "attendees": attendees,
+            "is_due": any(each.id == one.id for each in due),
+            "is_blocked": peer.relation(one.host) == BLOCKS,
+            "cause": cause,
+            "version": digest_of([one]),
+            "faces": await peer.faces([one.host, *one.editors, *attendees, *named]),
+        },
+    )
+
+
+async def watch_one(visit: Visit) -> JsonValue:
+    """Return the version of the gathering in the query parameter ``of``."""
+    return {"version": digest_of(await _requested(visit))}
+
+
+async def watch_lines(visit: Visit) -> JsonValue:
+    """Return title, time and place of the gatherings in ``of``, for their cards on other pages."""
+    found = await _requested(visit)
+    spans = await asyncio.to_thread(_spans, visit.words, found)
+    return {
+        segment_of(each.id): {
+            "text": " · ".join(filter(None, (each.title, spans[each.id], each.location))),
+            "mayChange": True,
+        }
+        for each in found
+    }
+
+
+async def _requested(visit: Visit) -> list[Gathering]:
+    keys = set(filter(None, map(key_in, visit.query.get("of", "").split(",")[:PAGE_ROWS])))
+    return list((await asyncio.to_thread(read_gatherings, visit.peer, keys)).values())
+
+
+def _picture(visit: Visit, one: Gathering) -> str:
+    """Return the picture as Markdown, or "" if showing it would fetch a stranger's blob."""
+    if one.image is None:
+        return ""
+    peer, source = visit.peer, visit.peer.log.get(one.sources["image"])
+    if peer.blobs.size(one.image) is None and not (source and peer.is_kept(source.feed)):
+        return ""
+    label = label_of(one.image_name or visit.words.gettext("Picture"), LINE_CHARACTERS_MAX)
+    return f"![{label}]({one.image})"
+
+
+def _spans(words: Words, gatherings: Iterable[Gathering]) -> dict[MsgId, str]:
+    return {
+        each.id: times.format_span(words, each.start_ms, each.end_ms, each.zone)
+        for each in gatherings
+    }
+
+
+async def show_form(visit: Visit) -> Answer:
+    """Show the form, empty or with the details of a gathering."""
+    old = await gathering_at(visit) if "gathering" in visit.path else None
+    typed = await asyncio.to_thread(actions.details_of, old)
+    return _form(old, typed, {name: digest_of(text) for name, text in typed.items()})
+
+
+async def save(visit: Visit) -> Answer:
+    """Publish the form. On an error, show it again with the user's input."""
+    peer, form = visit.peer, visit.form
+    old = await gathering_at(visit) if "gathering" in visit.path else None
+    typed = {name: form.get(name, "") for name in actions.DETAILS}
+    was = {name: form.get(f"was-{name}", "") for name in actions.DETAILS}
+    if form.get("no-image"):
+        typed["image"] = ""
+    try:
+        if (upload := visit.uploads.get("picture")) is not None:
+            picture = await prepare_picture(upload.data)
+            typed["image"] = await peer.blobs.add(picture, is_shared=False)
+        if old is None:
+            written = await actions.create(peer, typed)
+        else:
+            changed = {name for name, text in typed.items() if digest_of(text) != was[name]}
+            names = changed | TIMES if changed & TIMES else changed
+            written = await actions.change(peer, old.id, {name: typed[name] for name in names})
+    except ApiError as error:
+        return _form(old, typed, was, error)
+    # The form's token tells static/drafts.js which draft was published.
+    return Moved(f"{path_of(written.id)}?saved={quote(form.get('once', ''), errors='replace')}")
+
+
+async def attend(visit: Visit) -> Answer:
+    """Publish whether the owner attends."""
+    answer = visit.form.get("answer")
+    if answer not in {"yes", "no"}:
+        raise ApiError("usage", visit.words.gettext("This form could not be read."))
+    written = await actions.attend(visit.peer, key_in(visit.path["gathering"]), answer == "yes")
+    return Moved(path_of(written.id))
+
+
+def _form(
+    old: Gathering | None,
+    typed: actions.Details,
+    was: Mapping[str, str],
+    error: ApiError | None = None,
+) -> Answer:
+    data = {
+        "gathering": old,
+        "typed": typed,
+        "was": was,
+        "zones": zone_names(),
+        "line_max": LINE_CHARACTERS_MAX,
+        "fault": error,
+    }
+    return Shown("gatherings/form.html", data, 400 if error else 200)
+
+
+async def show_settings(visit: Visit) -> Answer:
+    """Show when reminders are due, and the addresses of the feeds."""
+    data = {
+        "lead": reminders.lead_of(visit.peer),
+        "paths": FEEDS,
+        "addresses": {which: visit.feed_url(path) for which, path in FEEDS.items()},
+        "is_saved": "saved" in visit.query,
+    }
+    return Shown("gatherings/calendar.html", data)
+
+
+async def save_settings(visit: Visit) -> Answer:
+    """Save how early reminders are due."""
+    reminders.set_lead(visit.peer, visit.form.get("lead"))
+    return Moved("/gatherings/calendar?saved")
+
+
+async def dismiss(visit: Visit) -> Answer:
+    """Dismiss the reminder of a gathering."""
+    gathering = await gathering_at(visit)
+    reminders.dismiss(visit.peer, [gathering])
+    return Moved(path_of(gathering.id) if visit.form.get("back") == "one" else "/gatherings")
+
+
+async def watch_due(visit: Visit) -> JsonValue:
+    """Return the number of reminders that are due."""
+    # visit.now is the time at which the page was opened, so it cannot be used here.
+    return len(await asyncio.to_thread(reminders.due, visit.peer, time.time() * 1000))
+
+
+async def send_feed(which: str, visit: Visit) -> Answer:
+    """Send a list as a calendar."""
+    peer, now_ms = visit.peer, visit.now * 1000
+    await folded(peer)
+    text = await asyncio.to_thread(icalendar.encode_feed, peer, which, now_ms, visit.words)
+    return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
+
+
+async def send_file(visit: Visit) -> Answer:
+    """Send one gathering as a calendar."""
+    text = icalendar.encode_file(visit.peer, await gathering_at(visit), visit.words)
+    return Sent(text.encode(), MEDIA_TYPE, _DOWNLOAD)
+
+
+PAGES = (
+    Page("/gatherings", show_list),
+    Page("/gatherings/new", show_form),
+    Page("/gatherings/new", save, "POST"),
+    Page("/gatherings/calendar", show_settings),
+    Page("/gatherings/calendar", save_settings, "POST"),
+    *(Page(path, partial(send_feed, which), is_feed=True) for which, path in FEEDS.items()),
+    Page("/gatherings/{gathering}", show_one),
+    Page("/gatherings/{gathering}/edit", show_form),
+    Page("/gatherings/{gathering}/edit", save, "POST"),
+    Page("/gatherings/{gathering}/attend", attend, "POST"),
+    Page("/gatherings/{gathering}/dismiss", dismiss, "POST"),
+    Page("/gatherings/{gathering}/gathering.ics", send_file),
+)
+WATCHES = (
+    Watch("gatherings.due", watch_due),
+    Watch("gatherings.one", watch_one),
+    Watch("gatherings.lines", watch_lines),
+)

@@ -1,1 +1,0 @@
-"""What the pages read: trees, commits, diffs, formatted files, releases."""

@@ -1,0 +1,58 @@
+"""Helpers for the git commands: the working copy, its remotes, and lists and warnings."""
+
+import os
+import subprocess
+import sysconfig
+
+from lichen.apps.git.content import listed
+from lichen.apps.git.process import find_git
+from lichen.cli.command import OPENS_DATA, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session, member
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.words import parse_phrase
+
+EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
+
+
+def local_git(*arguments: str) -> str | None:
+    """Run git in the current folder and return its output; None if it fails."""
+    done = subprocess.run([find_git(), *arguments], capture_output=True, check=False)  # noqa: S603 (the user's git)
+    return None if done.returncode else done.stdout.decode("utf-8", "replace").strip()
+
+
+def helper_environment(session: Session) -> dict[str, str]:
+    """Return an environment in which git finds the remote helper, and the helper this peer."""
+    path = os.pathsep.join((sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)))
+    return {**os.environ, "PATH": path, "LICHEN_HOME": str(session.home.directory)}
+
+
+def ssb_remotes() -> dict[str, str]:
+    """Return the ``ssb:`` remotes of the current folder, with their URLs."""
+    output = local_git("config", "--get-regexp", r"^remote\..*\.url$", "^ssb:") or ""
+    rows = (line.partition(" ") for line in output.splitlines())
+    return {key.removeprefix("remote.").removesuffix(".url"): url for key, _space, url in rows}
+
+
+def resolve_repo(given: str | None) -> str:
+    """Resolve the argument REPO, which may name a remote or be absent. Raises ApiError."""
+    remotes = ssb_remotes()
+    if given:
+        return remotes.get(given, given)
+    for name in ("origin", "ssb", *remotes):
+        if name in remotes:
+            return remotes[name]
+    raise usage_error(
+        _("This folder has no ssb:// remote."),
+        _("Name a repository from lichen git list, or make one with lichen git create."),
+    )
+
+
+def print_phrases(session: Session, answer: JsonValue, name: str) -> None:
+    """Say the phrases in a member of an answer, and replace them there by their texts."""
+    texts = [WORDS.tell(parse_phrase(each) or str(each)) for each in listed(member(answer, name))]
+    for text in texts:
+        session.out.words(text)
+    if texts and isinstance(answer, dict):
+        answer[name] = [*texts]

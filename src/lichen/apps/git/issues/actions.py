@@ -1,0 +1,307 @@
+"""Creating, editing, reviewing and merging issues and pull requests. All raise ApiError."""
+
+import asyncio
+import os
+from typing import Annotated, Literal
+
+import msgspec
+
+from lichen.apps.git.content import HEADS, Content, Repo
+from lichen.apps.git.issues import content, pulls, queries, rules
+from lichen.apps.git.issues.content import ISSUE, PULL, Change, Line, Review
+from lichen.apps.git.issues.push_hook import merged_item, publish_item
+from lichen.apps.git.issues.rules import Issue
+from lichen.apps.git.issues.view import PrivateIssuesView
+from lichen.apps.git.limits import WAIT_S
+from lichen.apps.git.process import read_git, run_git
+from lichen.apps.git.remote.actions import publish_push, pushable_refs
+from lichen.apps.git.remote.push import Push
+from lichen.apps.git.repos.actions import publish_to
+from lichen.apps.git.repos.checks import contains
+from lichen.apps.git.repos.lookup import open_repo
+from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.queries import trust_of
+from lichen.apps.git.repos.replication import wait_until_indexed
+from lichen.apps.git.viewer.text import path_bytes
+from lichen.apps.git.viewer.trees import checked_path
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.node.app import to_json
+from lichen.node.errors import ApiError
+from lichen.node.paths import segment_of
+from lichen.node.peer import Peer
+from lichen.node.posts.asking import Options
+from lichen.node.posts.linking import Linked, link_text
+from lichen.store.views.queries import EVERYTHING
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+_Count = Annotated[int, msgspec.Meta(ge=0, le=EVERYTHING)]
+_VERDICTS = {"approve": "Approved.", "changes": "Changes requested."}
+"""The default text of a review, since other apps show only the text."""
+
+
+class Asked(msgspec.Struct, frozen=True, rename="camel"):
+    """What methods and forms take; see docs/git-issues.md."""
+
+    repo: str = ""
+    id: str = ""
+    pulls: bool = False
+    state: Literal["open", "closed", "merged", "all"] = "open"
+    label: str = ""
+    assignee: str = ""
+    search: str = ""
+    limit: _Count = 100
+    before: _Count = EVERYTHING
+    title: str | None = None
+    text: str | None = None
+    people: dict[str, str | None] = {}
+    open: bool | None = None
+    draft: bool | None = None
+    labels: dict[str, bool] = {}
+    assignees: dict[FeedId, bool] = {}
+    base: str = ""
+    head: str = ""
+    head_repo: str = ""
+    revision: str = ""
+    since: str = ""
+    path: str = ""
+    line: _Count = 0
+    side: Literal["old", "new"] = "new"
+    verdict: Literal["", "approve", "changes"] = ""
+    comment: str = ""
+    emoji: str = queries.LIKE
+
+
+def parse_asked(options: Options) -> Asked:
+    """Read the options of a method or the fields of a form; null is the default."""
+    given = {name: value for name, value in options.items() if value is not None}
+    try:
+        return msgspec.convert(given, Asked, strict=False)
+    except msgspec.ValidationError as error:
+        raise ApiError("usage", str(error)) from error
+
+
+async def _link(peer: Peer, asked: Asked) -> Linked:
+    text = (asked.text or "").replace("\r\n", "\n").strip("\n").rstrip()
+    return await link_text(peer, text, {"people": {**asked.people}})
+
+
+async def _publish(peer: Peer, repo: Repo, members: Content, linked: Linked) -> MsgId:
+    if linked.mentions:
+        members["mentions"] = linked.mentions
+    stored = await publish_to(peer, repo, members)
+    linked.share(peer)
+    return stored.key
+
+
+async def create(peer: Peer, repo: Repo, asked: Asked) -> MsgId:
+    """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
+    linked = await _link(peer, asked)
+    members: Content = {"type": ISSUE, "project": repo.id}
+    async with peer.lock("git.issues"):
+        if asked.pulls:
+            members = await _pull(peer, repo, asked)
+        members["text"] = content.encode_text(asked.title or "", linked.said.text)
+        return await _publish(peer, repo, members, linked)
+
+
+async def _pull(peer: Peer, repo: Repo, asked: Asked) -> Content:
+    source = await open_repo(peer, asked.head_repo or repo.id)
+    if not pulls.may_offer(source, repo):
+        raise ApiError("refused", N_("Not all readers of this repository can read that branch."))
+    mirror = await open_mirror(peer, repo)
+    base, head = (asked.base or mirror.head).removeprefix(HEADS), asked.head.removeprefix(HEADS)
+    commit = pushable_refs(await open_mirror(peer, source), peer.id).get(HEADS + head)
+    if HEADS + base not in mirror.refs:
+        raise pulls.no_branch(base)
+    if commit is None:
+        raise ApiError("not-found", pulls.no_branch(head).message, N_("Push it first."))
+    if await contains(mirror.path, mirror.refs[HEADS + base], commit):
+        raise ApiError("usage", N_("There are no new commits for {name}.", name=base))
+    await queries.folded(peer)
+    for each in await asyncio.to_thread(lambda: list(queries.issues_of(peer, repo, PULL))):
+        pull = pulls.pull_of(each)
+        is_same = (pull.base, pull.head_repo, pull.head) == (base, source.id, head)
+        if is_same and each.state == "open" and each.author == peer.id:
+            raise ApiError("refused", N_("This branch has a pull request: {id}", id=each.id))
+    return content.encode_pull(repo.id, base, source.id, head, commit) | {
+        "draft": bool(asked.draft)
+    }
+
+
+async def comment(peer: Peer, issue: Issue, asked: Asked) -> MsgId:
+    """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
+    linked = await _link(peer, asked)
+    text = linked.said.text or _VERDICTS.get(asked.verdict)
+    if not text:
+        raise ApiError("usage", N_("A comment needs a text."))
+    members: Content = {"type": "post", "text": text, "root": issue.id}
+    members |= {"branch": [*rules.latest_of(issue)], "issue": issue.id, "repo": issue.repo.id}
+    if asked.verdict or asked.path:
+        pulls.pull_of(issue)
+        revision = pulls.pick(await pulls.revisions(peer, issue), asked.revision)
+        if asked.verdict:
+            if issue.author == peer.id:
+                raise ApiError("refused", N_("You cannot review your own pull request."))
+            members["review"] = to_json(Review(revision.commit, asked.verdict))
+        if asked.path:
+            async with pulls.compare(peer, issue, revision, WAIT_S) as one:
+                members["line"] = to_json(await _line(one, asked))
+    return await _publish(peer, issue.repo, members, linked)
+
+
+async def _line(one: pulls.Comparison, asked: Asked) -> Line:
+    commit = one.start if asked.side == "old" else one.commit
+    path = checked_path(asked.path.removeprefix("./"))
+    ended = await run_git(one.path, "cat-file", "blob", f"{commit}:{os.fsdecode(path_bytes(path))}")
+    if not 0 < asked.line <= len(ended.output.splitlines()):
+        words = N_(
+            "This revision has no line {place}.", place=f"{clean_line(path, 200)}:{asked.line}"
+        )
+        raise ApiError("not-found", words)
+    return Line(one.commit, path, asked.line, asked.side)
+
+
+async def edit(peer: Peer, key: str, asked: Asked) -> MsgId | None:
+    """Publish what differs from the current state. Return None if nothing does."""
+    linked = await _link(peer, asked)
+    async with peer.lock("git.issues"):
+        issue = await queries.open_issue(peer, key)
+        change = _difference(issue, asked, linked.said.text)
+        if change == Change():
+            return None
+        if issue.state == "merged" and change.open:
+            raise ApiError("refused", N_("A merged pull request cannot be reopened."))
+        is_maintainer = peer.id in trust_of(peer, issue.repo).counted
+        if rules.allowed(issue, change, peer.id, is_maintainer) != change:
+            hint = N_(
+                "Maintainers set labels and assignees. The author changes the description. "
+                "Both can change title and state."
+            )
+            raise ApiError("refused", N_("This change of yours would not count."), hint)
+        linked.mentions.extend(
+            {"link": feed} for feed, is_set in change.assignees.items() if is_set
+        )
+        item = rules.encode_change(issue, change)
+        members: Content = {"type": "issue-edit", "root": issue.id, "issues": [item]}
+        return await _publish(peer, issue.repo, members, linked)
+
+
+def _difference(issue: Issue, asked: Asked, text: str) -> Change:
+    if not all(map(is_feed_id, asked.assignees)):
+        raise ApiError("usage", N_("Give people by their full ids."))
+    if asked.draft is not None:
+        pulls.pull_of(issue)
+    most = content.LABEL_CHARACTERS_MAX
+    if not all(content.label_of(name) and len(name) <= most for name in asked.labels):
+        raise ApiError("usage", N_("A label has between 1 and {most} characters.", most=most))
+    title = issue.title if asked.title is None else content.checked_title(asked.title)
+    labels = {content.label_of(name): is_set for name, is_set in asked.labels.items()}
+    return Change(
+        open=None if asked.open == (issue.state == "open") else asked.open,
+        draft=None if asked.draft == issue.is_draft else asked.draft,
+        title=None if title == issue.title else title,
+        text=None if asked.text is None or text == issue.text else text,
+        labels={name: value for name, value in labels.items() if value != (name in issue.labels)},
+        assignees={
+            who: value
+            for who, value in asked.assignees.items()
+            if value != (who in issue.assignees)
+        },
+    )
+
+
+async def react(peer: Peer, issue: Issue, asked: Asked) -> MsgId | None:
+    """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
+    start = "%" + asked.comment.removeprefix("%").partition("…")[0]
+    keys = (
+        [each.id for each in issue.events if each.id.startswith(start)]
+        if asked.comment
+        else [issue.id]
+    )
+    if len(keys) != 1:
+        raise ApiError(
+            "not-found", N_("No single comment begins with {id}.", id=clean_line(start, 60))
+        )
+    if asked.emoji and queries.emoji_of(asked.emoji) != asked.emoji:
+        raise ApiError("usage", N_("A reaction is one emoji."))
+    given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
+    if asked.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
+        return None
+    vote: Content = {
+        "link": keys[0],
+        "value": int(bool(asked.emoji)),
+        "expression": asked.emoji or "Unlike",
+    }
+    return (await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key
+
+
+async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
+    """Merge the latest revision, which must be ``seen``, or else the one that was reviewed.
+
+    The push that this publishes marks the pull request as merged.
+    """
+    await wait_until_indexed(
+        peer, issue.repo, PrivateIssuesView.name if issue.repo.is_private else "index"
+    )
+    issue = await queries.open_issue(peer, issue.id)
+    branch = pulls.pull_of(issue).base
+    if peer.id not in trust_of(peer, issue.repo).counted:
+        raise ApiError("refused", N_("Only maintainers can merge."))
+    if issue.state != "open" or issue.is_draft:
+        raise ApiError("refused", N_("Only an open pull request that is no draft can be merged."))
+    known = await pulls.revisions(peer, issue)
+    wanted, review = pulls.pick(known, seen), issue.reviews.get(peer.id)
+    if (review.commit if review and not seen else wanted.commit) != known[-1].commit:
+        raise ApiError("refused", N_("There is a newer revision. Look at it first."))
+    async with pulls.compare(peer, issue, known[-1], WAIT_S) as one:
+        name = HEADS + branch
+        if any(claim.name == name for claim in one.base.resolved.behind):
+            words = N_("The last push to {name} is not here yet.", name=branch)
+            hint = N_("Run: {command}", command=f"lichen git sync {issue.repo.url}")
+            raise ApiError("unreachable", words, hint)
+        if (tip := one.base.refs.get(name)) is None:
+            raise pulls.no_branch(branch)
+        if await contains(one.path, tip, one.commit):
+            await publish_item(peer, issue.repo, merged_item(issue, one.commit))
+            notes: list[str] = [N_("Merged {id}", id=issue.id)]
+            return Push(one.base, one.path, {}, {}, {}, {}, notes=notes)
+        merged = await _merged(peer, issue, one, tip)
+        return await publish_push(peer, issue.repo, one.path, {name: merged}, expected={name: tip})
+
+
+async def _merged(peer: Peer, issue: Issue, one: pulls.Comparison, tip: str) -> str:
+    if one.start == tip:
+        return one.commit
+    hint = N_(
+        "Get the commits with lichen git pr checkout {id}, merge them, and push.", id=issue.id[:9]
+    )
+    # The diff starts at one merge base. With several, a merge can change what it does not show.
+    bases = await read_git(one.path, "merge-base", "--all", tip, one.commit)
+    if bases.decode().split() != [one.start]:
+        raise ApiError("refused", N_("These branches have several merge bases."), hint)
+    options = ("--write-tree", "--name-only", "--no-messages", "-z")
+    ended = await run_git(one.path, "merge-tree", *options, tip, one.commit)
+    tree, *files = ended.output.decode("utf-8", "replace").strip("\0\n").split("\0")
+    if ended.code != 0:
+        words = (
+            N_("These files have conflicts: {names}", names=clean_line(", ".join(files), 300))
+            if files
+            else N_("Git could not merge this here; it needs version 2.38 or newer for that.")
+        )
+        raise ApiError("refused", words, hint)
+    name = (await peer.faces([peer.id]))[peer.id].public_name or ""
+    person = {
+        "NAME": name if any(map(str.isalnum, name)) else peer.id[:9],
+        "EMAIL": f"{segment_of(peer.id)}@ssb.invalid",
+    }
+    variables = {
+        f"GIT_{who}_{key}": person[key] for who in ("AUTHOR", "COMMITTER") for key in person
+    }
+    text = f"Merge: {issue.title}\n\nPull request {issue.id}\n".encode()
+    parents = ("-p", tip, "-p", one.commit)
+    output = await read_git(
+        one.path, "commit-tree", tree, *parents, data=text, environment=variables
+    )
+    return output.decode().strip()

@@ -1,0 +1,360 @@
+"""The pages of issues and pull requests."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+import msgspec
+
+from lichen.apps.git.app import issue_path
+from lichen.apps.git.content import HEADS, Repo
+from lichen.apps.git.issues import actions, pulls, queries
+from lichen.apps.git.issues.actions import parse_asked
+from lichen.apps.git.issues.content import ISSUE, PULL, label_of
+from lichen.apps.git.issues.rules import Event, Issue
+from lichen.apps.git.pages.frame import NO_PAGE, mirror_of, repo_of, repo_path, show_in_repo
+from lichen.apps.git.remote.actions import pushable_refs
+from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.queries import forks_of, trust_of
+from lichen.apps.git.repos.view import read
+from lichen.apps.git.viewer.diffs import read_diff
+from lichen.apps.git.viewer.text import text_of
+from lichen.feed.canonical import JsonValue
+from lichen.feed.refs import is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch, digest_of
+from lichen.node.paths import segment_of
+from lichen.node.peer import Peer
+from lichen.node.posts.asking import Options, message_at, number_in
+from lichen.node.posts.forms import TextForm, Typed
+from lichen.node.private import Opened
+from lichen.store.views.queries import EVERYTHING
+from lichen.text.lines import split_commas
+
+ISSUES_SHOWN_MAX = 50
+"""The number of issues on one page."""
+EVENTS_SHOWN_MAX = 100
+"""The number of events on one page, since each text is rendered."""
+NOTES_SHOWN_MAX = 300
+"""The number of latest line comments shown in a diff. The discussion has them all."""
+RANGE_DIFF_CHARACTERS_MAX = 500_000
+"""The length of a range-diff on a page. The command prints all of it."""
+
+
+async def issue_at(visit: Visit) -> Issue:
+    """Return the issue that the path names. Raises ApiError."""
+    return await queries.open_issue(visit.peer, message_at(visit))
+
+
+def path_of_message(peer: Peer, opened: Opened) -> str | None:
+    """Return the path of the private issue that a message opens or answers."""
+    member = "issue" if opened.content.get("type") == "post" else "root"
+    keys = [key for key in (opened.stored.key, opened.content.get(member)) if is_msg_id(key)]
+    sql = "SELECT 1 FROM git_issues WHERE key = ?"
+    return next((issue_path(key) for key in keys if read(peer, True, sql, key)), None)
+
+
+async def show_list(kind: str, visit: Visit) -> Shown:
+    """Show the issues or the pull requests of a repository."""
+    peer, mirror = visit.peer, await mirror_of(visit)
+    await queries.folded(peer)
+    filters = {name: visit.query.get(name, "") for name in ("label", "assignee", "search")}
+    filters["state"] = visit.query.get("state", "open")
+    every = queries.issues_of(peer, mirror.repo, kind, number_in(visit, "before") or EVERYTHING)
+    found = await asyncio.to_thread(
+        queries.filter_issues, peer, every, ISSUES_SHOWN_MAX + 1, **filters
+    )
+    data = {
+        "tab": "pulls" if kind == PULL else "issues",
+        "issues": found[:ISSUES_SHOWN_MAX],
+        "has_more": len(found) > ISSUES_SHOWN_MAX,
+        "wishes": filters,
+    }
+    return await show_in_repo(
+        visit, mirror, "git/issues/list.html", data, (each.author for each in found)
+    )
+
+
+async def describe(peer: Peer, issue: Issue) -> dict[str, Any]:
+    """Return the template data that all pages of an issue share."""
+    await asyncio.to_thread(queries.add_reactions, peer, issue)
+    known, maintainers = await pulls.revisions(peer, issue), trust_of(peer, issue.repo).counted
+    return {
+        "tab": "pulls" if issue.pull else "issues",
+        "issue": issue,
+        "here": issue_path(issue.id),
+        "revisions": known,
+        "source": pulls.head_of(peer, issue) if issue.pull else None,
+        "maintainers": maintainers,
+        "involved": sorted(
+            {*maintainers, *queries.people_in(issue), *(each.author for each in known)}
+        ),
+        "version": digest_of([issue, known]),
+    }
+
+
+def events_shown(visit: Visit, issue: Issue) -> tuple[int, int]:
+    """Return the range of events to show; by default the last page."""
+    end = min(number_in(visit, "before") or EVERYTHING, len(issue.events))
+    return max(0, end - EVENTS_SHOWN_MAX), end
+
+
+async def show_files(visit: Visit) -> Shown:
+    """Show commits and changes of a revision; with ``?since`` the range-diff."""
+    peer, issue, query = visit.peer, await issue_at(visit), visit.query
+    pulls.pull_of(issue)
+    data = await describe(peer, issue) | dict.fromkeys(("fault", "revision", "since"))
+    try:
+        data["revision"] = revision = pulls.pick(data["revisions"], query.get("revision", ""))
+        async with pulls.compare(peer, issue, revision) as one:
+            data["commits"] = await pulls.commits_of(one)
+            if query.get("since"):
+                data["since"] = pulls.pick(data["revisions"], query["since"])
+                text = await pulls.range_diff(peer, issue, data["since"], one)
+                data["range_diff"] = text_of(text[:RANGE_DIFF_CHARACTERS_MAX].encode())
+                data["is_cut"] = len(text) > RANGE_DIFF_CHARACTERS_MAX
+            else:
+                diff = await read_diff(one.path, one.start, one.commit, query.get("file", ""))
+                paths = (path for each in diff.files for path in (each.path, each.old_path))
+                data |= {"diff": diff, "notes": _notes(issue, one.commit)}
+                data["coded"] = {path: path.encode().hex() for path in paths}
+    except ApiError as error:
+        data["fault"] = error
+    mirror = await open_mirror(peer, issue.repo)
+    return await show_in_repo(visit, mirror, "git/issues/files.html", data, data["involved"])
+
+
+def _notes(issue: Issue, commit: str) -> dict[str, list[Event]]:
+    notes: dict[str, list[Event]] = {}
+    found = [(each.line, each) for each in issue.events if each.line and each.line.commit == commit]
+    for line, event in found[-NOTES_SHOWN_MAX:]:
+        notes.setdefault(f"{line.side} {line.number} {line.path}", []).append(event)
+    return notes
+
+
+async def watch_issue(visit: Visit) -> JsonValue:
+    """Return a version that changes when the discussion does."""
+    with suppress(ApiError):
+        issue = await queries.open_issue(visit.peer, visit.query.get("id", ""))
+        return {"version": (await describe(visit.peer, issue))["version"]}
+    return {"version": ""}
+
+
+async def watch_revision(visit: Visit) -> JsonValue:
+    """Return a version that changes when the commits of a revision have arrived."""
+    with suppress(ApiError):
+        issue = await queries.open_issue(visit.peer, visit.query.get("id", ""))
+        known = await pulls.revisions(visit.peer, issue)
+        await pulls.fetched(visit.peer, issue, pulls.pick(known, visit.query.get("revision", "")))
+        return {"version": "here"}
+    return {"version": "waiting"}
+
+
+class FormPage(msgspec.Struct, frozen=True):
+    """A page with a text form. ``publish`` returns the path of what it published."""
+
+    repo: Repo
+    path: str
+    template: str
+    blank: Mapping[str, str]
+    publish: Callable[[Options], Awaitable[str]]
+    data: Mapping[str, object] = {}
+    issue: Issue | None = None
+
+    def form(self, visit: Visit) -> TextForm:
+        """Return the text form."""
+        return TextForm(visit, f"git-{digest_of(self.path)}", self.blank, self.repo.is_private)
+
+    async def show(
+        self, visit: Visit, typed: Typed | None = None, error: ApiError | None = None
+    ) -> Shown:
+        """Return the page. ``error`` comes from a button outside the text form."""
+        form = self.form(visit)
+        typed = typed or form.open()
+        data: dict[str, Any] = {**await form.shown(typed), **self.data}
+        data |= {"path": self.path, "fault": error}
+        if self.issue:
+            data |= await describe(visit.peer, self.issue)
+        people = (*data.pop("faces"), *data.get("involved", ()))
+        mirror, status = (
+            await open_mirror(visit.peer, self.repo),
+            400 if error or typed.fault else 200,
+        )
+        return await show_in_repo(visit, mirror, self.template, data, people, status)
+
+
+def pages_of(path: str, make: Callable[[Visit], Awaitable[FormPage]]) -> tuple[Page, ...]:
+    """Return the routes that show a form, submit it and save its drafts."""
+
+    async def show(visit: Visit) -> Answer:
+        return await (await make(visit)).show(visit)
+
+    async def send(visit: Visit) -> Answer:
+        page = await make(visit)
+        sent = await page.form(visit).send(page.publish, page.path)
+        return sent if isinstance(sent, Moved) else await page.show(visit, sent)
+
+    async def save(visit: Visit) -> Answer:
+        return (await make(visit)).form(visit).save()
+
+    return Page(path, show), Page(path, send, "POST"), Page(f"{path}/draft", save, "POST")
+
+
+async def new_form(is_pull: bool, visit: Visit) -> FormPage:
+    """Return the form for a new issue or pull request."""
+    peer, repo, tab = visit.peer, await repo_of(visit), "pulls" if is_pull else "issues"
+    blank = {"title": "", "text": ""}
+    data: dict[str, object] = {"tab": tab}
+    if is_pull:
+        mirror = await open_mirror(peer, repo)
+        blank |= {"base": mirror.head.removeprefix(HEADS), "source": "", "stage": ""}
+        data["bases"] = [name.removeprefix(HEADS) for name in mirror.refs if name.startswith(HEADS)]
+        data["heads"] = await _heads(peer, repo, mirror.refs.get(mirror.head))
+
+    async def publish(fields: Options) -> str:
+        source, _, head = str(fields.get("source", "")).partition(" ")
+        more: Options = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
+        return issue_path(
+            await actions.create(peer, repo, parse_asked({**fields, **more, "pulls": is_pull}))
+        )
+
+    return FormPage(
+        repo, f"{repo_path(repo)}/{tab}/new", "git/issues/new.html", blank, publish, data
+    )
+
+
+async def _heads(peer: Peer, repo: Repo, tip: str | None) -> list[tuple[Repo, str]]:
+    """Return the branches that can be proposed: those of the owner's forks and the repository."""
+    forks = await asyncio.to_thread(forks_of, peer, repo)
+    own = [each for each in forks if each.owner == peer.id and pulls.may_offer(each, repo)]
+    return [
+        (each, name.removeprefix(HEADS))
+        for each in (*own, repo)
+        for name, sha in pushable_refs(await open_mirror(peer, each), peer.id).items()
+        if name.startswith(HEADS) and sha != tip
+    ]
+
+
+async def comment_form(visit: Visit) -> FormPage:
+    """Return the discussion, with the form for a comment or review."""
+    issue, seen = await issue_at(visit), visit.form.get("seen") or visit.query.get("seen", "")
+    path = issue_path(issue.id)
+
+    async def publish(fields: Options) -> str:
+        key = await actions.comment(visit.peer, issue, parse_asked({**fields, "revision": seen}))
+        return f"{path}#m-{segment_of(key)}"
+
+    data = {
+        "seen": seen,
+        "span": events_shown(visit, issue),
+        "is_proposed": "proposed" in visit.query,
+        "is_writing": "text" in visit.form,
+    }
+    return FormPage(
+        issue.repo, path, "git/issues/one.html", {"text": "", "verdict": ""}, publish, data, issue
+    )
+
+
+async def edit_form(visit: Visit) -> FormPage:
+    """Return the form for title and description."""
+    issue = await issue_at(visit)
+    path, blank = issue_path(issue.id), {"title": issue.title, "text": issue.text}
+
+    async def publish(fields: Options) -> str:
+        await actions.edit(visit.peer, issue.id, parse_asked(fields))
+        return path
+
+    return FormPage(
+        issue.repo, f"{path}/edit", "git/issues/write.html", blank, publish, {"line": None}, issue
+    )
+
+
+async def line_form(visit: Visit) -> FormPage:
+    """Return the form for a comment at ``COMMIT-SIDE-NUMBER-PATH``; the path is hexadecimal."""
+    issue, place = await issue_at(visit), visit.path["place"]
+    try:
+        commit, side, number, coded = place.split("-")
+        line = {
+            "revision": commit,
+            "side": side,
+            "line": number,
+            "path": bytes.fromhex(coded).decode(),
+        }
+    except ValueError:
+        raise ApiError("not-found", NO_PAGE) from None
+    path, revision = (
+        issue_path(issue.id),
+        pulls.pick(await pulls.revisions(visit.peer, issue), commit),
+    )
+
+    async def publish(fields: Options) -> str:
+        key = await actions.comment(visit.peer, issue, parse_asked({**fields, **line}))
+        return f"{path}/files?revision={revision.number}#m-{segment_of(key)}"
+
+    return FormPage(
+        issue.repo,
+        f"{path}/line/{place}",
+        "git/issues/write.html",
+        {"text": ""},
+        publish,
+        {"line": line},
+        issue,
+    )
+
+
+async def _refused(visit: Visit, error: ApiError) -> Shown:
+    return await (await comment_form(visit)).show(visit, error=error)
+
+
+async def change(visit: Visit) -> Answer:
+    """Change state, title, labels or assignees. Only what the user changed is published."""
+    form, key = visit.form, message_at(visit)
+    asked: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
+    had = {*filter(None, form.get("had", "").split(","))}
+    typed = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
+    asked["labels"] = {typed.get(name, name): name in typed for name in had ^ {*typed} if name}
+    asked["assignees"] = {
+        form[name]: name == "assign" for name in ("assign", "unassign") if form.get(name)
+    }
+    try:
+        await actions.edit(visit.peer, key, parse_asked(asked))
+    except ApiError as error:
+        return await _refused(visit, error)
+    return Moved(issue_path(key))
+
+
+async def react(visit: Visit) -> Answer:
+    """Set or remove a reaction."""
+    issue = await issue_at(visit)
+    asked = parse_asked({name: visit.form.get(name, "") for name in ("comment", "emoji")})
+    await actions.react(visit.peer, issue, asked)
+    target = asked.comment if is_msg_id(asked.comment) else issue.id
+    return Moved(f"{issue_path(issue.id)}#m-{segment_of(target)}")
+
+
+async def merge(visit: Visit) -> Answer:
+    """Merge the revision that the page showed."""
+    issue = await issue_at(visit)
+    try:
+        await actions.merge(visit.peer, issue, visit.form.get("revision", ""))
+    except ApiError as error:
+        return await _refused(visit, error)
+    return Moved(issue_path(issue.id) + "?proposed" * ((await issue_at(visit)).state == "open"))
+
+
+PAGES = (
+    Page("/git/{repo}/issues", partial(show_list, ISSUE)),
+    Page("/git/{repo}/pulls", partial(show_list, PULL)),
+    *pages_of("/git/{repo}/issues/new", partial(new_form, False)),
+    *pages_of("/git/{repo}/pulls/new", partial(new_form, True)),
+    *pages_of("/issues/{message}", comment_form),
+    *pages_of("/issues/{message}/edit", edit_form),
+    *pages_of("/issues/{message}/line/{place}", line_form),
+    Page("/issues/{message}/files", show_files),
+    Page("/issues/{message}/change", change, "POST"),
+    Page("/issues/{message}/react", react, "POST"),
+    Page("/issues/{message}/merge", merge, "POST"),
+)
+WATCHES = (Watch("git.issue", watch_issue), Watch("git.revision", watch_revision))

@@ -1,0 +1,200 @@
+"""The effects of a push on issues and pull requests: ``refs/for/…``, closing keywords, merges."""
+
+import asyncio
+from collections.abc import Mapping
+
+from lichen.apps.git.content import HEADS, REQUESTS, Content, Repo, is_sha
+from lichen.apps.git.issues import content, pulls, queries
+from lichen.apps.git.issues.content import ISSUE, PULL, Change
+from lichen.apps.git.issues.rules import Issue, encode_change, latest_of
+from lichen.apps.git.process import read_git
+from lichen.apps.git.remote.push import Push
+from lichen.apps.git.repos import checks
+from lichen.apps.git.repos.actions import publish_to
+from lichen.apps.git.repos.mirror import open_mirror
+from lichen.feed.canonical import encode_compact
+from lichen.feed.refs import feed_key_bytes
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+TEXT_BYTES_MAX = 3_500
+"""The text of a pull request opened by a push. It must fit into a message, even if encrypted."""
+CLOSING_COMMITS_MAX = 1_000
+"""The number of a push's newest commits with an id in their message that are read."""
+_OPTIONS = ("title", "description", "draft", "pr", "head")
+_Open = list[tuple[Issue, str]]
+"""Open pull requests, each with the commit of its latest revision."""
+
+
+async def before_push(peer: Peer, push: Push) -> None:
+    """Amend a push before any of it is published. Raises ApiError to refuse it."""
+    await queries.folded(peer)
+    offered = await asyncio.to_thread(_open_pulls, peer, push)
+    if peer.id in push.mirror.trust.counted:
+        await _close(peer, push, offered)
+    if len(push.requests) > 1:
+        raise ApiError("usage", N_("Push one pull request at a time."))
+    for name, sha in push.requests.items():
+        head = await _request(peer, push, name.removeprefix(REQUESTS), sha or "", offered)
+        push.refs[HEADS + head], push.reported[name] = sha, HEADS + head
+
+
+def _open_pulls(peer: Peer, push: Push) -> _Open:
+    found = [
+        each for each in queries.issues_of(peer, push.mirror.repo, PULL) if each.state == "open"
+    ]
+    known = pulls.read_revisions(peer, found)
+    return [(each, known[each.id][-1].commit) for each in found if known.get(each.id)]
+
+
+async def _request(peer: Peer, push: Push, base: str, sha: str, offered: _Open) -> str:
+    """Prepare a pull request or a revision; return its head branch."""
+    repo = push.mirror.repo
+    for name in push.options.keys() - {*_OPTIONS}:
+        words = N_("There is no push option {name}.", name=clean_line(name, 40))
+        raise ApiError("usage", words, N_("Choose one of: {choices}", choices=", ".join(_OPTIONS)))
+    if HEADS + base not in push.mirror.refs:
+        raise pulls.no_branch(base)
+    if not is_sha(sha) or await checks.contains(push.path, push.mirror.refs[HEADS + base], sha):
+        raise ApiError("usage", N_("There are no new commits for {name}.", name=base))
+    prefix = f"pr-{feed_key_bytes(peer.id).hex()[:6]}-"
+    own = [
+        (each, last)
+        for each, last in offered
+        if each.author == peer.id
+        and each.pull
+        and (each.pull.head_repo, each.pull.base) == (repo.id, base)
+        and (each.pull.head.startswith(prefix) or "pr" in push.options)
+    ]
+    output = await read_git(push.path, "log", "-1", "--format=%s%n%b", sha)
+    subject, _, body = output.decode("utf-8", "replace").partition("\n")
+    title = push.options.get("title", subject[: content.TITLE_CHARACTERS_MAX])
+    if revised := await _revised(peer, push, own, sha, title):
+        await _check_head(peer, push, pulls.pull_of(revised).head, base, sha)
+        push.members |= {"root": revised.id, "branch": [*latest_of(revised)]}
+        push.notes.append(N_("Updated pull request {id}", id=revised.id))
+        is_renamed = push.options.get("title", revised.title) != revised.title
+        if is_renamed or push.options.keys() & {"description", "draft"}:
+            push.notes.append(N_("Its text and state are unchanged; see lichen git pr --help."))
+        return pulls.pull_of(revised).head
+    text = content.encode_text(title, push.options.get("description", body))
+    if len(encode_compact(text).encode()) > TEXT_BYTES_MAX:
+        words = N_("The description is too long.")
+        raise ApiError("limit", words, N_("Give a shorter one with -o description=TEXT."))
+    pull = content.encode_pull(repo.id, base, repo.id, prefix + sha[:8], sha)
+    pull |= {"text": text, "draft": push.options.get("draft") not in {None, "false", "no", "0"}}
+
+    async def publish() -> None:
+        stored = await publish_to(peer, repo, pull)
+        push.notes.append(N_("Opened pull request {id}", id=stored.key))
+        push.notes.append(N_("To update it, push with -o pr={id}", id=stored.key[:9]))
+
+    push.callbacks.append(publish)
+    return prefix + sha[:8]
+
+
+async def _check_head(peer: Peer, push: Push, head: str, base: str, sha: str) -> None:
+    """Refuse to rewrite a branch that others use. Git does not check pushes to ``refs/for``."""
+    claim = push.mirror.resolved.chosen.get(HEADS + head)
+    if claim is None or peer.id not in push.mirror.trust.counted:
+        return
+    is_shared = claim.author != peer.id or head == base or HEADS + head == push.mirror.head
+    if is_shared and not await checks.contains(push.path, sha, str(claim.sha)):
+        words = N_("{name} has changed in the meantime.", name=head)
+        raise ApiError("refused", words, N_("Fetch, and try again."))
+
+
+async def _revised(peer: Peer, push: Push, own: _Open, sha: str, title: str) -> Issue | None:
+    """Return the owner's pull request that a push revises, if any."""
+    if "pr" in push.options:
+        wanted = await queries.open_issue(peer, push.options["pr"])
+        if all(each.id != wanted.id for each, _last in own):
+            words = N_(
+                "{id} is not your open pull request within this repository for this branch.",
+                id=wanted.id,
+            )
+            raise ApiError("refused", words)
+        return wanted
+    for each, last in own:
+        if sha in {last, pulls.pull_of(each).first} or each.title == title:
+            return each
+    for each, last in own:
+        if "title" not in push.options and await checks.contains(push.path, sha, last):
+            return each
+    return None
+
+
+def merged_item(pull: Issue, commit: str) -> Content:
+    """Return the item of ``issues`` that marks a revision as merged."""
+    return encode_change(pull, Change(open=False, merged=True, object=commit))
+
+
+async def publish_item(peer: Peer, repo: Repo, item: Content) -> None:
+    """Publish an item of ``issues`` as a message of its own. Raises ApiError."""
+    await publish_to(peer, repo, {"type": "issue-edit", "root": item["link"], "issues": [item]})
+
+
+async def _close(peer: Peer, push: Push, offered: _Open) -> None:
+    """Record what a maintainer's push merges and closes, if it moves the branch."""
+    repo, refs = push.mirror.repo, {name: sha for name, sha in push.refs.items() if is_sha(sha)}
+    is_decisive = push.mirror.trust.threshold == 1
+    items = await _ended(peer, push, refs, offered) if is_decisive else []
+    if items:
+        push.members["issues"] = [*items]
+
+    async def finish() -> None:
+        if not is_decisive:
+            after = (await open_mirror(peer, repo)).refs
+            agreed = {name: after[name] for name in refs if name in after}
+            items.extend(await _ended(peer, push, agreed, offered))
+        for item in items:
+            key = str(item["link"])
+            if not (is_decisive and push.published):
+                await publish_item(peer, repo, item)
+            push.notes.append(
+                N_("Merged {id}", id=key) if "merged" in item else N_("Closed {id}", id=key)
+            )
+
+    push.callbacks.append(finish)
+
+
+async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open) -> list[Content]:
+    mirror, items = push.mirror, {}
+    # Only new commits count: anybody can propose old ones, and the owner publishes each item.
+    added = {}
+    for name in refs.keys() & {HEADS + pulls.pull_of(each).base for each, _last in offered}:
+        output = await read_git(push.path, "rev-list", _new_in(push, name, refs[name]))
+        added[name] = set(output.decode().split())
+    for each, last in offered:
+        if last in added.get(HEADS + pulls.pull_of(each).base, ()):
+            items[each.id] = merged_item(each, last)
+    has_issues = bool(offered) or await asyncio.to_thread(
+        any, queries.issues_of(peer, mirror.repo, ISSUE)
+    )
+    if has_issues and mirror.head in refs:
+        for start, (commit, title) in (await _closing(push, refs[mirror.head])).items():
+            found = queries.with_prefix(peer, start)
+            if list(found.values()) == [mirror.repo.id]:
+                issue = await asyncio.to_thread(queries.get_issue, peer, mirror.repo, min(found))
+                if issue and issue.state == "open":
+                    item = encode_change(issue, Change(open=False, object=commit))
+                    items.setdefault(issue.id, {**item, "label": title})
+    return list(items.values())
+
+
+def _new_in(push: Push, name: str, tip: str) -> str:
+    old = push.mirror.refs.get(name)
+    return f"{old}..{tip}" if old else tip
+
+
+async def _closing(push: Push, tip: str) -> dict[str, tuple[str, str]]:
+    """Map the id prefixes that the default branch's new commits close to commit and title."""
+    options = (f"-{CLOSING_COMMITS_MAX}", "-z", "--format=%H%B", "-E", "--grep=%[A-Za-z0-9+/]{6}")
+    output = await read_git(push.path, "log", *options, _new_in(push, push.mirror.head, tip))
+    return {
+        start: (each[:40], clean_line(each[40:].partition("\n")[0], 100))
+        for each in output.decode("utf-8", "replace").split("\0")
+        for start in content.CLOSING.findall(each[40:])
+    }

@@ -1,0 +1,38 @@
+"""The routes and watches of all pages of the git app."""
+
+from lichen.apps.git.issues import pages as issues
+from lichen.apps.git.pages import code, history, people, releases, repos, smart_http
+from lichen.apps.git.pages.frame import in_repo
+from lichen.node.page import Page, Watch
+
+PAGES = (
+    *issues.PAGES,
+    Page("/git", repos.show_repos),
+    Page("/git", repos.create, "POST"),
+    Page("/git/message/{message}", repos.open_message),
+    Page("/git/{repo}.git/info/refs", smart_http.advertise, is_fetch=True),
+    Page("/git/{repo}.git/git-upload-pack", smart_http.upload, "POST", is_fetch=True),
+    Page("/git/{repo}", in_repo(code.show_code)),
+    Page("/git/{repo}/raw", in_repo(code.send_file)),
+    Page("/git/{repo}/source.zip", in_repo(code.send_archive)),
+    Page("/git/{repo}/commits", in_repo(history.show_commits)),
+    Page("/git/{repo}/commit/{sha}", in_repo(history.show_commit)),
+    Page("/git/{repo}/compare", in_repo(history.show_comparison)),
+    Page("/git/{repo}/branches", in_repo(history.show_branches)),
+    Page("/git/{repo}/branches", in_repo(history.choose_default_branch), "POST"),
+    Page("/git/{repo}/activity", in_repo(history.show_activity)),
+    Page("/git/{repo}/releases", in_repo(releases.show_releases)),
+    Page("/git/{repo}/releases", in_repo(releases.publish), "POST"),
+    Page("/git/{repo}/forks", in_repo(repos.show_forks)),
+    Page("/git/{repo}/forks", repos.fork, "POST"),
+    Page("/git/{repo}/star", repos.star, "POST"),
+    Page("/git/{repo}/people", in_repo(people.show_people)),
+    Page("/git/{repo}/people", in_repo(people.change), "POST"),
+    Page("/git/{repo}/copies", in_repo(people.ask_for_copies), "POST"),
+    Page("/git/{repo}/keep", in_repo(people.keep_repo), "POST"),
+)
+WATCHES = (
+    *issues.WATCHES,
+    Watch("git.changed", repos.watch_repo),
+    Watch("git.names", repos.watch_names),
+)

@@ -1,0 +1,126 @@
+"""Publishing to a repository, either publicly or encrypted for its readers."""
+
+import asyncio
+from collections.abc import Sequence
+
+from lichen.apps.git.content import Content, MaintainerList, Repo
+from lichen.apps.git.limits import MAINTAINERS_MAX
+from lichen.apps.git.repos.queries import folded, get_message, get_repo, maintainer_list, stars_of
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.people.abouts import encode_name
+from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.store.log import Stored
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+
+def addressed(recps: Sequence[str], content: Content) -> Content:
+    """Return a content addressed to these readers; unchanged if there are none."""
+    return {**content, "recps": [*recps]} if recps else content
+
+
+async def publish_to(peer: Peer, repo: Repo, content: Content) -> Stored:
+    """Publish a content for all who can read a repository. Raises ApiError."""
+    (stored,) = await peer.publish([addressed(repo.recps, content)])
+    return stored
+
+
+async def create_repo(
+    peer: Peer, name: str, *, description: str = "", recps: Sequence[str] | None = None
+) -> Repo:
+    """Publish a repository; with ``recps``, privately to them and the owner. Raises ApiError."""
+    content: Content = {"type": "git-repo", "name": _checked(name)}
+    if description:
+        content["description"] = description
+    return await _create(
+        peer, content, () if recps is None else [*dict.fromkeys([*recps, peer.id])]
+    )
+
+
+async def fork_repo(peer: Peer, upstream: Repo, name: str = "") -> Repo:
+    """Publish a fork for the same readers, by default with the original name. Raises ApiError."""
+    content: Content = {"type": "git-repo", "upstream": upstream.id}
+    if name:
+        content["name"] = _checked(name)
+    elif (message := get_message(peer, upstream.id)) and isinstance(
+        first := message.content.get("name"), str
+    ):
+        content["name"] = clean_line(first, NAME_CHARACTERS_MAX)
+    return await _create(peer, {**content, "repoOwner": upstream.owner}, upstream.recps)
+
+
+async def _create(peer: Peer, content: Content, recps: Sequence[str]) -> Repo:
+    (stored,) = await peer.publish([addressed(recps, content)])
+    await folded(peer)
+    repo = get_repo(peer, stored.key)
+    assert repo is not None, "an own message can be read"
+    return repo
+
+
+async def name_repo(peer: Peer, repo: Repo, name: str) -> None:
+    """Publish a name for a repository, unless it has that name already. Raises ApiError."""
+    if _checked(name) != repo.name:
+        await publish_to(peer, repo, encode_name(repo.id, _checked(name)))
+        await folded(peer)
+
+
+def _checked(name: str) -> str:
+    line = clean_line(name, NAME_CHARACTERS_MAX)
+    if not line or len(name) > NAME_CHARACTERS_MAX:
+        words = N_(
+            "A repository needs a name of at most {most} characters.", most=NAME_CHARACTERS_MAX
+        )
+        raise ApiError("usage", words)
+    return line
+
+
+async def star_repo(peer: Peer, repo: Repo, is_starred: bool = True) -> None:
+    """Star or unstar a repository, unless that changes nothing. A starred repository is kept."""
+    async with peer.lock("git.writing"):
+        await folded(peer)
+        if (peer.id in await asyncio.to_thread(stars_of, peer, repo)) != is_starred:
+            expression = "Dig" if is_starred else "Undig"
+            vote: Content = {"link": repo.id, "value": int(is_starred), "expression": expression}
+            await publish_to(peer, repo, {"type": "vote", "vote": vote})
+            await folded(peer)
+
+
+async def change_trust(
+    peer: Peer,
+    repo: Repo,
+    add: Sequence[FeedId] = (),
+    remove: Sequence[FeedId] = (),
+    threshold: int | None = None,
+) -> None:
+    """Change whose pushes count. The owner's list applies to everybody. Raises ApiError."""
+    async with peer.lock("git.writing"):
+        await folded(peer)
+        before = maintainer_list(peer, repo, peer.id)
+        fixed = {repo.owner}
+        if repo.owner != peer.id:
+            fixed |= {*maintainer_list(peer, repo, repo.owner).people}
+        if fixed & ({*remove} - {*before.people}):
+            raise ApiError("refused", N_("You can only remove people whom you added."))
+        if peer.id in repo.recps and not {*add} <= {*repo.recps}:
+            raise ApiError("refused", N_("Only readers of a private repository can push to it."))
+        people = tuple(
+            each
+            for each in dict.fromkeys((*before.people, *add))
+            if each not in {*remove, repo.owner}
+        )
+        if len(people) > MAINTAINERS_MAX:
+            raise ApiError("limit", N_("You can add at most {most} people.", most=MAINTAINERS_MAX))
+        most = len({*fixed, *people})
+        if threshold is not None and not 1 <= threshold <= most:
+            raise ApiError("usage", N_("The threshold must be between 1 and {most}.", most=most))
+        after = MaintainerList(people, threshold or before.threshold)
+        if after != before:
+            content: Content = {
+                "type": "git-maintainers",
+                "repo": repo.id,
+                "maintainers": [*people],
+            }
+            await publish_to(peer, repo, {**content, "threshold": after.threshold})
+            await folded(peer)

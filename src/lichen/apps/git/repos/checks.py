@@ -1,0 +1,204 @@
+"""Checks of the packs that enter a bare repository. Git runs them, with resource limits.
+
+Packs are joined and indexed outside the repository, so a refused pack leaves nothing behind, many
+small pushes cost one process, and a chain of deltas is stored once.
+"""
+
+import asyncio
+import hashlib
+from base64 import b64decode
+from collections.abc import Collection, Sequence
+from functools import partial
+from itertools import pairwise
+from pathlib import Path
+
+from lichen.apps.git import limits
+from lichen.apps.git.content import EMPTY_TREE, File, is_sha
+from lichen.apps.git.process import error_line, lines_of, read_git, run_git
+from lichen.apps.git.repos.bare import scratch
+from lichen.feed.boxes.blobs import unbox_blob
+from lichen.node.errors import ApiError
+from lichen.node.peer import Peer
+from lichen.node.processes import Ended
+from lichen.store.disk import flush_folder
+from lichen.words import N_
+
+PACK_MARK = b"PACK\0\0\0\2"
+TOO_LARGE = N_("a file is larger than 100 MiB, or unpacking takes too much time or room")
+NO_PACK = N_("the data is not a pack, or its checksum is wrong")
+NO_MODULES = N_("its .gitmodules is missing")
+_LACKS = ("unresolved delta", "did not receive expected object", NO_MODULES)
+_HARMLESS_ERRORS = (
+    "zeroPaddedFilemode", "zeroPaddedDate", "badTimezone", "badDate", "badEmail", "badName",
+    "missingEmail", "missingNameBeforeEmail", "missingSpaceBeforeDate", "missingSpaceBeforeEmail",
+)  # fmt: skip
+"""Harmless format errors that old programs left in many real histories."""
+
+
+class PackGoneError(Exception):
+    """A blob was removed or found damaged, and has to be fetched again."""
+
+
+async def read_file(peer: Peer, file: File) -> bytes:
+    """Return a pack or index; empty if its key is wrong. Raises ``PackGoneError``."""
+    data = await peer.blobs.read(file.link)
+    if data is None:
+        raise PackGoneError
+    if not file.key:
+        return data
+    try:
+        return await asyncio.to_thread(unbox_blob, data, b64decode(file.key)) or b""
+    except ValueError:
+        return b""
+
+
+def lacks_objects(reason: str) -> bool:
+    """Return whether a refused pack may pass once other packs have arrived."""
+    return any(words in reason for words in _LACKS)
+
+
+async def add_packs(
+    peer: Peer, path: Path, packs: Sequence[File], *, is_stranger: bool = False
+) -> str | None:
+    """Add all these packs to a repository, or none and return why. Raises ``PackGoneError``."""
+    with scratch(path) as staging:
+        joined, count = staging / "joined", 0
+        joined.write_bytes(PACK_MARK + bytes(4))
+        for pack in dict.fromkeys(packs):
+            added = await asyncio.to_thread(_append, joined, await read_file(peer, pack))
+            if added is None:
+                return NO_PACK
+            count += added
+        size = await asyncio.to_thread(_close, joined, count)
+        cpu_s = limits.CHECK_S_MIN + (0 if is_stranger else size // limits.CHECK_BYTES_PER_S)
+        ended = await _index(staging, joined, cpu_s, "--fsck-objects")
+        if ended.code and any(name.encode() in ended.errors for name in _HARMLESS_ERRORS):
+            allowed = ",".join(f"{name}=ignore" for name in _HARMLESS_ERRORS)
+            ended = await _index(staging, joined, cpu_s, f"--strict={allowed}")
+        if ended.code is None or b"attempting to allocate" in ended.errors:
+            return TOO_LARGE
+        if ended.code:
+            return error_line(ended) or NO_PACK
+        if len(ended.output.splitlines()) > 1:  # git lists the .gitmodules that it could not check
+            return NO_MODULES
+        growth = limits.STRANGER_GROWTH_BYTES_MAX if is_stranger else limits.OBJECT_BYTES_MAX
+        return await asyncio.to_thread(_move, staging, path, size + growth)
+
+
+def _append(joined: Path, pack: bytes) -> int | None:
+    """Append the objects of a pack to a file and return their number; None if it is not a pack."""
+    count = int.from_bytes(pack[8:12])
+    is_intact = hashlib.sha1(pack[:-20], usedforsecurity=False).digest() == pack[-20:]
+    if not (pack.startswith(PACK_MARK) and is_intact and count * 9 <= len(pack)):
+        return None
+    with joined.open("ab") as file:
+        file.write(pack[12:-20])
+    return count
+
+
+def _close(joined: Path, count: int) -> int:
+    with joined.open("r+b") as file:
+        file.write(PACK_MARK + count.to_bytes(4))
+        file.seek(0)
+        file.write(hashlib.file_digest(file, "sha1").digest())
+        return file.tell()
+
+
+async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> Ended:
+    return await run_git(
+        path,
+        # Git streams files above this threshold, which would bypass its allocation limit.
+        *("-c", "core.bigFileThreshold=1000g", "index-pack", "--stdin", "--fix-thin", check),
+        data=joined,
+        environment={"GIT_ALLOC_LIMIT": str(limits.OBJECT_BYTES_MAX + 1)},
+        cpu_s=cpu_s,
+    )
+
+
+def _move(source: Path, target: Path, bytes_max: int) -> str | None:
+    (pack,) = source.glob("objects/pack/pack-*.pack")
+    if pack.stat().st_size > bytes_max:  # a thin pack grows by the bases of its deltas
+        return TOO_LARGE
+    for file in (pack, pack.with_suffix(".idx")):
+        file.replace(target / "objects/pack" / file.name)
+    flush_folder(target / "objects/pack")
+    return None
+
+
+async def repack(path: Path) -> None:
+    """Join many packs into one. Unreachable objects stay, since later pushes may need them."""
+    if await asyncio.to_thread(_count_packs, path) > limits.PACK_FILES_MAX:
+        options = ("-adknq", "--window=0", "--no-write-bitmap-index")
+        await run_git(path, "repack", *options, cpu_s=limits.PACKING_S_MAX)
+
+
+def _count_packs(path: Path) -> int:
+    return len(list(path.glob("objects/pack/*.pack")))
+
+
+async def types_of(path: Path, shas: Collection[str]) -> dict[str, str]:
+    """Return the types of those objects that a repository has."""
+    if not shas:
+        return {}
+    output = await read_git(path, "cat-file", "--batch-check", "--buffer", data=lines_of(*shas))
+    rows = (line.split() for line in output.decode().splitlines())
+    return {row[0]: row[1] for row in rows if row[1] != "missing"}
+
+
+async def find_complete(
+    path: Path, shas: Sequence[str], known: Collection[str], halvings: int = -1
+) -> list[str]:
+    """Return the objects whose history is complete, given that it is for those in ``known``.
+
+    A list with a broken object is halved, at most ``halvings`` times if that is given.
+    """
+    if not shas:
+        return []
+    request = lines_of(*shas, *(f"^{sha}" for sha in known))
+    if (await run_git(path, "rev-list", "--objects", "--quiet", "--stdin", data=request)).code == 0:
+        return list(shas)
+    half = len(shas) // 2
+    if not half or not halvings:
+        return []
+    first = await find_complete(path, shas[:half], known, halvings - 1)
+    return first + await find_complete(path, shas[half:], [*known, *first], halvings - 1)
+
+
+async def find_listable(path: Path, shas: Sequence[str], halvings: int = -1) -> list[str]:
+    """Return those complete objects whose files can be listed within the limits.
+
+    A list that fails is halved as in ``find_complete``.
+    """
+    if not shas or await _are_listable(path, shas):
+        return list(shas)
+    half = len(shas) // 2
+    if not half or not halvings:
+        return []
+    first = await find_listable(path, shas[:half], halvings - 1)
+    return first + await find_listable(path, shas[half:], halvings - 1)
+
+
+async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
+    """List one tree, or the differences between successive ones, whose sum bounds every tree."""
+    read = partial(read_git, path, output_bytes=limits.LISTING_BYTES_MAX)
+    try:
+        request = lines_of(*(f"{sha}^{{tree}}" for sha in shas))
+        output = await read("cat-file", "--batch-check=%(objectname)", "--buffer", data=request)
+        trees = list(dict.fromkeys(filter(is_sha, output.decode().splitlines())))  # a blob has none
+        if len(trees) == 1:
+            await read("ls-tree", "-rtz", trees[0])
+        elif trees:
+            await read(
+                *("diff-tree", "--stdin", "-r", "-t", "-z"),
+                data=lines_of(*map(" ".join, pairwise([EMPTY_TREE, *trees]))),
+                # Git collects a diff before printing it, in a list with 8 bytes per file.
+                environment={"GIT_ALLOC_LIMIT": str(limits.LISTING_BYTES_MAX // 32)},
+            )
+    except ApiError:
+        return False
+    return True
+
+
+async def contains(path: Path, commit: str, earlier: str) -> bool:
+    """Return whether ``commit`` is ``earlier`` or descends from it."""
+    return (await run_git(path, "merge-base", "--is-ancestor", earlier, commit)).code == 0

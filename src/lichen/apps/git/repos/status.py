@@ -1,0 +1,100 @@
+"""Warnings and progress messages about the state of a repository."""
+
+from lichen.apps.git.content import HEADS
+from lichen.apps.git.repos import checks
+from lichen.apps.git.repos.lookup import SHOWN_MAX, name_people
+from lichen.apps.git.repos.mirror import Mirror
+from lichen.node.peer import Peer
+from lichen.words import N_, N_many, Phrase
+
+QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")
+_REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
+
+
+def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    """Return what is missing, refused or in conflict, with remedies; empty if all is well."""
+    warnings = [*_of_packs(peer, mirror), *_of_feeds(peer, mirror)]
+    if behind := mirror.resolved.behind:
+        names = ", ".join(sorted({each.name.removeprefix(HEADS) for each in behind})[:SHOWN_MAX])
+        warnings.append(
+            N_("Not up to date, because objects are missing or were refused: {names}.", names=names)
+        )
+    if mirror.trust.threshold > 1 and mirror.resolved.proposals and not mirror.refs:
+        warnings.append(
+            N_(
+                "No branch has been pushed by {count} maintainers yet; see lichen git who.",
+                count=mirror.trust.threshold,
+            )
+        )
+    warnings += [
+        N_(
+            "{one} and {other} pushed to {name} without knowing of each other. The push of {other} "
+            "is kept as {kept}. Merge it and push.",
+            one=name_people(peer, each.chosen.author),
+            other=name_people(peer, each.other.author),
+            name=each.chosen.name.removeprefix(HEADS),
+            kept=each.ref.removeprefix(HEADS),
+        )
+        for each in mirror.resolved.conflicts[:SHOWN_MAX]
+    ]
+    return warnings
+
+
+def progress_of(peer: Peer, mirror: Mirror) -> Phrase:
+    """Return how many packs are missing, and whose."""
+    return N_many(
+        "{n} of {total} packs is missing, pushed by {who}.",
+        "{n} of {total} packs are missing, pushed by {who}.",
+        mirror.fetch.missing,
+        total=mirror.fetch.packs,
+        who=name_people(peer, *mirror.fetch.authors),
+    )
+
+
+def _of_packs(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    fetch = mirror.fetch
+    warnings = [progress_of(peer, mirror)] if fetch.missing else []
+    if fetch.is_over_quota:
+        warnings += [N_("The quota for repositories is used up."), QUOTA_HINT]
+    elif fetch.missing and (asked := peer.neighbours()):
+        warnings.append(
+            N_(
+                "Asked for them: {who}. To wait for them, run lichen git sync.",
+                who=name_people(peer, *asked),
+            )
+        )
+    elif fetch.missing:
+        warnings.append(
+            N_("No peer is connected. Start Lichen and connect to a peer that has them.")
+        )
+    if fetch.withheld and not fetch.is_kept:
+        warnings.append(N_("Only a part of this repository is fetched until you star or clone it."))
+    warnings += [
+        N_(
+            "A push by {who} was refused: {reason}",
+            who=name_people(peer, author),
+            reason=_REASONS.get(words, words),
+        )
+        for author, words in fetch.refused[:SHOWN_MAX]
+    ]
+    return warnings
+
+
+def _of_feeds(peer: Peer, mirror: Mirror) -> list[Phrase]:
+    absent = [
+        feed for feed in mirror.trust.counted if feed != peer.id and not peer.log.received(feed)
+    ]
+    warnings = [
+        N_("The feed of a maintainer is missing. To get it: lichen follow {id}", id=feed)
+        for feed in absent[:SHOWN_MAX]
+    ]
+    if mirror.fetch.unknown and (mirror.resolved.behind or not mirror.refs):
+        warnings.append(
+            N_(
+                "This repository builds on the message {id}, which is not here. Ask {who} whose it "
+                "is, and follow that person.",
+                id=mirror.fetch.unknown[0],
+                who=name_people(peer, mirror.repo.owner),
+            )
+        )
+    return warnings

@@ -1,0 +1,1 @@
+"""Read access for the pages: trees, commits, diffs, formatted files and releases."""

@@ -1,0 +1,48 @@
+"""A program that highlights standard input, line by line. Its argument is the file name."""
+
+import html
+import sys
+
+from pygments.lexers import get_lexer_for_filename
+from pygments.token import Token
+from pygments.util import ClassNotFound
+
+_CLASSES = (
+    (Token.Comment.Preproc, "k"),
+    (Token.Comment, "c"),
+    (Token.Keyword, "k"),
+    (Token.Operator.Word, "k"),
+    (Token.Name.Tag, "k"),
+    (Token.String, "s"),
+    (Token.Generic.Inserted, "s"),
+    (Token.Number, "n"),
+    (Token.Generic.Deleted, "n"),
+    (Token.Name.Function, "f"),
+    (Token.Name.Class, "f"),
+    (Token.Name.Builtin, "f"),
+    (Token.Name.Attribute, "f"),
+    (Token.Name.Decorator, "f"),
+    (Token.Generic.Heading, "f"),
+    (Token.Generic.Subheading, "f"),
+)
+
+
+def highlight(name: str, text: str) -> str:
+    """Return a text as HTML; "" if no lexer matches, or if the lexer changes the text."""
+    try:
+        tokens = list(get_lexer_for_filename(name, stripnl=False).get_tokens(text))
+    except ClassNotFound:
+        return ""
+    if "".join(value for _kind, value in tokens) not in {text, f"{text}\n"}:
+        return ""
+    pieces = []
+    for kind, value in tokens:
+        mark = next((mark for parent, mark in _CLASSES if kind in parent), "")
+        lines = html.escape(value).split("\n")
+        marked = (f'<span class="{mark}">{each}</span>' if mark else each for each in lines)
+        pieces.append("\n".join(marked).replace(f'<span class="{mark}"></span>', ""))
+    return "".join(pieces)
+
+
+if __name__ == "__main__":
+    sys.stdout.buffer.write(highlight(sys.argv[1], sys.stdin.buffer.read().decode()).encode())

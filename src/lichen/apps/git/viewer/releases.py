@@ -1,0 +1,137 @@
+"""Releases: a tag with notes and attached blobs. Only maintainers' releases count."""
+
+import os
+from collections.abc import Sequence
+
+import msgspec
+
+from lichen.apps.git.content import Content, Message, is_ref_name, is_sha, listed
+from lichen.apps.git.repos.actions import publish_to
+from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.repos.queries import messages_in
+from lichen.apps.git.repos.view import read
+from lichen.apps.git.viewer.commits import LINE_CHARACTERS_MAX
+from lichen.apps.git.viewer.trees import TAGS, find_commit
+from lichen.feed.boxes.blobs import box_blob, plain_size
+from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.feed.refs import is_blob_id
+from lichen.node.attachments.attaching import facts_of, shown_name
+from lichen.node.errors import ApiError
+from lichen.node.net.blobs import RAISE_LIMIT
+from lichen.node.page import Upload
+from lichen.node.peer import Peer
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+RELEASES_MAX = 500
+"""The number of each maintainer's newest releases that are read."""
+FILES_MAX = 12
+"""The number of files in a release. Their links must fit into an encrypted message."""
+
+
+class Asset(msgspec.Struct, frozen=True):
+    """A file of a release. ``link`` includes the key if private; ``size`` is None if missing."""
+
+    name: str
+    link: str
+    size: int | None
+
+
+class Release(msgspec.Struct, frozen=True):
+    """A release. It stays at its ``commit`` when the tag moves."""
+
+    key: MsgId
+    author: FeedId
+    shown_ms: float
+    tag: str
+    commit: str
+    title: str
+    text: str
+    files: list[Asset]
+
+
+def releases_of(peer: Peer, mirror: Mirror, skip: int, limit: int) -> list[Release]:
+    """Return the latest release of each tag, newest first. Blocking."""
+    sql = (
+        "SELECT key FROM git_releases WHERE repo = ? AND author = ? ORDER BY sequence DESC LIMIT ?"
+    )
+    repo = mirror.repo
+    keys = [
+        key
+        for author in mirror.trust.counted
+        for (key,) in read(peer, repo.is_private, sql, repo.id, author, RELEASES_MAX)
+    ]
+    last: dict[str, Message] = {}
+    for message in sorted(messages_in(peer, repo, keys), key=lambda each: -each.shown_ms):
+        tag = _text(message.content, "tag")
+        if is_ref_name(TAGS + tag) and is_sha(message.content.get("commit")):
+            last.setdefault(tag, message)
+    return [_release(peer, message) for message in list(last.values())[skip : skip + limit]]
+
+
+def _text(content: JsonValue, member: str) -> str:
+    value = content.get(member) if isinstance(content, dict) else None
+    return value if isinstance(value, str) else ""
+
+
+def _release(peer: Peer, message: Message) -> Release:
+    files = []
+    for each in listed(message.content.get("mentions"))[:FILES_MAX]:
+        if isinstance(each, dict) and is_blob_id(blob := each.get("link")):
+            unbox = _text(each.get("query"), "unbox")
+            facts = facts_of(peer.blobs, blob, unbox)
+            name = shown_name(_text(each, "name"))
+            link = f"{blob}?unbox={unbox}" if unbox else blob
+            files.append(Asset(name, link, facts.size if facts else None))
+    tag, commit, title, text = (
+        _text(message.content, n) for n in ("tag", "commit", "title", "text")
+    )
+    title = clean_line(title, LINE_CHARACTERS_MAX) or tag
+    return Release(message.key, message.author, message.shown_ms, tag, commit, title, text, files)
+
+
+async def publish_release(
+    peer: Peer, mirror: Mirror, tag: str, title: str, text: str, files: Sequence[Upload]
+) -> None:
+    """Publish a release of a pushed tag. Its files are stored unmodified. Raises ApiError."""
+    repo = mirror.repo
+    if peer.id not in mirror.trust.counted:
+        raise ApiError("refused", N_("Only maintainers can publish a release."))
+    commit = await find_commit(mirror, TAGS + tag)
+    _check(files, plain_size(peer.blobs.bytes_max) if repo.is_private else peer.blobs.bytes_max)
+    added = [await _add(peer, each, is_private=repo.is_private) for each in files]
+    content: Content = {"type": "git-release", "repo": repo.id, "tag": tag, "commit": commit.sha}
+    content |= {"title": clean_line(title, LINE_CHARACTERS_MAX) or tag, "text": text}
+    await publish_to(peer, repo, content | {"mentions": [mention for _blob, mention in added]})
+    for blob, _mention in added:
+        peer.blobs.share(blob)
+
+
+def _check(files: Sequence[Upload], bytes_max: int) -> None:
+    if len(files) > FILES_MAX:
+        raise ApiError("limit", N_("A release has at most {most} files.", most=FILES_MAX))
+    for file in files:
+        name = shown_name(file.name)
+        if not file.data:
+            raise ApiError("usage", N_("The file {name} is empty.", name=name))
+        if len(file.data) > bytes_max:
+            words = N_(
+                "The file {name} has {size} bytes; a message can take at most {most}.",
+                name=name,
+                size=len(file.data),
+                most=bytes_max,
+            )
+            raise ApiError("limit", words, RAISE_LIMIT)
+
+
+async def _add(peer: Peer, file: Upload, *, is_private: bool) -> tuple[BlobId, Content]:
+    key = os.urandom(32)
+    data = box_blob(file.data, key, peer.blobs.bytes_max) if is_private else file.data
+    blob = await peer.blobs.add(data, is_shared=False)
+    name = shown_name(file.name)
+    mention: Content = {"link": blob, "name": name, "size": len(file.data)}
+    if is_private:
+        mention["query"] = {"unbox": encode_unbox_link(UnboxLink(blob, key)).split("?unbox=")[1]}
+    return blob, mention

@@ -1,0 +1,141 @@
+"""Revisions, folders and files of a bare repository."""
+
+import os
+import re
+from collections.abc import Iterable
+from pathlib import Path
+
+import msgspec
+
+from lichen.apps.git.content import HEADS, is_sha
+from lichen.apps.git.limits import OBJECT_BYTES_MAX
+from lichen.apps.git.process import lines_of, read_git
+from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.viewer.commits import READ_S_MAX, Commit, read_commits
+from lichen.apps.git.viewer.text import path_bytes, path_text
+from lichen.node.errors import ApiError
+from lichen.words import N_
+
+TAGS = "refs/tags/"
+PATH_BYTES_MAX = 4_096
+"""No system can check out a longer path."""
+FOLDER_BYTES_MAX = 16 << 20
+"""The size of one folder's listing: about 200,000 files."""
+LINK_STEPS_MAX = 32
+"""Lookups to resolve a symbolic link. Each costs a process, and links can loop."""
+NO_FILE = N_("There is no such file or folder in this revision.")
+_KINDS = {b"040000": "folder", b"120000": "link", b"160000": "submodule"}
+
+
+class Item(msgspec.Struct, frozen=True):
+    """An entry of a folder. ``kind`` is folder, file, link or submodule."""
+
+    name: str
+    kind: str
+    sha: str
+    size: int = 0
+
+
+def ref_sha(mirror: Mirror, name: str) -> str | None:
+    """Return the object id of a branch or tag; without a name, that of the default branch."""
+    names = () if is_sha(name) else (name or mirror.head, HEADS + name, TAGS + name)
+    return next(filter(None, map(mirror.refs.get, names)), None)
+
+
+def newest_first(names: Iterable[str]) -> list[str]:
+    """Sort tag names with the highest version first: v10 before v9."""
+    return sorted(names, key=lambda name: re.sub("[0-9]+", lambda n: n[0].zfill(20), name))[::-1]
+
+
+async def find_commit(mirror: Mirror, name: str) -> Commit:
+    """Return the commit of a branch, a tag or an id prefix. Raises ApiError."""
+    sha = ref_sha(mirror, name) or name.lower()
+    try:
+        if re.fullmatch("[0-9a-f]{4,40}", sha):
+            return (await read_commits(mirror.path, f"{sha}^{{commit}}", limit=1))[0]
+    except ApiError as error:
+        if error.slug != "failed":
+            raise
+    raise ApiError("not-found", N_("This branch, tag or commit is not here."))
+
+
+async def is_outside(mirror: Mirror, name: str, commit: Commit) -> bool:
+    """Return whether no branch or tag contains a commit, so that anybody may have pushed it."""
+    if ref_sha(mirror, name):
+        return False
+    asked = lines_of(commit.sha, *(f"^{sha}" for sha in mirror.refs.values()))
+    return bool(await read_git(mirror.path, "rev-list", "-1", "--stdin", data=asked))
+
+
+def checked_path(text: str) -> str:
+    """Validate and normalise a path within a repository. Raises ApiError."""
+    text = text.strip("/")
+    raw = path_bytes(text)
+    is_odd = len(raw) > PATH_BYTES_MAX or b"\0" in raw or {b"", b".", b".."} & {*raw.split(b"/")}
+    if text and is_odd:
+        raise ApiError("not-found", NO_FILE)
+    return path_text(raw)
+
+
+async def find_item(path: Path, commit: str, file: str) -> Item:
+    """Return the entry of a commit at a checked path. Raises ApiError."""
+    if not file:
+        return Item("", "folder", commit)
+    rows = await _rows(path, commit, "--", os.fsdecode(path_bytes(file)))
+    if not rows:
+        raise ApiError("not-found", NO_FILE)
+    return _item(rows[0])
+
+
+async def follow_links(path: Path, commit: str, file: str) -> Item | None:
+    """Return the file that a checked path resolves to; None if it is outside or not a file."""
+    *above, name = file.split("/")
+    names = [name]
+    for _step in range(LINK_STEPS_MAX):
+        name = names.pop(0)
+        if name == "..":
+            if not above:
+                return None
+            above.pop()
+        elif name not in {"", "."}:
+            try:
+                item = await find_item(path, commit, checked_path("/".join([*above, name])))
+            except ApiError:
+                return None
+            if item.kind == "link" and item.size <= PATH_BYTES_MAX:
+                target = path_text(await read_file(path, item))
+                if target.startswith("/"):
+                    return None
+                names[:0] = target.split("/")
+            elif item.kind == "folder":
+                above.append(name)
+            else:
+                return item if item.kind == "file" and not names else None
+        if not names:
+            break
+    return None
+
+
+async def read_folder(path: Path, tree: str, skip: int, limit: int) -> list[Item]:
+    """Return a page of a folder's entries, folders first. Raises ApiError."""
+    rows = sorted(await _rows(path, tree), key=lambda row: not row.startswith(b"04"))
+    return [_item(row) for row in rows[skip : skip + limit]]
+
+
+async def read_file(path: Path, item: Item) -> bytes:
+    """Return the bytes of a file, or the target of a link. Raises ApiError."""
+    return await read_git(path, "cat-file", "blob", item.sha, output_bytes=OBJECT_BYTES_MAX)
+
+
+async def _rows(path: Path, *asked: str) -> list[bytes]:
+    output = await read_git(
+        path, "ls-tree", "-zl", *asked, cpu_s=READ_S_MAX, output_bytes=FOLDER_BYTES_MAX
+    )
+    return output.split(b"\0")[:-1]
+
+
+def _item(row: bytes) -> Item:
+    facts, _, name = row.partition(b"\t")
+    mode, _type, sha, size = facts.split()
+    kind = _KINDS.get(mode, "file")
+    return Item(path_text(name), kind, sha.decode(), int(size) if size.isdigit() else 0)

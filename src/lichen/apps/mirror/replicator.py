@@ -1,0 +1,248 @@
+"""The mirror's background task: selects feeds, measures them, and grants the remaining quota.
+
+It deletes no messages, so formerly mirrored feeds still count against the quota. Otherwise a
+followed list could fill the disk by naming different feeds every day.
+"""
+
+import asyncio
+import time
+from collections.abc import Mapping
+from heapq import nsmallest
+from itertools import islice
+
+import msgspec
+
+from lichen.apps.mirror import lists
+from lichen.apps.mirror.app import LEDGER
+from lichen.apps.mirror.rules import FEEDS_MAX, LISTS_SHARE, BlobBudget, BlobUsage, Choices, Tally
+from lichen.apps.mirror.tallies import Tallies
+from lichen.apps.mirror.view import ListsView
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import BlobId, FeedId
+from lichen.node.app import finish, to_json
+from lichen.node.errors import ApiError
+from lichen.node.logs import log
+from lichen.node.peer import Peer
+from lichen.store.log import Stored
+from lichen.words import N_
+
+TURN_S = 30.0
+"""Blobs that nobody has sent within this time make way for other missing ones."""
+FAILED_S = 60.0
+"""The pause after an error, such as a full disk."""
+REST_FACTOR = 10
+"""A pause is this many times as long as the preceding check, up to ``TURN_S``."""
+COUNTED_MAX = 4 * FEEDS_MAX
+"""With this many current and former feeds, followed lists add no more."""
+SOUGHT_MAX = 500
+"""The number of blobs requested at once: as many as a peer looks for on another's behalf."""
+
+
+class BlobFetcher:
+    """Pins the stored blobs of mirrored feeds, and requests the missing ones in turns.
+
+    It deletes nothing, since a blob may be stored for other reasons.
+    """
+
+    def __init__(self, peer: Peer) -> None:
+        self._peer = peer
+        self._requested: dict[BlobId, int] = {}
+        """Missing blobs, with the last turn in which each was requested."""
+        self.requests: dict[BlobId, FeedId] = {}
+        self.has_unrequested = False
+        self.usages: Mapping[FeedId, BlobUsage] = {}
+
+    async def refresh(self, budget: BlobBudget, turn: int) -> None:
+        """Count the blobs that have arrived, and request more. Each turn requests other blobs."""
+        await asyncio.to_thread(self._plan, budget, turn)
+        self.usages, further = budget.usages, self._peer.further
+        spaces = {feed: usage.space for feed, usage in self.usages.items()}
+        further.hold_blobs(budget.held)
+        further.seek_blobs(self.requests, spaces, budget.space)
+
+    def _plan(self, budget: BlobBudget, turn: int) -> None:
+        budget.hold(self._peer.blobs.size)
+        requested = self._requested
+        # This turn's blobs stay. Then come those that waited longest, each feed's newest first.
+        waiting = {
+            blob: (requested.get(blob) != turn, requested.get(blob, -1), rank, feed)
+            for feed, usage in budget.usages.items()
+            if usage.space > 0
+            for rank, blob in enumerate(reversed(usage.missing))
+        }
+        first = nsmallest(SOUGHT_MAX, waiting, key=waiting.__getitem__)
+        self.requests = {blob: waiting[blob][-1] for blob in first}
+        self._requested = {blob: requested[blob] for blob in requested if blob in waiting}
+        self._requested |= dict.fromkeys(first, turn)
+        self.has_unrequested = len(self._requested) < len(waiting)
+
+
+class _Ledger(msgspec.Struct):
+    """The saved state: mirrored feeds with the owners of their lists, and former feeds."""
+
+    kept: dict[FeedId, FeedId] = {}
+    former: list[FeedId] = []
+
+
+class Replicator:
+    """The state of a peer's mirror. Get it with ``peer.shared(Replicator)``."""
+
+    def __init__(self, peer: Peer) -> None:
+        self._peer = peer
+        ledger = msgspec.convert(peer.note(LEDGER) or {}, _Ledger)
+        self.kept = ledger.kept
+        self.listed = self.kept
+        """Like ``kept``, but including feeds that are blocked or exceed the feed quota."""
+        self._counts = Tallies(peer, (*self.kept, *filter(peer.log.received, ledger.former)))
+        self.tallies = self._counts.of
+        self._blobs = BlobFetcher(peer)
+        self._paused: set[FeedId] = set()
+        self._first_no, self._early_turns = peer.log.last_no, 0
+        self._seen: object = None
+        self._reported: object = None
+        self._lock = asyncio.Lock()
+        # Peers that connect before counting ends must not be told that the feeds are unwanted.
+        peer.further.keep_feeds(dict.fromkeys(self.kept, 0))
+
+    async def run(self, pause_s: float) -> None:
+        """Refresh repeatedly until cancelled."""
+        while True:
+            began = time.monotonic()
+            try:
+                await self._refresh()
+                await self._publish_daily()
+            except Exception:
+                log.exception("mirror-failed")
+                await asyncio.sleep(FAILED_S)
+            await asyncio.sleep(max(pause_s, min(REST_FACTOR * (time.monotonic() - began), TURN_S)))
+
+    async def refresh(self) -> None:
+        """Bring everything up to date now."""
+        await self._peer.folded(ListsView.name)
+        await finish(self._refresh())
+
+    async def on_sync(self) -> object:
+        """Refresh, move on to blobs that were not requested yet, and return what is requested."""
+        await self.refresh()
+        if (
+            self._blobs.has_unrequested
+            and self._blobs.requests == self._reported
+            and self._peer.neighbours()
+        ):
+            self._early_turns += 1
+            await self.refresh()
+        self._reported = self._blobs.requests
+        return self.kept, self._paused, self._reported
+
+    async def publish(self, *, is_dry_run: bool = False) -> tuple[list[JsonValue], list[Stored]]:
+        """Publish the list's changes; return the contents and the messages. Raises ApiError."""
+        peer = self._peer
+        async with peer.lock("mirror.publish"):
+            last_no = peer.log.last_no
+            await peer.folded(ListsView.name)
+            if not self._is_folded(last_no):
+                await peer.folded_all(TURN_S)
+            if not self._is_folded(last_no):
+                raise ApiError("failed", N_("Messages are still being indexed."))
+            await self._refresh()
+            contents = lists.unpublished(peer, self.kept)
+            if is_dry_run:
+                return contents, []
+            messages = await peer.publish(contents) if contents else []
+            peer.set_note("published", time.time() * 1000)
+            return contents, messages
+
+    def usage(self, feed: FeedId) -> BlobUsage:
+        """Return the blob usage of a feed."""
+        return self._blobs.usages.get(feed) or BlobUsage()
+
+    def is_full(self, feed: FeedId) -> bool:
+        """Return whether a quota stops the messages of a mirrored feed, or may stop a blob."""
+        usage = self.usage(feed)
+        lacks_space = bool(usage.missing) and usage.space < self._peer.blobs.bytes_max
+        return feed in self._paused or lacks_space or self.tallies[feed].has_more_blobs
+
+    def size(self, feed: FeedId) -> int:
+        """Return the bytes charged to a mirrored feed."""
+        return self.tallies[feed].size + self.usage(feed).size
+
+    def former_bytes(self) -> int:
+        """Return the size of the feeds that are stored only because they were once mirrored."""
+        former = self.tallies.keys() - self.kept.keys()
+        return sum(self.tallies[feed].size for feed in former if not self._peer.is_kept(feed))
+
+    def used_bytes(self) -> int:
+        """Return the bytes that count against the total quota."""
+        return sum(map(self.size, self.kept)) + self.former_bytes()
+
+    async def _refresh(self) -> None:
+        peer = self._peer
+        async with self._lock:
+            choices, is_folded = lists.choices_of(peer), self._is_folded(self._first_no)
+            turn = int(time.monotonic() / TURN_S) + self._early_turns
+            blocked = [feed for feed in self.listed if lists.is_blocked(peer, feed)]
+            messages = peer.log.last_no, peer.log.unaudited_count(), blocked
+            views = is_folded, peer.views.changes(ListsView.name)
+            seen = choices, turn, messages, views, peer.further.blob_bytes()
+            if seen != self._seen:
+                self._keep(*await asyncio.to_thread(self._choose, choices, is_folded=is_folded))
+                await self._counts.count(self.kept)
+                await self._counts.save()
+                tallies = {feed: self.tallies[feed] for feed in self.kept}
+                used = sum(tally.size for tally in tallies.values()) + self.former_bytes()
+                await self._blobs.refresh(BlobBudget(choices.quota, tallies, used), turn)
+                self._seen = seen
+            await self._counts.count(self.kept)
+            self._grant(choices)
+
+    def _grant(self, choices: Choices) -> None:
+        quota = choices.quota
+        spaces = {feed: quota.per_feed - self.size(feed) for feed in self.kept}
+        left = quota.total - self.used_bytes()
+        reserve = int(quota.total * LISTS_SHARE) if choices.lists else 0
+        if left > reserve:
+            left -= reserve
+        else:
+            spaces |= dict.fromkeys(spaces.keys() - choices.lists, 0)
+        self._paused = {feed for feed, space in spaces.items() if min(space, left) <= 0}
+        self._peer.further.keep_feeds(spaces, left)
+
+    def _is_folded(self, last_no: int) -> bool:
+        views, name = self._peer.views, ListsView.name
+        is_covered = any(first <= 1 and last >= last_no for first, last in views.folded(name))
+        return is_covered or views.behind(name) is None
+
+    def _choose(
+        self, choices: Choices, *, is_folded: bool
+    ) -> tuple[dict[FeedId, FeedId], dict[FeedId, FeedId]]:
+        """Return the listed feeds, and those of them that fit into the feed quota."""
+        peer = self._peer
+        listed = lists.listed_feeds(peer, choices, self.kept)
+        if not is_folded:  # the view is being rebuilt, and lacks entries and removals
+            listed = {feed: owner for feed, owner in listed.items() if owner in (feed, peer.id)}
+            for feed, owner in self.kept.items():
+                if owner in choices.lists:
+                    listed.setdefault(feed, owner)
+        takes_new = len(self.tallies) < COUNTED_MAX
+        allowed = (
+            (feed, owner)
+            for feed, owner in listed.items()
+            if (takes_new or feed in self.tallies or owner in (feed, peer.id))
+            and not lists.is_blocked(peer, feed)
+        )
+        return listed, dict(islice(allowed, choices.quota.feeds))
+
+    def _keep(self, listed: dict[FeedId, FeedId], kept: dict[FeedId, FeedId]) -> None:
+        for feed in kept.keys() - self.tallies.keys():
+            self.tallies[feed] = Tally(has_blobs=True)
+        if kept != self.kept:
+            ledger = _Ledger(kept, [feed for feed in self.tallies if feed not in kept])
+            self._peer.set_note(LEDGER, to_json(ledger))
+        self.listed, self.kept = listed, kept
+
+    async def _publish_daily(self) -> None:
+        peer, last_ms = self._peer, self._peer.note("published")
+        if isinstance(last_ms, int | float) and abs(time.time() * 1000 - last_ms) < lists.DAY_MS:
+            return
+        if lists.choices_of(peer).is_daily and not peer.standing().is_guarded:
+            await self.publish()
