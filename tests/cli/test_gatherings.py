@@ -38,7 +38,7 @@ def test_a_gathering_from_announcement_to_calendar(
     assert run("list", "attending").out == ""
 
 
-def test_a_calendar_turns_no_writing_on_a_terminal(
+def test_a_calendar_escapes_direction_marks_on_a_terminal(
     lichen: Callable[..., Any], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     gathering = ("--home", str(tmp_path / "home"), "gathering")

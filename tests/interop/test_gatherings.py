@@ -1,4 +1,4 @@
-"""Gatherings between Lichen and a JavaScript peer: each reads and answers that of the other."""
+"""Gatherings between Lichen and a JavaScript peer: each reads and answers the other's."""
 
 import json
 

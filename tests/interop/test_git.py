@@ -147,7 +147,7 @@ def test_real_histories(pair: Pair, history: str) -> None:
     pair.new.git("push", "--mirror", url)
     assert pair.fetch_old(url).refs() == pair.new.refs()
     if history.startswith("large"):
-        return  # git-ssb writes one blob for it, which no peer passes on
+        return  # git-ssb publishes it as one blob, which is too large to replicate
 
     # It splits neither packs nor refs, so it gets the history in parts.
     url = pair.create_old()

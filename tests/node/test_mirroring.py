@@ -67,7 +67,7 @@ def test_a_reader_gets_feed_and_blob_while_the_author_is_away(
                 assert await third.blobs.read(blob) == b"map"
                 assert (await call(third, "copies", id=feed))["current"] == 2
 
-    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)  # the lost blob has to give way
+    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)  # the missing blob must make way
     asyncio.run(scene())
 
 

@@ -99,7 +99,7 @@ def test_lists_have_each_gathering_once_and_in_order(visit: Visit, writer: Any) 
     visit(scene)
 
 
-def test_a_faulty_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> None:
+def test_an_invalid_form_publishes_nothing_and_keeps_the_text(visit: Visit) -> None:
     async def scene(house: Any) -> None:
         for name, text, said in (
             ("title", " \u202e", "needs a title"),
@@ -165,7 +165,7 @@ def test_an_old_form_does_not_undo_other_changes(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_picture_is_only_fetched_for_a_kept_feed(visit: Visit, writer: Any) -> None:
+def test_a_picture_is_only_fetched_for_a_replicated_feed(visit: Visit, writer: Any) -> None:
     async def scene(house: Any) -> None:
         anna = writer(1)
         key = announce(anna, "Swap", hours(50), image=blob_id_from_bytes(bytes(32)))

@@ -1,4 +1,4 @@
-"""The fold takes any content, in any order, any number of times."""
+"""The fold accepts any content, in any order, any number of times."""
 
 import random
 from typing import Any

@@ -1,4 +1,4 @@
-"""Repositories for tests: ``project`` in a house of this process, ``start_peer`` as processes."""
+"""Fixtures for repositories: ``project`` in this process, ``start_peer`` in a subprocess."""
 
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Mapping
@@ -22,14 +22,14 @@ from working import Work
 
 
 class Project:
-    """A repository in a house, and a working copy."""
+    """A repository in a test peer, and a working copy."""
 
     def __init__(self, house: Any, repo: Repo, work: Work) -> None:
         self.house, self.repo, self.work = house, repo, work
         self.peer = house.service.peer_for("git")
 
     async def push(self, refs: Mapping[str, str | None] | None = None, **more: Any) -> Push:
-        """Push these refs, or all branches and tags, as the owner of the house."""
+        """Push these refs, or all branches and tags, as the peer's owner."""
         path = self.work.path / ".git"
         return await publish_push(self.peer, self.repo, path, refs or self.work.refs(), **more)
 
@@ -52,14 +52,14 @@ class Project:
         return key
 
     async def mirror(self) -> Mirror:
-        """Return the bare repository with all that is here."""
+        """Return the up-to-date mirror of the repository."""
         await folded(self.peer)
         return await open_mirror(self.peer, self.repo)
 
 
 @pytest.fixture
 def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Awaitable[Project]]:
-    """Return what makes an own repository, with ``files`` pushed to main; ``recps``: private."""
+    """Return a factory of repositories with ``files`` on main; ``recps`` makes one private."""
     monkeypatch.setattr("lichen.node.limits.FOLD_S_MAX", 120)  # also on a busy machine
     numbers = count()
 
@@ -78,7 +78,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Aw
 
 @pytest.fixture
 def start_peer(tmp_path: Path) -> Iterator[Callable[[], LichenPeer]]:
-    """Return what starts a peer; ``Work(path, lichen_environment(peer.home))`` uses it."""
+    """Return a function that starts a peer, for ``Work(path, lichen_environment(peer.home))``."""
     started: list[LichenPeer] = []
 
     def start() -> LichenPeer:

@@ -1,4 +1,4 @@
-"""Packs and objects that git would not write."""
+"""Packs and objects that git would never write."""
 
 import hashlib
 import zlib
@@ -57,7 +57,7 @@ class Objects:
 
 
 def bad_pushes() -> Any:
-    """Yield a commit, its pack, and a word of the refusal."""
+    """Yield a commit, its pack, and a word of the expected error."""
     made = Objects()
     options = b'[submodule "a"]\npath = a\nurl = --upload-pack=x\n'
     for entry, data, word in (
@@ -128,7 +128,7 @@ def test_bombs_become_no_tag_and_no_proposal(
     visit(scene)
 
 
-def test_stranger_holds_back_no_ref(visit: Any, project: Any, writer: Any) -> None:
+def test_a_stranger_cannot_block_a_ref(visit: Any, project: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         made, other, stranger, pack = await project(house), writer(1), writer(2), Objects()
         await actions.change_trust(made.peer, made.repo, [other.id])

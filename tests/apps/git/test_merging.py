@@ -1,4 +1,4 @@
-"""A merge takes what was reviewed, and messages of others neither publish nor break anything."""
+"""Only what was reviewed is merged, and others' messages cannot publish or break anything."""
 
 import asyncio
 from typing import Any
@@ -79,7 +79,7 @@ def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writ
     visit(scene)
 
 
-def test_the_beginning_of_two_commits_names_neither(writer: Any) -> None:
+def test_a_prefix_of_two_commits_is_ambiguous(writer: Any) -> None:
     known = [Revision(number, f"{'a' * 39}{number}", writer(1).id, 0) for number in (1, 2)]
     with pytest.raises(ApiError, match="Several"):
         pulls.pick(known, "a" * 8)
@@ -131,7 +131,7 @@ def test_a_public_token_does_not_undo_a_private_block(
         block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
         await made.peer.publish([block])
         await house.receive()
-        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (no event tells it)
+        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
         seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
         assert other.id not in seen.resolved.pushed

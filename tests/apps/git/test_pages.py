@@ -1,4 +1,4 @@
-"""The pages of repositories, asked in this process."""
+"""The pages of repositories."""
 
 import gzip
 import html

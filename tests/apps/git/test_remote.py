@@ -84,7 +84,7 @@ def work(start_peer: Any, tmp_path: Path) -> Work:
 
 
 def test_a_push_that_git_cannot_hand_over_fails(work: Work, tmp_path: Path) -> None:
-    """The remote helper finds this git, which like 2.25 does not know the hook proc-receive."""
+    """Put a git on the PATH that, like 2.25, does not support the proc-receive hook."""
     git = tmp_path / "old" / "git"
     git.parent.mkdir()
     git.write_text(

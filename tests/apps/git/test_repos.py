@@ -1,4 +1,4 @@
-"""Bare repositories in a peer without a network: what comes in, what is refused, what goes out."""
+"""Bare repositories in an offline peer: what is accepted, refused and published."""
 
 import hashlib
 import random
@@ -161,7 +161,7 @@ def test_strangers_make_us_fetch_little(visit: Any, project: Any, writer: Any) -
 
 
 @pytest.mark.parametrize("recps", [None, []])
-def test_interrupted_push_is_continued(
+def test_interrupted_push_is_resumed(
     visit: Any, project: Any, monkeypatch: Any, recps: Any
 ) -> None:
     monkeypatch.setattr(limits, "PACK_BYTES_MAX", 1 << 20)
@@ -258,7 +258,7 @@ def test_private_repository_stays_private(visit: Any, project: Any, writer: Any)
     visit(scene)
 
 
-def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> None:
+def test_lookup_explains_what_is_wrong(visit: Any, project: Any, writer: Any) -> None:
     async def scene(house: Any) -> None:
         made, other, absent = await project(house), writer(1), writer(2)
         twin, far = other.write(type="git-repo", name="Notes"), absent.write(type="git-repo")
@@ -267,19 +267,19 @@ def test_finding_says_what_is_wrong(visit: Any, project: Any, writer: Any) -> No
         post = other.write(type="about", about=made.repo.id, name="junk")
         await house.receive(other)
 
-        async def fault(text: str) -> str:
+        async def error_of(text: str) -> str:
             with pytest.raises(ApiError) as raised:
                 await open_repo(made.peer, text)
             return raised.value.words
 
-        assert twin in await fault("notes")
-        assert f"the owner is {absent.id}" in await fault(f"ssb://{far}")
-        assert "No repository" in await fault(far[:9])
-        assert "not a repository" in await fault(post)
+        assert twin in await error_of("notes")
+        assert f"the owner is {absent.id}" in await error_of(f"ssb://{far}")
+        assert "No repository" in await error_of(far[:9])
+        assert "not a repository" in await error_of(post)
         orphan = await open_mirror(made.peer, await open_repo(made.peer, fork[:8]))
         assert far in warnings_of(made.peer, orphan)[0]
         await house.call("publish", {"type": "contact", "contact": other.id, "blocking": True})
-        assert "You block the owner" in await fault(twin)
+        assert "You block the owner" in await error_of(twin)
         assert await open_repo(made.peer, "notes") == made.repo
 
     visit(scene)

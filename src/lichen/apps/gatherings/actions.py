@@ -7,9 +7,8 @@ unchanged, and an empty one is removed. Only differences are published.
 import asyncio
 from collections.abc import Mapping
 
-import msgspec
-
 from lichen.apps.gatherings import times
+from lichen.apps.gatherings.api import Gathering, Published
 from lichen.apps.gatherings.content import (
     END,
     LINE_CHARACTERS_MAX,
@@ -18,13 +17,12 @@ from lichen.apps.gatherings.content import (
     encode_answer,
     encode_update,
 )
-from lichen.apps.gatherings.queries import Gathering, open_gathering
+from lichen.apps.gatherings.queries import open_gathering
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
-from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id, msg_id_from_bytes
 from lichen.node.attachments.attaching import facts_of, share_files
 from lichen.node.errors import ApiError
@@ -41,14 +39,7 @@ _NO_ID = msg_id_from_bytes(bytes(32))
 Details = Mapping[str, str]
 
 
-class Written(msgspec.Struct, frozen=True):
-    """What was published for a gathering, or would be in a dry run; nothing if it was so before."""
-
-    id: MsgId
-    contents: list[Content]
-
-
-async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> Written:
+async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> Published:
     """Announce a gathering that the owner attends. Raises ApiError."""
     zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
     details = {"title": "", "start": "", **details, "zone": zone}
@@ -66,10 +57,14 @@ async def create(peer: Peer, details: Details, *, is_dry_run: bool = False) -> W
         )
         key = first.key
         _share(peer, details)
-    return Written(key, [root, encode_update(key, fields, key), encode_answer(key, peer.id, True)])
+    return Published(
+        key, [root, encode_update(key, fields, key), encode_answer(key, peer.id, True)]
+    )
 
 
-async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool = False) -> Written:
+async def change(
+    peer: Peer, key: object, details: Details, *, is_dry_run: bool = False
+) -> Published:
     """Change details of a gathering. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
@@ -78,12 +73,12 @@ async def change(peer: Peer, key: object, details: Details, *, is_dry_run: bool 
         if contents and not is_dry_run:
             await peer.publish(contents)
             _share(peer, details)
-    return Written(old.id, contents)
+    return Published(old.id, contents)
 
 
 async def attend(
     peer: Peer, key: object, is_attending: bool, *, is_dry_run: bool = False
-) -> Written:
+) -> Published:
     """Publish whether the owner attends. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
@@ -91,7 +86,7 @@ async def attend(
         contents = [encode_answer(old.id, peer.id, is_attending)] if is_new else []
         if contents and not is_dry_run:
             await peer.publish(contents)
-    return Written(old.id, contents)
+    return Published(old.id, contents)
 
 
 def details_of(gathering: Gathering | None) -> dict[str, str]:

@@ -6,7 +6,8 @@ gathering that the owner attends has an alarm at the time of its reminder.
 
 from collections.abc import Iterable, Iterator
 
-from lichen.apps.gatherings.queries import Gathering, list_gatherings
+from lichen.apps.gatherings.api import Gathering
+from lichen.apps.gatherings.queries import list_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of

@@ -11,11 +11,11 @@ from functools import partial
 from urllib.parse import quote
 
 from lichen.apps.gatherings import actions, icalendar, reminders, times
+from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX
 from lichen.apps.gatherings.queries import (
     LISTS,
-    Gathering,
     attendees_of,
     cause_of,
     folded,
@@ -169,15 +169,15 @@ async def save(visit: Visit) -> Answer:
             picture = await prepare_picture(upload.data)
             typed["image"] = await peer.blobs.add(picture, is_shared=False)
         if old is None:
-            written = await actions.create(peer, typed)
+            published = await actions.create(peer, typed)
         else:
             changed = {name for name, text in typed.items() if digest_of(text) != was[name]}
             names = changed | TIMES if changed & TIMES else changed
-            written = await actions.change(peer, old.id, {name: typed[name] for name in names})
+            published = await actions.change(peer, old.id, {name: typed[name] for name in names})
     except ApiError as error:
         return _form(old, typed, was, error)
     # The form's token tells static/drafts.js which draft was published.
-    return Moved(f"{path_of(written.id)}?saved={quote(form.get('once', ''), errors='replace')}")
+    return Moved(f"{path_of(published.id)}?saved={quote(form.get('once', ''), errors='replace')}")
 
 
 async def attend(visit: Visit) -> Answer:
@@ -185,8 +185,8 @@ async def attend(visit: Visit) -> Answer:
     answer = visit.form.get("answer")
     if answer not in {"yes", "no"}:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    written = await actions.attend(visit.peer, key_in(visit.path["gathering"]), answer == "yes")
-    return Moved(path_of(written.id))
+    published = await actions.attend(visit.peer, key_in(visit.path["gathering"]), answer == "yes")
+    return Moved(path_of(published.id))
 
 
 def _form(

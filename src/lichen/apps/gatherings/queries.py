@@ -12,6 +12,7 @@ from itertools import islice
 
 import msgspec
 
+from lichen.apps.gatherings.api import OPEN_END_MS, Gathering
 from lichen.apps.gatherings.content import END, START
 from lichen.apps.gatherings.view import GatheringsView
 from lichen.feed.message import BlobId, FeedId, MsgId
@@ -23,8 +24,6 @@ from lichen.people.hiding.rules import Cause
 from lichen.words import N_
 
 LISTS = ("upcoming", "attending", "past", "newest")
-OPEN_END_MS = 3 * 3_600_000
-"""How long a gathering without an end counts as running, so that latecomers still find it."""
 CHUNK_ROWS = 40
 """Gatherings read per query: a page, plus some that may be filtered out."""
 
@@ -73,35 +72,6 @@ _NEWEST = """
 SELECT received_no, key FROM gatherings WHERE received_no < :place
 ORDER BY received_no DESC LIMIT :limit
 """
-
-
-class Gathering(msgspec.Struct, frozen=True, rename="camel"):
-    """The current state of a gathering."""
-
-    id: MsgId
-    host: FeedId
-    received_no: int
-    title: str
-    location: str
-    description: str
-    start_ms: int | None
-    end_ms: int | None
-    zone: str
-    image: BlobId | None
-    image_name: str
-    attendee_count: int
-    is_attending: bool | None
-    """The owner's answer, or None if there is none."""
-    changed_ms: float
-    editors: list[FeedId]
-    """The people other than the host who wrote one of the current fields."""
-    changed_in: MsgId
-    sources: dict[str, MsgId]
-    """The message that set each field."""
-
-    def is_over(self, now_ms: float) -> bool:
-        """Return whether the gathering has ended."""
-        return self.start_ms is not None and (self.end_ms or self.start_ms + OPEN_END_MS) <= now_ms
 
 
 class _Field(msgspec.Struct, frozen=True, array_like=True):

@@ -6,7 +6,8 @@ dismissed. It becomes due again if the start changes.
 
 from collections.abc import Iterable
 
-from lichen.apps.gatherings.queries import Gathering, list_gatherings
+from lichen.apps.gatherings.api import Gathering
+from lichen.apps.gatherings.queries import list_gatherings
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.peer import Peer

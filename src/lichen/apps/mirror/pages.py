@@ -3,13 +3,12 @@
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
-from lichen.apps.mirror import lists, queries, service, texts
+from lichen.apps.mirror import api, lists, queries, service, texts
 from lichen.apps.mirror.replicator import Replicator
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
-from lichen.node.app import Call, to_json
+from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.posts.asking import feed_at
@@ -29,6 +28,7 @@ async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
     entries, status = await queries.own_entries(peer, _part(visit)), await queries.status(peer)
     data = {
         "status": to_json(status),
+        "status_lines": texts.status_lines(visit.words, status),
         "has_news": bool(
             await asyncio.to_thread(lists.unpublished, peer, peer.shared(Replicator).kept)
         ),
@@ -47,7 +47,7 @@ async def show_feed(visit: Visit) -> Answer:
     copies, choices = (await queries.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
     data = {
         "feed": feed,
-        "copies": to_json(copies),
+        "copies": copies,
         "is_listed": feed in choices.feeds,
         "is_followed": feed in choices.lists,
         **await _listing(visit, entries, [feed, *(holder.id for holder in copies.holders)]),
@@ -67,20 +67,24 @@ async def decide(visit: Visit) -> Answer:
 async def _act(visit: Visit) -> None:
     peer, form = visit.peer, visit.form
     act, _, variant = form.get("act", "").partition("-")
-    if act in {"add", "remove"}:
-        call = Call(peer, [{"ids": [await _chosen_feed(visit)], "list": variant == "list"}])
-        await (service.add if act == "add" else service.remove)(call)
+    if act == "add":
+        await service.add(peer, api.Add([await _chosen_feed(visit)], variant == "list"))
+    elif act == "remove":
+        await service.remove(peer, api.Remove([await _chosen_feed(visit)], variant == "list"))
     elif act == "quota":
-        await service.quota(Call(peer, [{name: _amount(form, name) for name in _UNITS}]))
+        await service.set_quota(peer, api.SetQuota(*(_amount(form, name) for name in _UNITS)))
     elif act == "publish":
-        await service.publish(Call(peer, [{"daily": {"daily": True, "never": False}.get(variant)}]))
+        await service.publish(peer, api.Publish({"daily": True, "never": False}.get(variant)))
     else:
         raise ApiError("usage", N_("This form could not be read."))
 
 
-def _amount(form: Mapping[str, str], name: str) -> JsonValue:
+def _amount(form: Mapping[str, str], name: str) -> int | None:
+    """Return a quota from a form: None if it is absent, and out of range if it is not a number."""
+    if name not in form:
+        return None
     number = number_in(form, name)
-    return form.get(name) if number is None else number * _UNITS[name]
+    return -1 if number is None else number * _UNITS[name]
 
 
 async def _chosen_feed(visit: Visit) -> str:
@@ -101,12 +105,14 @@ def _part(visit: Visit) -> slice:
 
 
 async def _listing(
-    visit: Visit, entries: Sequence[queries.Entry], people: Iterable[FeedId]
+    visit: Visit, entries: Sequence[api.Entry], people: Iterable[FeedId]
 ) -> dict[str, object]:
     # This also refuses a public token: the pages reveal unpublished lists and private blocks.
     await visit.peer.private.folded(PrivateNamesView.name)
     return {
         "entries": to_json(entries[:PAGE_FEEDS]),
+        "entry_lines": {each.id: texts.entry_lines(visit.words, each) for each in entries},
+        "copies_texts": {each.id: texts.copies_text(visit.words, each.copies) for each in entries},
         "next_first": _part(visit).stop - 1 if len(entries) > PAGE_FEEDS else None,
         "faces": await visit.peer.faces([*people, *(entry.id for entry in entries)]),
         "telling": texts,

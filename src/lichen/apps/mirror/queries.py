@@ -4,57 +4,12 @@ import asyncio
 import time
 from collections.abc import Collection, Iterable
 
-import msgspec
-
 from lichen.apps.mirror import lists
+from lichen.apps.mirror.api import Copies, Entry, Holder, Status
 from lichen.apps.mirror.replicator import Replicator
-from lichen.apps.mirror.rules import Quota
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.message import FeedId
 from lichen.node.peer import Peer
-
-
-class Holder(msgspec.Struct, frozen=True):
-    """Somebody who had so many messages of a feed at a time, in milliseconds."""
-
-    id: FeedId
-    messages: int
-    time: float
-
-
-class Copies(msgspec.Struct, frozen=True):
-    """Who holds a feed, apart from its author.
-
-    ``current`` of them are as long as the longest known copy, or as the own feed.
-    """
-
-    count: int
-    current: int
-    holders: list[Holder]
-
-
-class Entry(msgspec.Struct, frozen=True, rename="camel"):
-    """A feed on the list of ``listed_by``. Of another peer's list, state and blobs are unknown."""
-
-    id: FeedId
-    listed_by: FeedId
-    messages: int
-    copies: Copies
-    state: str | None = None
-    size: int | None = None
-    blobs: int | None = None
-    blobs_missing: int | None = None
-
-
-class Status(msgspec.Struct, frozen=True):
-    """The mirror as a whole. ``former``: the part of ``used`` for feeds that are on no list now."""
-
-    feeds: int
-    used: int
-    former: int
-    quota: Quota
-    lists: tuple[FeedId, ...]
-    daily: bool
 
 
 async def status(peer: Peer) -> Status:

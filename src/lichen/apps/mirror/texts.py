@@ -1,11 +1,8 @@
 """The sentences that the commands and the pages share."""
 
-from collections.abc import Mapping
-from typing import Any
-
+from lichen.apps.mirror.api import Copies, Entry, Status
 from lichen.words import N_, Words
 
-Told = Mapping[str, Any]
 STATES = {
     "waiting": N_("No peer has sent this feed yet."),
     "full": N_("A quota is reached, so this copy may be incomplete."),
@@ -14,45 +11,46 @@ STATES = {
 }
 
 
-def copies_text(words: Words, copies: Told) -> str:
+def copies_text(words: Words, copies: Copies) -> str:
     """Format the number of known copies of a feed."""
     return words.gettext("Copies: {count}, up to date: {current}").format(
-        count=words.number(copies["count"]), current=words.number(copies["current"])
+        count=words.number(copies.count), current=words.number(copies.current)
     )
 
 
-def messages_text(words: Words, told: Told) -> str:
-    """Format the number of messages that an entry or a holder has."""
-    return words.gettext("Messages: %(n)s") % {"n": words.number(told["messages"])}
+def messages_text(words: Words, count: int) -> str:
+    """Format a number of messages."""
+    return words.gettext("Messages: %(n)s") % {"n": words.number(count)}
 
 
-def entry_lines(words: Words, entry: Told) -> list[str]:
+def entry_lines(words: Words, entry: Entry) -> list[str]:
     """Format what is stored of a feed, and why it is not more."""
-    parts = [messages_text(words, entry)]
-    if entry["blobs"] or entry["blobsMissing"]:
-        count, total = map(words.number, (entry["blobs"], entry["blobs"] + entry["blobsMissing"]))
+    parts = [messages_text(words, entry.messages)]
+    stored, missing = entry.blobs or 0, entry.blobs_missing or 0
+    if stored or missing:
+        count, total = words.number(stored), words.number(stored + missing)
         parts.append(words.gettext("Files: {count} of {total}").format(count=count, total=total))
-    if entry["size"]:
-        parts.append(words.size(entry["size"]))
-    state = STATES.get(entry["state"])
+    if entry.size:
+        parts.append(words.size(entry.size))
+    state = STATES.get(entry.state or "")
     return [" · ".join(parts), *([words.tell(state)] if state else [])]
 
 
-def status_lines(words: Words, status: Told) -> list[str]:
+def status_lines(words: Words, status: Status) -> list[str]:
     """Format how much of the quotas is used."""
-    quota = status["quota"]
+    quota = status.quota
     lines = [
         words.gettext(
             "Feeds: {count} of {most}. Storage: {used} of {total}, at most {each} per feed."
         ).format(
-            count=words.number(status["feeds"]),
-            most=words.number(quota["feeds"]),
-            used=words.size(status["used"]),
-            total=words.size(quota["total"]),
-            each=words.size(quota["perFeed"]),
+            count=words.number(status.feeds),
+            most=words.number(quota.feeds),
+            used=words.size(status.used),
+            total=words.size(quota.total),
+            each=words.size(quota.per_feed),
         )
     ]
-    if status["former"]:
+    if status.former:
         former = words.gettext("Messages of feeds that are no longer mirrored take {size} of it.")
-        lines.append(former.format(size=words.size(status["former"])))
+        lines.append(former.format(size=words.size(status.former)))
     return lines

@@ -4,8 +4,9 @@ from collections.abc import Callable
 from pathlib import Path
 
 import click
+import msgspec
 
-from lichen.apps.gatherings import times
+from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
 from lichen.cli.command import OPENS_DATA, command, limit_option, section, usage_error
 from lichen.cli.exits import Exit
@@ -13,11 +14,11 @@ from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
 from lichen.cli.output import Output
 from lichen.cli.publishing import check_files, dry_run_option, encoding_option, read_stdin
-from lichen.cli.session import Session, list_member, member, number_member, text_member
+from lichen.cli.session import Session, text_member
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_block, clean_line, short_id
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.canonical import encode_compact
 from lichen.node.times import local_zone
 
 FINDS = (*OPENS_DATA, Exit.NOT_FOUND)
@@ -36,7 +37,7 @@ _OPTIONS = (
         metavar="FILE",
         help=_("It is made small. Location and camera data are removed."),
     ),
-    click.option("--describe", "imageName", metavar="TEXT", help=_("What the picture shows.")),
+    click.option("--describe", "image_name", metavar="TEXT", help=_("What the picture shows.")),
     encoding_option,
     dry_run_option,
 )
@@ -64,8 +65,9 @@ async def list_command(
     """
     async with session.client() as client:
         key = None if after is None else await resolve(client, after, MESSAGE)
-        asked: dict[str, JsonValue] = {"list": which, "limit": limit, "after": key}
-        found = await since.page(client, "gatherings.list", asked, "startMs")
+        request = msgspec.structs.asdict(api.List(which, limit, key))
+        page = await since.page(client, api.List.METHOD, request, "startMs")
+        found = msgspec.convert(page, list[api.Gathering])
         await tell_missing(session.out, client)
     _table(session.out, found)
     if not found:
@@ -74,7 +76,7 @@ async def list_command(
         more = _("There may be more: lichen gathering list {list} --after {id}")
         if since.ms is not None:
             more = _("There may be more. Add: --after {id}")
-        session.out.words(more.format(list=which, id=text_member(found[-1], "id")))
+        session.out.words(more.format(list=which, id=found[-1].id))
 
 
 @command("show", examples=("lichen gathering show %Kwa6Ey",), exits=FINDS)
@@ -82,30 +84,27 @@ async def list_command(
 async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
-        one = await client.call("gatherings.get", {"id": await resolve(client, gathering, MESSAGE)})
-        host, names = text_member(one, "host"), Names(client)
-        editors, attendees = (
-            [str(feed) for feed in list_member(one, role)] for role in ("editors", "attendees")
-        )
-        await names.learn([host, *editors, *attendees])
+        one = await api.Get(await resolve(client, gathering, MESSAGE)).call(client)
+        names = Names(client)
+        await names.learn([one.host, *one.editors, *one.attendees])
         await tell_missing(session.out, client)
     span, local_span = (
-        times.format_span(WORDS, _time(one, "startMs"), _time(one, "endMs"), zone)
-        for zone in (text_member(one, "zone"), times.local_zone())
+        times.format_span(WORDS, one.start_ms, one.end_ms, zone)
+        for zone in (one.zone, times.local_zone())
     )
     facts = {
         _("When"): span,
         _("Your time"): "" if local_span == span else local_span,
-        _("Where"): text_member(one, "location"),
-        _("Hosted by"): names.name(host),
-        _("Changed by"): ", ".join(map(names.name, editors)),
-        **_overruled(one),
-        _("Attendees"): ", ".join(map(names.name, attendees)),
-        _("Picture"): text_member(one, "image"),
+        _("Where"): one.location,
+        _("Hosted by"): names.name(one.host),
+        _("Changed by"): ", ".join(map(names.name, one.editors)),
+        **_overridden(one),
+        _("Attendees"): ", ".join(map(names.name, one.attendees)),
+        _("Picture"): one.image,
     }
-    lines = [session.out.style(_title(one), "bold"), text_member(one, "id")]
+    lines = [session.out.style(_title(one), "bold"), one.id]
     lines += [f"{label}: {clean_line(fact)}" for label, fact in facts.items() if fact]
-    lines += ["", clean_block(text_member(one, "description"))]
+    lines += ["", clean_block(one.description)]
     session.out.value(one, "\n".join(lines).rstrip())
 
 
@@ -125,9 +124,8 @@ async def show_command(session: Session, gathering: str) -> None:
 @click.option("--dismiss", is_flag=True, help=_("Do not show these reminders again."))
 async def reminders_command(session: Session, before: str | None, dismiss: bool) -> None:
     """List the gatherings you attend that start soon or have started."""
-    asked: list[JsonValue] = [{"before": before, "dismiss": dismiss}] if before or dismiss else []
     async with session.client() as client:
-        found = list_member(await client.call("gatherings.reminders", *asked))
+        found = await api.Reminders(before, dismiss).call(client)
         await tell_missing(session.out, client)
     _table(session.out, found)
     if not found:
@@ -148,8 +146,8 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
     """
     async with session.client() as client:
         key = None if gathering is None else await resolve(client, gathering, MESSAGE)
-        asked: JsonValue = {"id": key, "attending": attending, "language": WORDS.language}
-        text = "".join([str(part) async for part in client.source("gatherings.calendar", asked)])
+        request = api.Calendar(key, attending, WORDS.language)
+        text = "".join([piece async for piece in request.stream(client)])
         await tell_missing(session.out, client)
     if session.out.is_json:
         session.out.line_of_json({"calendar": text})
@@ -157,30 +155,29 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
         session.out.document(text)
 
 
-def _overruled(one: JsonValue) -> dict[str, str]:
+def _overridden(one: api.GatheringWithAttendees) -> dict[str, str]:
     """Return the host's time and place where somebody else has changed them."""
-    hosts, facts = member(one, "hostVersion"), {}
-    start, end = _time(hosts, "startMs"), _time(hosts, "endMs")
-    if start and (start, end) != (_time(one, "startMs"), _time(one, "endMs")):
-        zone = text_member(hosts, "zone")
-        facts[_("Time given by the host")] = times.format_span(WORDS, start, end, zone)
-    if member(hosts, "location") != member(one, "location"):
-        facts[_("Place given by the host")] = text_member(hosts, "location")
+    hosts, facts = one.host_version, {}
+    if hosts.start_ms and (hosts.start_ms, hosts.end_ms) != (one.start_ms, one.end_ms):
+        span = times.format_span(WORDS, hosts.start_ms, hosts.end_ms, hosts.zone)
+        facts[_("Time given by the host")] = span
+    if hosts.location != one.location:
+        facts[_("Place given by the host")] = hosts.location
     return facts
 
 
-def _table(out: Output, gatherings: list[JsonValue]) -> None:
+def _table(out: Output, gatherings: list[api.Gathering]) -> None:
     if out.is_json:
         for each in gatherings:
             out.line_of_json(each)
     elif gatherings:
-        zone, answers = times.local_zone(), {True: _("yes"), False: _("no")}
+        zone, answers = times.local_zone(), {True: _("yes"), False: _("no"), None: ""}
         rows = [
             (
-                short_id(text_member(each, "id")),
-                times.encode_time(_time(each, "startMs"), zone).replace("T", " "),
-                WORDS.number(number_member(each, "attendeeCount")),
-                answers[own] if isinstance(own := member(each, "isAttending"), bool) else "",
+                short_id(each.id),
+                times.encode_time(each.start_ms, zone).replace("T", " "),
+                WORDS.number(each.attendee_count),
+                answers[each.is_attending],
                 _title(each),
             )
             for each in gatherings
@@ -188,12 +185,8 @@ def _table(out: Output, gatherings: list[JsonValue]) -> None:
         out.table((_("ID"), _("START"), _("ATTENDEES"), _("YOU"), _("TITLE")), rows)
 
 
-def _time(gathering: JsonValue, name: str) -> int | None:
-    return int(number_member(gathering, name)) or None
-
-
-def _title(gathering: JsonValue) -> str:
-    return clean_line(text_member(gathering, "title")) or _("Untitled gathering")
+def _title(gathering: api.Gathering) -> str:
+    return clean_line(gathering.title) or _("Untitled gathering")
 
 
 """``gathering new``, ``edit``, ``attend`` and ``decline``."""
@@ -217,7 +210,7 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 @click.argument("title")
 @detail_options
 async def new_command(
-    session: Session, encoding: str | None, is_dry_run: bool, **details: JsonValue
+    session: Session, encoding: str | None, is_dry_run: bool, **details: str | None
 ) -> None:
     """Announce a gathering and print its id. You are listed as attending.
 
@@ -228,7 +221,7 @@ async def new_command(
         raise usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
     # A running peer may have been started with another TZ.
     details["zone"] = details["zone"] or local_zone(is_needed=True).name
-    await _write(session, "gatherings.create", details, is_dry_run, encoding)
+    await _write(session, api.Create(dry_run=is_dry_run, **details), encoding)
 
 
 @command(
@@ -243,14 +236,14 @@ async def new_command(
 @click.option("--title", metavar="TEXT", help=_("The new title."))
 @detail_options
 async def edit_command(
-    session: Session, gathering: str, encoding: str | None, is_dry_run: bool, **details: JsonValue
+    session: Session, gathering: str, encoding: str | None, is_dry_run: bool, **details: str | None
 ) -> None:
     """Change a gathering. Earlier versions stay public.
 
     An empty value removes the end, place, description or picture. Without --end the gathering keeps
     its length. Without --zone, times are in its time zone.
     """
-    await _write(session, "gatherings.edit", {**details, "id": gathering}, is_dry_run, encoding)
+    await _write(session, api.Edit(gathering, dry_run=is_dry_run, **details), encoding)
 
 
 @command("attend", examples=("lichen gathering attend %Kwa6Ey",), exits=PUBLISHES)
@@ -258,7 +251,7 @@ async def edit_command(
 @dry_run_option
 async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say publicly that you will attend a gathering."""
-    await _write(session, "gatherings.attend", {"id": gathering}, is_dry_run)
+    await _attend(session, api.Attend(gathering, True, is_dry_run))
 
 
 @command("decline", examples=("lichen gathering decline %Kwa6Ey",), exits=PUBLISHES)
@@ -266,10 +259,19 @@ async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> 
 @dry_run_option
 async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say publicly that you cannot attend a gathering."""
-    await _write(session, "gatherings.attend", {"id": gathering, "attending": False}, is_dry_run)
+    await _attend(session, api.Attend(gathering, False, is_dry_run))
 
 
-def _find_file(name: str) -> str:
+def _print_time(out: Output, published: api.Published) -> None:
+    """Print how the typed times were interpreted."""
+    for fields in (dict(parse_fields(each)) for each in published.contents):
+        if start := fields.get(START):
+            end_ms = fields[END].epoch_ms if END in fields else None
+            span = times.format_span(WORDS, start.epoch_ms, end_ms, start.text)
+            out.words(f"{_('When')}: {span}")
+
+
+def _find_file(name: str | None) -> str:
     """Return the absolute path of a file, or "" for no name. Raises ApiError."""
     if not name:
         return ""
@@ -277,49 +279,40 @@ def _find_file(name: str) -> str:
     return str(Path(name).absolute())
 
 
-def _tell_time(out: Output, contents: list[JsonValue]) -> None:
-    """Print how the typed times were interpreted."""
-    for fields in (dict(parse_fields(each)) for each in contents if isinstance(each, dict)):
-        if start := fields.get(START):
-            end_ms = fields[END].epoch_ms if END in fields else None
-            out.words(
-                f"{_('When')}: {times.format_span(WORDS, start.epoch_ms, end_ms, start.text)}"
-            )
-
-
-async def _write(
-    session: Session,
-    method: str,
-    options: dict[str, JsonValue],
-    is_dry_run: bool,
-    encoding: str | None = None,
-) -> None:
-    """Call a method that publishes, and say what came of it."""
-    asked, out = {**options, "dryRun": is_dry_run}, session.out
-    picture = _find_file(text_member(options, "image"))
-    if options.get("description") == "-":
-        asked["description"] = read_stdin(encoding)
+async def _write(session: Session, request: api.WriteRequest, encoding: str | None) -> None:
+    """Read the description and attach the picture that a request names, and publish it."""
+    path = _find_file(request.image)
+    if request.description == "-":
+        request.description = read_stdin(encoding)
     async with session.client() as client:
-        if "id" in options:
-            asked["id"] = await resolve(client, text_member(options, "id"), MESSAGE)
-        if picture:
-            attached = await client.call("blobs.attach", {"path": picture})
-            asked["image"] = member(attached, "link")
-        written = await client.call(method, asked)
-    contents = member(written, "contents")
-    if not contents or not isinstance(contents, list):
-        out.value(written, _("Nothing to change; nothing was published."))
+        if isinstance(request, api.Edit):
+            request.id = await resolve(client, request.id, MESSAGE)
+        if path:
+            request.image = text_member(await client.call("blobs.attach", {"path": path}), "link")
+        published = await request.call(client)
+    _print_result(session.out, published, request.dry_run)
+
+
+async def _attend(session: Session, request: api.Attend) -> None:
+    async with session.client() as client:
+        request.id = await resolve(client, request.id, MESSAGE)
+        published = await request.call(client)
+    _print_result(session.out, published, request.dry_run)
+
+
+def _print_result(out: Output, published: api.Published, is_dry_run: bool) -> None:
+    if not published.contents:
+        out.value(published, _("Nothing to change; nothing was published."))
     elif is_dry_run:
-        out.value(written, "\n".join(map(encode_compact, contents)))
-        _tell_time(out, contents)
-        size = sum(len(encode_compact(content).encode()) for content in contents)
+        lines = [encode_compact(content) for content in published.contents]
+        out.value(published, "\n".join(lines))
+        _print_time(out, published)
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
-        out.words(words.format(count=WORDS.number(size)))
+        out.words(words.format(count=WORDS.number(len("".join(lines).encode()))))
     else:
-        key = text_member(written, "id")
-        out.value(written, key)
-        _tell_time(out, contents)
-        out.words(_("Published. Show it: lichen gathering show {id}").format(id=key))
+        out.value(published, published.id)
+        _print_time(out, published)
+        out.words(_("Published. Show it: lichen gathering show {id}").format(id=published.id))
 
 
 gathering_command = section(

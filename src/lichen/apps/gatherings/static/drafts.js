@@ -1,11 +1,11 @@
-// What is typed in the form of a gathering is kept in this browser until it is published or discarded.
+// Saves the input of a gathering's form in the browser until it is published or discarded.
 //
-// A draft holds the fields that were typed in, and the word of the form that showed it last. The page
-// that follows publishing has that word in its address.
+// A draft holds the edited fields and the token of the form that last showed it. The page that
+// follows publishing has that token in its URL.
 
 const PREFIX = "gathering ";
 
-function keep(form) {
+function restoreAndSave(form) {
   const key = `${PREFIX}${form.dataset.gathering} ${location.pathname}`;
   const notice = form.querySelector("[data-restored]");
   let typed = JSON.parse(localStorage.getItem(key))?.typed ?? {};
@@ -29,7 +29,7 @@ function keep(form) {
   });
 }
 
-function forget(once) {
+function removeDraft(once) {
   for (const [key, draft] of Object.entries(localStorage)) {
     if (key.startsWith(PREFIX) && JSON.parse(draft).once === once) localStorage.removeItem(key);
   }
@@ -37,8 +37,8 @@ function forget(once) {
 
 try {
   const form = document.querySelector("form[data-gathering]");
-  if (form) keep(form);
-  else forget(new URLSearchParams(location.search).get("saved"));
+  if (form) restoreAndSave(form);
+  else removeDraft(new URLSearchParams(location.search).get("saved"));
 } catch {
-  // The browser's storage is switched off; the form works without it.
+  // The browser's storage is disabled; the form works without it.
 }

@@ -4,31 +4,38 @@ import asyncio
 import re
 import shutil
 import sysconfig
+from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
+from typing import TypeVar
 
 import click
+import msgspec
 
+from lichen.apps.git import api
 from lichen.apps.git.commands import issue, pr
 from lichen.apps.git.commands.working_copy import (
     EXITS,
     helper_environment,
     local_git,
     print_phrases,
+    resolve_feeds,
     resolve_repo,
 )
+from lichen.apps.git.content import Repo
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote.checks import check_version
 from lichen.cli.command import command, limit_option, section, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.ids import Names
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import clean_line, short_id
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 
+Item = TypeVar("Item")
 _REMOTE_HELP = _("Name of the remote that is added to the current folder.")
 _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
 _before = click.option(
@@ -69,11 +76,8 @@ async def create_command(
     if name is None:
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
-        readers: list[JsonValue] = [await resolve(client, each, FEED) for each in to]
-        recps = readers if is_private or to else None
-        repo = await client.call(
-            "git.create", {"name": name, "description": description, "recps": recps}
-        )
+        readers = await resolve_feeds(client, to) if is_private or to else None
+        repo = await api.Create(name, description, readers).call(client)
     _announce(session, repo, remote if adds_remote else None)
 
 
@@ -90,8 +94,7 @@ async def fork_command(
     A fork has the branches and tags of the original until you push your own, and the same readers.
     """
     adds_remote = not no_remote and _may_add(remote)
-    async with session.client() as client:
-        fork = await client.call("git.fork", {"repo": resolve_repo(repo), "name": name})
+    fork = await api.Fork(resolve_repo(repo), name).call(session)
     _announce(session, fork, remote if adds_remote else None)
 
 
@@ -111,8 +114,8 @@ def _may_add(remote: str) -> bool:
     return True
 
 
-def _announce(session: Session, repo: JsonValue, remote: str | None) -> None:
-    url = text_member(repo, "url")
+def _announce(session: Session, repo: Repo, remote: str | None) -> None:
+    url = repo.url
     session.out.value(repo, url)
     if remote is None or local_git("remote", "add", "--", remote, url) is None:
         remote = url
@@ -134,17 +137,17 @@ def _check_path(session: Session) -> None:
 async def clone_command(session: Session, repo: str, folder: str | None) -> None:
     """Clone a repository into a folder, by default one with its name, and keep it from now on."""
     async with session.client() as client:
-        found = await client.call("git.get", {"repo": resolve_repo(repo)})
-        url = text_member(found, "url")
-        warned: JsonValue = None
+        found = await api.Get(resolve_repo(repo)).call(client)
+        url = found.url
+        warnings: list[JsonValue] = []
         try:
-            async for state in client.source("git.open", {"repo": url}):
-                print_phrases(session, state, "progress")
-                warned = state if member(state, "warnings") else warned
+            async for step in api.Open(url).stream(client):
+                print_phrases(session, step.progress or [])
+                warnings += step.warnings or []
         except ApiError:  # on success, the remote helper prints them
-            print_phrases(session, warned, "warnings")
+            print_phrases(session, warnings)
             raise
-    folder = folder or re.sub(r"[^\w.]+", "-", text_member(found, "name")).strip(".-") or "repo"
+    folder = folder or re.sub(r"[^\w.]+", "-", found.name).strip(".-") or "repo"
     home = ["--config", f"lichen.home={session.home.directory}"] if session.named_home else []
     git = await asyncio.create_subprocess_exec(
         *(find_git(), "clone", *home, "--", url, folder),
@@ -156,7 +159,7 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
         words = clean_line((errors or b"").decode("utf-8", "replace"))
         raise ApiError("failed", _("Git could not clone the repository."), words)
     session.out.value(
-        {"url": url, "folder": folder, "hasWarnings": bool(warned)}, clean_line(folder)
+        {"url": url, "folder": folder, "hasWarnings": bool(warnings)}, clean_line(folder)
     )
     _check_path(session)
 
@@ -168,9 +171,8 @@ async def name_command(session: Session, words: tuple[str, ...]) -> None:
     *repo, name = words
     if len(repo) > 1:
         raise usage_error(_("Put a name with spaces in quotes."))
-    async with session.client() as client:
-        named = await client.call("git.name", {"repo": resolve_repo("".join(repo)), "name": name})
-    session.out.value(named, clean_line(text_member(named, "name")))
+    named = await api.Name(resolve_repo("".join(repo)), name).call(session)
+    session.out.value(named, clean_line(named.name))
 
 
 @command(
@@ -184,40 +186,40 @@ async def default_branch_command(session: Session, words: tuple[str, ...]) -> No
     *repo, branch = words or ("",)
     if len(repo) > 1:
         raise usage_error(_("Put a name with spaces in quotes."))
-    asked: JsonValue = {"repo": resolve_repo("".join(repo)), "branch": branch}
-    done = await session.call("git.defaultBranch", asked)
-    name = clean_line(text_member(done, "branch"))
+    done = await api.DefaultBranch(resolve_repo("".join(repo)), branch).call(session)
+    name = clean_line(done.branch or "")
     session.out.value(done, name or _("This repository has no branch yet"))
 
 
-async def _read(
+async def _read_list(
     session: Session,
-    method: str,
-    asked: dict[str, JsonValue],
-    person: str,
+    request: api.List | api.Forks | api.Log,
+    kind: type[Item],
     since: Since,
-    field: str = "createdMs",
-) -> tuple[list[Any], Names]:
-    """Return the items of a method and the names of their people; with ``--json`` print them."""
+) -> tuple[list[Item], Names]:
+    """Return a page of a list with the names of its people; with ``--json``, print it instead."""
+    field, person = ("pushedMs", "author") if kind is api.LoggedPush else ("createdMs", "owner")
     async with session.client() as client:
-        if asked.get("owner"):
-            asked["owner"] = await resolve(client, str(asked["owner"]), FEED)
-        items: list[Any] = await since.page(client, method, asked, field)
+        if isinstance(request, api.List) and request.owner:
+            (request.owner,) = await resolve_feeds(client, [request.owner])
+        page = await since.page(client, request.METHOD, msgspec.structs.asdict(request), field)
+        items = [] if session.out.is_json else [msgspec.convert(each, kind) for each in page]
         names = Names(client)
-        await names.learn(item[person] for item in items)
-    if not session.out.is_json:
-        return items, names
-    for item in items:
-        session.out.line_of_json(item)
-    return [], names
+        await names.learn(getattr(item, person) for item in items)
+    if session.out.is_json:
+        for each in page:
+            session.out.line_of_json(each)
+    return items, names
 
 
-def _end_page(session: Session, items: list[Any], limit: int, if_empty: str) -> None:
+def _end_page(
+    session: Session, items: Sequence[Repo | api.LoggedPush], limit: int, if_empty: str
+) -> None:
     if not items:
         session.out.words(if_empty)
     elif len(items) == limit:
         session.out.words(
-            _("For more, add: --before {number}").format(number=items[-1]["receivedNo"])
+            _("For more, add: --before {number}").format(number=items[-1].received_no)
         )
 
 
@@ -227,15 +229,18 @@ def _end_page(session: Session, items: list[Any], limit: int, if_empty: str) -> 
 @limit_option(50)
 @_before
 @since_option
-async def list_command(session: Session, since: Since, limit: int, **asked: JsonValue) -> None:
+async def list_command(
+    session: Session, since: Since, owner: FeedId | None, kept: bool, limit: int, before: int | None
+) -> None:
     """List repositories, last received first."""
-    repos, names = await _read(session, "git.list", {**asked, "limit": limit}, "owner", since)
+    request = api.List(owner, kept, limit, before)
+    repos, names = await _read_list(session, request, api.ListedRepo, since)
     rows = [
         (
-            clean_line(repo["name"], 40),
-            names.name(repo["owner"]),
-            ", ".join([_("private")] * bool(repo["recps"]) + [_("kept")] * repo["isKept"]),
-            repo["url"],
+            clean_line(repo.name, 40),
+            names.name(repo.owner),
+            ", ".join([_("private")] * bool(repo.recps) + [_("kept")] * repo.is_kept),
+            repo.url,
         )
         for repo in repos
     ]
@@ -250,10 +255,10 @@ async def list_command(session: Session, since: Since, limit: int, **asked: Json
 @click.argument("repo", required=False)
 async def forks_command(session: Session, repo: str | None) -> None:
     """Show a repository and the tree of its forks."""
-    forks, names = await _read(session, "git.forks", {"repo": resolve_repo(repo)}, "owner", Since())
+    forks, names = await _read_list(session, api.Forks(resolve_repo(repo)), api.ForkedRepo, Since())
     for fork in forks:
-        cells = (fork["url"], clean_line(fork["name"], 40), names.name(fork["owner"]))
-        session.out.text("  " * fork["depth"] + "  ".join(cells))
+        cells = (fork.url, clean_line(fork.name, 40), names.name(fork.owner))
+        session.out.text("  " * fork.depth + "  ".join(cells))
 
 
 @command("log", examples=("lichen git log", "lichen git log --all"), exits=EXITS)
@@ -266,30 +271,17 @@ async def log_command(
     session: Session, since: Since, repo: str | None, is_all: bool, limit: int, before: int | None
 ) -> None:
     """List pushes, last received first, as their authors describe them."""
-    wanted, out = None if is_all else resolve_repo(repo), session.out
-    pushes, names = await _read(
-        session,
-        "git.log",
-        {"repo": wanted, "limit": limit, "before": before},
-        "author",
-        since,
-        "pushedMs",
-    )
+    request, out = api.Log(None if is_all else resolve_repo(repo), limit, before), session.out
+    pushes, names = await _read_list(session, request, api.LoggedPush, since)
     for push in pushes:
-        cells = [
-            short_id(push["id"]),
-            names.name(push["author"]),
-            WORDS.moment(push["pushedMs"] / 1000),
-        ]
-        out.text(
-            out.style("  ".join(cells + [clean_line(f"ssb://{push['repo']}")] * is_all), "bold")
-        )
-        for name, sha in push["refs"].items():
+        cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]
+        out.text(out.style("  ".join(cells + [clean_line(f"ssb://{push.repo}")] * is_all), "bold"))
+        for name, sha in push.refs.items():
             out.text(f"  {clean_line(name)}: {sha[:8] if sha else _('deleted')}")
-        for commit in push["commits"]:
-            out.text(f"    {commit['sha1'][:8]} {clean_line(commit['title'], 100)}")
-        if push["commitsMore"]:
-            out.text("    " + _("and {count} more").format(count=WORDS.number(push["commitsMore"])))
+        for commit in push.commits:
+            out.text(f"    {commit.sha1[:8]} {clean_line(commit.title, 100)}")
+        if push.commits_more:
+            out.text("    " + _("and {count} more").format(count=WORDS.number(push.commits_more)))
     _end_page(session, pushes, limit, since.if_empty(_("Nothing was pushed yet.")))
 
 
@@ -306,37 +298,41 @@ async def log_command(
     help=_("How many of them must push a commit before a branch moves."),
 )
 async def who_command(
-    session: Session, repo: str | None, threshold: int | None, **people: tuple[str, ...]
+    session: Session,
+    repo: str | None,
+    add: Sequence[str],
+    remove: Sequence[str],
+    threshold: int | None,
 ) -> None:
     """Show or change whose pushes count, and list the proposals of others.
 
     A change is published. That of the owner holds for everybody, any other only for its author.
     """
-    asked: dict[str, JsonValue] = {"repo": resolve_repo(repo), "threshold": threshold}
+    request = api.Who(resolve_repo(repo), threshold=threshold)
     async with session.client() as client:
-        for option, given in people.items():
-            asked[option] = [await resolve(client, each, FEED) for each in given]
-        who: Any = await client.call("git.who", asked)
-        roles = dict.fromkeys(who["pushers"], _("does not count"))
-        roles |= dict.fromkeys(who["added"], _("added by you"))
-        roles |= dict.fromkeys(who["named"], _("named by the owner"))
-        roles[who["owner"]] = _("owner")
+        request.add = await resolve_feeds(client, add)
+        request.remove = await resolve_feeds(client, remove)
+        who = await request.call(client)
+        roles = dict.fromkeys(who.pushers, _("does not count"))
+        roles |= dict.fromkeys(who.added, _("added by you"))
+        roles |= dict.fromkeys(who.named, _("named by the owner"))
+        roles[who.owner] = _("owner")
         names = Names(client)
         await names.learn(roles)
-    print_phrases(session, who, "warnings")
-    lines = [f"{names.name(feed)}  {roles[feed]}" for feed in who["counted"]]
+    print_phrases(session, who.warnings)
+    lines = [f"{names.name(feed)}  {roles[feed]}" for feed in who.counted]
     lines += [
-        f"{names.name(feed)}  {_('does not count')}" for feed in roles if feed not in who["counted"]
+        f"{names.name(feed)}  {_('does not count')}" for feed in roles if feed not in who.counted
     ]
-    lines.append(_("Threshold: {count}").format(count=who["threshold"]))
-    if who["proposals"]:
+    lines.append(_("Threshold: {count}").format(count=who.threshold))
+    if who.proposals:
         lines += ["", _("Proposals; get one with git fetch REMOTE REF:")]
     lines += [
-        f"  {each['sha'][:8]}  {names.name(each['author'])}  {clean_line(each['ref'])}"
-        for each in who["proposals"]
+        f"  {str(each.sha)[:8]}  {names.name(each.author)}  {clean_line(each.ref)}"
+        for each in who.proposals
     ]
     session.out.value(who, "\n".join(lines))
-    for feed in who["withheld"]:
+    for feed in who.withheld:
         words = _("Not all pushes by {who} were fetched. To get them: lichen git sync --from {id}")
         session.out.words(words.format(who=names.name(feed), id=feed))
 
@@ -373,33 +369,30 @@ async def sync_command(
     timeout: float,  # noqa: ASYNC109 (an option)
 ) -> Exit:
     """Keep a repository, fetch its missing packs, and ask connected peers who has a copy."""
-    asked: dict[str, JsonValue] = {
-        "repo": resolve_repo(repo),
-        "replicas": replicas,
-        "wait": timeout,
-    }
+    request = api.Sync(resolve_repo(repo), replicas=replicas, wait=timeout)
     async with session.client() as client:
         if replicas and not client.is_live:
             raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))
-        asked["authors"] = [await resolve(client, each, FEED) for each in authors]
+        request.authors = await resolve_feeds(client, authors)
         if replicas:
             session.out.words(_("Waiting for other peers to confirm their copies…"))
-        state: Any = None
-        async for state in client.source("git.sync", asked):
-            print_phrases(session, state, "progress")
+        async for state in request.stream(client):
+            if isinstance(state, api.Progress):
+                print_phrases(session, state.progress)
+        assert isinstance(state, api.Synced), "the stream ends with the result"
         names = Names(client)
-        await names.learn(state["holders"])
-    print_phrases(session, state, "warnings")
-    holders = state["holders"]
+        await names.learn(state.holders)
+    print_phrases(session, state.warnings)
+    holders = state.holders
     words = _("Packs here: {here} of {total}. Other peers with a copy: {count}.").format(
-        here=state["packs"] - state["missing"], total=state["packs"], count=len(holders)
+        here=state.packs - state.missing, total=state.packs, count=len(holders)
     )
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
     if len(holders) < replicas:
         session.out.words(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")
         )
-    return Exit.DONE if state["isComplete"] and len(holders) >= replicas else Exit.PARTLY_DONE
+    return Exit.DONE if state.is_complete and len(holders) >= replicas else Exit.PARTLY_DONE
 
 
 @command("star", examples=("lichen git star notes",), exits=EXITS)
@@ -407,8 +400,7 @@ async def sync_command(
 @click.option("--undo", is_flag=True, help=_("Take the star back."))
 async def star_command(session: Session, repo: str | None, undo: bool) -> None:
     """Publish a star for a repository, and keep a copy of it."""
-    async with session.client() as client:
-        done = await client.call("git.star", {"repo": resolve_repo(repo), "starred": not undo})
+    done = await api.Star(resolve_repo(repo), not undo).call(session)
     session.out.value(done, _("Not starred.") if undo else _("Starred."))
 
 
@@ -416,8 +408,7 @@ async def star_command(session: Session, repo: str | None, undo: bool) -> None:
 @click.argument("repo")
 async def forget_command(session: Session, repo: str) -> None:
     """Remove the peer's copy of a cloned repository. Working copies stay."""
-    async with session.client() as client:
-        done = await client.call("git.forget", {"repo": resolve_repo(repo)})
+    done = await api.Forget(resolve_repo(repo)).call(session)
     session.out.value(done, _("Removed. It is kept again after the next fetch."))
 
 
@@ -425,10 +416,9 @@ async def forget_command(session: Session, repo: str) -> None:
 @click.argument("megabytes", type=click.IntRange(0, 10**7), required=False)
 async def quota_command(session: Session, megabytes: int | None) -> None:
     """Show or set how much disk space all repositories may take."""
-    async with session.client() as client:
-        room: Any = await client.call("git.quota", {"quota": megabytes and megabytes * 10**6})
-    sizes = {name: WORDS.size(size) for name, size in room.items()}
-    session.out.value(room, _("Repositories take {used} of {quota}.").format(**sizes))
+    usage = await api.Quota(megabytes and megabytes * 10**6).call(session)
+    sizes = {"used": WORDS.size(usage.used), "quota": WORDS.size(usage.quota)}
+    session.out.value(usage, _("Repositories take {used} of {quota}.").format(**sizes))
 
 
 git_command = section(

@@ -2,21 +2,26 @@
 
 from collections.abc import Callable
 from copy import copy
-from typing import Any
+from typing import Literal
 
 import click
+import msgspec
+from msgspec.structs import asdict
 
 from lichen.apps.git.commands.issue_text import issue_lines, message_text, state_of
-from lichen.apps.git.commands.working_copy import EXITS, resolve_repo
+from lichen.apps.git.commands.working_copy import EXITS, resolve_feeds, resolve_repo
+from lichen.apps.git.issues import api
+from lichen.apps.git.issues.content import LIKE
+from lichen.apps.git.issues.rules import Event, Issue
 from lichen.cli.command import LichenCommand, command, limit_option, section
 from lichen.cli.ids import FEED, Names, resolve
-from lichen.cli.session import Session, text_member
+from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import _
 from lichen.text.lines import split_commas
 
 Function = Callable[..., object]
-id_argument = click.argument("id")
+id_argument = click.argument("key", metavar="ID")
 title_option = click.option("-t", "--title", help=_("The title; by default the first line."))
 _remove = click.option("--remove", is_flag=True, help=_("Remove instead of adding."))
 
@@ -28,45 +33,47 @@ def text_options(function: Function) -> Function:
     return click.option("-m", "--message", "text", help=words)(encoding(function))
 
 
-async def publish(session: Session, method: str, asked: dict[str, Any]) -> None:
+async def publish(session: Session, request: api.TextRequest | api.React) -> None:
     """Send a request that publishes, and print the id of the message."""
-    async with session.client() as client:
-        done = await client.call(f"git.issues.{method}", asked)
-    session.out.value(done, text_member(done, "id") or _("Nothing to change."))
+    published = await request.call(session)
+    session.out.value(published, published.id or _("Nothing to change."))
 
 
 async def publish_titled(
-    session: Session, method: str, asked: dict[str, Any], start: str = ""
+    session: Session, request: api.Create | api.Edit, encoding: str | None, start: str = ""
 ) -> None:
-    """Publish a title and a description; without either the editor asks for both."""
-    if asked["title"] is not None and asked["text"] is None:
-        await publish(session, method, asked)
+    """Publish a title and a description. If neither is given, the editor asks for both."""
+    if request.title is not None and request.text is None:
+        await publish(session, request)
         return
     hint = _("Write the title in the first line, and the description below it.")
-    with message_text(session, asked, hint, start) as text:
-        said = {"text": text}
-        if asked["title"] is None and (method == "create" or asked["text"] is None):
-            said["title"], said["text"] = text.strip().partition("\n")[::2]
-        await publish(session, method, asked | said)
+    with message_text(session, request.text, encoding, hint, start) as text:
+        if request.title is None and (isinstance(request, api.Create) or request.text is None):
+            request.title, request.text = text.strip().partition("\n")[::2]
+        else:
+            request.text = text
+        await publish(session, request)
 
 
-async def publish_comment(session: Session, asked: dict[str, Any]) -> None:
-    """Publish a comment."""
-    if asked["text"] is None:
-        await _read(session, asked["id"])  # a wrong id fails before the editor opens
-    with message_text(session, asked, _("Write your comment above this line.")) as text:
-        await publish(session, "comment", {**asked, "text": text})
+async def publish_comment(session: Session, request: api.Comment, encoding: str | None) -> None:
+    """Publish a comment. Without a text, the editor asks for one."""
+    if request.text is None:
+        await _read(session, request.id)  # a wrong id fails before the editor opens
+    hint = _("Write your comment above this line.")
+    with message_text(session, request.text, encoding, hint) as text:
+        request.text = text
+        await publish(session, request)
 
 
-async def _read(session: Session, key: object) -> tuple[dict[str, Any], Names]:
+async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, Names]:
     async with session.client() as client:
-        items: list[Any] = [
-            each async for each in client.source("git.issues.read", {"id": str(key)})
-        ]
-        issue, names = {**items[0], "events": items[1:]}, Names(client)
-        await names.learn(each["author"] for each in (*items, *issue["revisions"]))
+        issue, *events = [each async for each in api.Read(key).stream(client)]
+        assert isinstance(issue, api.IssueWithRevisions), "the stream starts with the issue"
+        issue.events = [each for each in events if isinstance(each, Event)]
+        names = Names(client)
+        await names.learn([issue.author, *(each.author for each in issue.revisions)])
         await names.learn(
-            feed for each in items[1:] for feed in each["change"].get("assignees", ())
+            feed for each in issue.events for feed in (each.author, *each.change.assignees)
         )
     return issue, names
 
@@ -75,9 +82,11 @@ async def _read(session: Session, key: object) -> tuple[dict[str, Any], Names]:
 @click.argument("repo", required=False)
 @title_option
 @text_options
-async def new_command(session: Session, repo: str | None, **asked: object) -> None:
+async def new_command(
+    session: Session, repo: str | None, title: str | None, text: str | None, encoding: str | None
+) -> None:
     """Open an issue, and print its id."""
-    await publish_titled(session, "create", {**asked, "repo": resolve_repo(repo)})
+    await publish_titled(session, api.Create(resolve_repo(repo), title, text=text), encoding)
 
 
 @command("list", examples=("lichen git issue list --state all --label bug",), exits=EXITS)
@@ -94,101 +103,114 @@ async def new_command(session: Session, repo: str | None, **asked: object) -> No
 @click.option("--before", type=click.IntRange(min=1), metavar="N", help=_("Show the next page."))
 @since_option
 async def list_command(
-    session: Session, since: Since, repo: str | None, **asked: str | int | None
+    session: Session,
+    since: Since,
+    repo: str | None,
+    state: Literal["open", "closed", "merged", "all"] | None,
+    limit: int,
+    before: int | None,
+    **filters: str | None,
 ) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
-    asked |= {"repo": resolve_repo(repo), "pulls": above is not None and above.info_name == "pr"}
+    is_pulls = above is not None and above.info_name == "pr"
+    given = {name: text or "" for name, text in filters.items()}
+    request = api.List(
+        resolve_repo(repo), is_pulls, state or "open", **given, limit=limit, before=before
+    )
     async with session.client() as client:
-        if asked["assignee"]:
-            asked["assignee"] = await resolve(client, str(asked["assignee"]), FEED)
-        found: list[Any] = await since.page(client, "git.issues.list", asked, "createdMs")
+        if request.assignee:
+            request.assignee = await resolve(client, request.assignee, FEED)
+        page = await since.page(client, request.METHOD, asdict(request), "createdMs")
+        found = msgspec.convert(page, list[Issue])
         names = Names(client)
-        await names.learn(each["author"] for each in found)
+        await names.learn(each.author for each in found)
     if out.is_json:
         for each in found:
             out.line_of_json(each)
     elif found:
         rows = [
             (
-                each["id"][:9],
+                each.id[:9],
                 state_of(each),
-                names.name(each["author"]),
-                ", ".join(each["labels"]),
-                each["title"],
+                names.name(each.author),
+                ", ".join(each.labels),
+                each.title,
             )
             for each in found
         ]
         out.table(("ID", _("State"), _("Author"), _("Labels"), _("Title")), rows)
     else:
         out.words(_("Nothing found."))
-    if len(found) == asked["limit"]:
-        out.words(_("For more, add: --before {number}").format(number=found[-1]["receivedNo"]))
+    if len(found) == limit:
+        out.words(_("For more, add: --before {number}").format(number=found[-1].received_no))
 
 
 @command("show", examples=("lichen git issue show %Kwa6Ey",), exits=EXITS)
 @id_argument
-async def show_command(session: Session, **asked: object) -> None:
+async def show_command(session: Session, key: str) -> None:
     """Show an issue or pull request with its discussion."""
-    issue, names = await _read(session, asked["id"])
+    issue, names = await _read(session, key)
     session.out.value(issue, "\n".join(issue_lines(issue, names)))
 
 
 @command("comment", examples=('lichen git issue comment %Kwa6Ey -m "Here too."',), exits=EXITS)
 @id_argument
 @text_options
-async def comment_command(session: Session, **asked: object) -> None:
+async def comment_command(
+    session: Session, key: str, text: str | None, encoding: str | None
+) -> None:
     """Publish a comment."""
-    await publish_comment(session, asked)
+    await publish_comment(session, api.Comment(key, text=text), encoding)
 
 
 @command("edit", examples=('lichen git issue edit %Kwa6Ey -t "Crash on exit"',), exits=EXITS)
 @id_argument
 @title_option
 @text_options
-async def edit_command(session: Session, **asked: object) -> None:
+async def edit_command(
+    session: Session, key: str, title: str | None, text: str | None, encoding: str | None
+) -> None:
     """Change the title or the description."""
-    issue, _names = await _read(session, asked["id"])
-    await publish_titled(session, "edit", asked, f"{issue['title']}\n\n{issue['text']}")
+    issue, _names = await _read(session, key)
+    await publish_titled(
+        session, api.Edit(key, title, text=text), encoding, f"{issue.title}\n\n{issue.text}"
+    )
 
 
 @command("close", examples=("lichen git issue close %Kwa6Ey",), exits=EXITS)
 @id_argument
-async def close_command(session: Session, **asked: object) -> None:
+async def close_command(session: Session, key: str) -> None:
     """Close an issue or pull request, as its author or a maintainer."""
-    await publish(session, "edit", {**asked, "open": False})
+    await publish(session, api.Edit(key, open=False))
 
 
 @command("reopen", examples=("lichen git issue reopen %Kwa6Ey",), exits=EXITS)
 @id_argument
-async def reopen_command(session: Session, **asked: object) -> None:
+async def reopen_command(session: Session, key: str) -> None:
     """Reopen an issue or pull request, as its author or a maintainer."""
-    await publish(session, "edit", {**asked, "open": True})
+    await publish(session, api.Edit(key, open=True))
 
 
 @command("label", examples=("lichen git issue label %Kwa6Ey bug urgent",), exits=EXITS)
 @id_argument
 @click.argument("labels", nargs=-1, required=True)
 @_remove
-async def label_command(
-    session: Session, labels: tuple[str, ...], remove: bool, **asked: object
-) -> None:
+async def label_command(session: Session, labels: tuple[str, ...], remove: bool, key: str) -> None:
     """Add or remove labels, as a maintainer."""
     names = filter(None, split_commas(",".join(labels)))
-    await publish(session, "edit", {**asked, "labels": dict.fromkeys(names, not remove)})
+    await publish(session, api.Edit(key, labels=dict.fromkeys(names, not remove)))
 
 
 @command("assign", examples=("lichen git issue assign %Kwa6Ey @Hd7xQp",), exits=EXITS)
 @id_argument
 @click.argument("who", nargs=-1, required=True)
 @_remove
-async def assign_command(
-    session: Session, who: tuple[str, ...], remove: bool, **asked: object
-) -> None:
+async def assign_command(session: Session, who: tuple[str, ...], remove: bool, key: str) -> None:
     """Add or remove assignees, as a maintainer."""
     async with session.client() as client:
-        people = {await resolve(client, each, FEED): not remove for each in who}
-    await publish(session, "edit", {**asked, "assignees": people})
+        people = dict.fromkeys(await resolve_feeds(client, who), not remove)
+    await publish(session, api.Edit(key, assignees=people))
 
 
 @command("react", examples=("lichen git issue react %Kwa6Ey",), exits=EXITS)
@@ -196,9 +218,12 @@ async def assign_command(
 @click.argument("emoji", required=False)
 @click.option("--comment", metavar="ID", help=_("React to this comment."))
 @_remove
-async def react_command(session: Session, remove: bool, **asked: object) -> None:
+async def react_command(
+    session: Session, key: str, emoji: str | None, comment: str | None, remove: bool
+) -> None:
     """React with an emoji, by default thumbs up."""
-    await publish(session, "react", {**asked, "emoji": ""} if remove else asked)
+    emoji = "" if remove else LIKE if emoji is None else emoji
+    await publish(session, api.React(key, comment or "", emoji))
 
 
 SHARED = (

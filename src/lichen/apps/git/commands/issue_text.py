@@ -7,11 +7,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from textwrap import indent
-from typing import Any
 
 import click
 
 from lichen.apps.git.commands.working_copy import local_git
+from lichen.apps.git.issues.api import IssueWithRevisions
+from lichen.apps.git.issues.content import Change
+from lichen.apps.git.issues.rules import Event, Issue, Revision
 from lichen.cli.command import usage_error
 from lichen.cli.ids import Names
 from lichen.cli.publishing import read_stdin
@@ -26,11 +28,11 @@ _CUT = "# ------------------------ >8 ------------------------"
 
 @contextmanager
 def message_text(
-    session: Session, asked: dict[str, Any], hint: str, start: str = ""
+    session: Session, given: str | None, encoding: str | None, hint: str, start: str = ""
 ) -> Iterator[str]:
     """Yield the text of ``--message``, or else the editor's, which is printed on an error."""
-    if asked["text"] is not None:
-        yield read_stdin(asked["encoding"]) if asked["text"] == "-" else asked["text"]
+    if given is not None:
+        yield read_stdin(encoding) if given == "-" else given
         return
     text = _edit(f"{start}\n\n{_CUT}\n# {hint}\n")
     try:
@@ -59,65 +61,63 @@ def _edit(start: str) -> str:
     return text
 
 
-def state_of(issue: dict[str, Any]) -> str:
+def state_of(issue: Issue) -> str:
     """Return the translated state of an issue."""
-    if issue["state"] == "open":
-        return _("Draft") if issue["isDraft"] else _("Open")
-    return _("Merged") if issue["state"] == "merged" else _("Closed")
+    if issue.state == "open":
+        return _("Draft") if issue.is_draft else _("Open")
+    return _("Merged") if issue.state == "merged" else _("Closed")
 
 
-def issue_lines(issue: dict[str, Any], names: Names) -> Iterator[str]:
+def issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
     """Yield the lines of an issue and its events."""
-    yield f"{clean_line(issue['title'])}  [{state_of(issue)}]"
-    yield _signed(issue["id"], issue, names)
-    if pull := issue["pull"]:
-        yield clean_line(f"{pull['headRepo'][:9]}:{pull['head']} → {pull['base']}")
-    for each in issue["revisions"]:
-        called = _("Revision {number}").format(number=each["number"])
-        yield _signed(f"{called}  {each['commit'][:8]}", each, names)
-    if issue["labels"]:
-        yield clean_line(f"{_('Labels')}: {', '.join(issue['labels'])}")
-    if issue["assignees"]:
-        yield f"{_('Assignees')}: {', '.join(map(names.name, issue['assignees']))}"
+    yield f"{clean_line(issue.title)}  [{state_of(issue)}]"
+    yield _byline(issue.id, issue, names)
+    if pull := issue.pull:
+        yield clean_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
+    for each in issue.revisions:
+        label = _("Revision {number}").format(number=each.number)
+        yield _byline(f"{label}  {each.commit[:8]}", each, names)
+    if issue.labels:
+        yield clean_line(f"{_('Labels')}: {', '.join(issue.labels)}")
+    if issue.assignees:
+        yield f"{_('Assignees')}: {', '.join(map(names.name, issue.assignees))}"
     yield from _body(issue)
-    for event in issue["events"]:
-        yield "\n" + _signed(event["id"][:9], event, names)
-        yield from (clean_line(each) for each in _changes(event["change"], names))
-        for each in _changes(event["ignored"], names):
-            yield clean_line(f"{each} ({_('does not count')})")
-        if review := event["review"]:
-            verdict = _("Approved") if review["verdict"] == "approve" else _("Changes requested")
-            yield f"{verdict}: {review['commit'][:8]}"
-        if line := event["line"]:
-            side = "-" * (line["side"] == "old")
-            yield clean_line(f"{line['commit'][:8]} {line['path']}:{side}{line['number']}")
+    for event in issue.events:
+        yield "\n" + _byline(event.id[:9], event, names)
+        yield from (clean_line(each) for each in _changes(event.change, names))
+        for change in _changes(event.ignored, names):
+            yield clean_line(f"{change} ({_('does not count')})")
+        if review := event.review:
+            verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
+            yield f"{verdict}: {review.commit[:8]}"
+        if line := event.line:
+            side = "-" * (line.side == "old")
+            yield clean_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
         yield from _body(event)
 
 
-def _signed(called: str, said: dict[str, Any], names: Names) -> str:
-    return f"{called}  {names.name(said['author'])}  {WORDS.moment(said['createdMs'] / 1000)}"
+def _byline(label: str, item: Issue | Revision | Event, names: Names) -> str:
+    return f"{label}  {names.name(item.author)}  {WORDS.moment(item.created_ms / 1000)}"
 
 
-def _body(said: dict[str, Any]) -> Iterator[str]:
-    if said["text"]:
-        yield indent(clean_block(said["text"]), "    ")
-    if said["reactions"]:
-        yield clean_line(", ".join(f"{sign} {len(who)}" for sign, who in said["reactions"].items()))
+def _body(item: Issue | Event) -> Iterator[str]:
+    if item.text:
+        yield indent(clean_block(item.text), "    ")
+    if item.reactions:
+        yield clean_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
 
 
-def _changes(change: dict[str, Any], names: Names) -> Iterator[str]:
-    if "open" in change or "merged" in change:
-        state = (
-            _("Merged") if "merged" in change else _("Reopened") if change["open"] else _("Closed")
-        )
-        yield f"{state} {change.get('object', '')[:8]}"
-    if "draft" in change:
-        yield _("Draft") if change["draft"] else _("Ready for review")
-    if "title" in change:
-        yield f"{_('Title')}: {change['title']}"
-    if "text" in change:
+def _changes(change: Change, names: Names) -> Iterator[str]:
+    if change.merged or change.open is not None:
+        state = _("Merged") if change.merged else _("Reopened") if change.open else _("Closed")
+        yield f"{state} {(change.object or '')[:8]}"
+    if change.draft is not None:
+        yield _("Draft") if change.draft else _("Ready for review")
+    if change.title is not None:
+        yield f"{_('Title')}: {change.title}"
+    if change.text is not None:
         yield _("Description changed")
-    for label, is_set in change.get("labels", {}).items():
+    for label, is_set in change.labels.items():
         yield f"{_('Labels')}: {'-+'[is_set]}{label}"
-    for feed, is_set in change.get("assignees", {}).items():
+    for feed, is_set in change.assignees.items():
         yield f"{_('Assignees')}: {'-+'[is_set]}{names.name(feed)}"

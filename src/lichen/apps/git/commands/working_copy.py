@@ -1,17 +1,23 @@
-"""Helpers for the git commands: the working copy, its remotes, and lists and warnings."""
+"""Helpers for the git commands: the working copy, its remotes, and warnings."""
 
 import os
 import subprocess
 import sysconfig
+from collections.abc import Iterable
+from typing import TYPE_CHECKING
 
-from lichen.apps.git.content import listed
 from lichen.apps.git.process import find_git
 from lichen.cli.command import OPENS_DATA, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session, member
+from lichen.cli.ids import FEED, resolve
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.words import parse_phrase
+
+if TYPE_CHECKING:
+    from lichen.node.client import Client
 
 EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE, Exit.NOT_INSTALLED)
 
@@ -49,10 +55,14 @@ def resolve_repo(given: str | None) -> str:
     )
 
 
-def print_phrases(session: Session, answer: JsonValue, name: str) -> None:
-    """Say the phrases in a member of an answer, and replace them there by their texts."""
-    texts = [WORDS.tell(parse_phrase(each) or str(each)) for each in listed(member(answer, name))]
-    for text in texts:
+async def resolve_feeds(client: "Client", texts: Iterable[str]) -> list[FeedId]:
+    """Resolve names, ids or id prefixes of people. Raises ApiError."""
+    return [FeedId(await resolve(client, each, FEED)) for each in texts]
+
+
+def print_phrases(session: Session, phrases: list[JsonValue]) -> None:
+    """Print the phrases of a result, and translate them in place for ``--json``."""
+    for index, phrase in enumerate(phrases):
+        text = WORDS.tell(parse_phrase(phrase) or str(phrase))
         session.out.words(text)
-    if texts and isinstance(answer, dict):
-        answer[name] = [*texts]
+        phrases[index] = text

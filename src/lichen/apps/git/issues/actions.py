@@ -2,12 +2,9 @@
 
 import asyncio
 import os
-from typing import Annotated, Literal
-
-import msgspec
 
 from lichen.apps.git.content import HEADS, Content, Repo
-from lichen.apps.git.issues import content, pulls, queries, rules
+from lichen.apps.git.issues import api, content, pulls, queries, rules
 from lichen.apps.git.issues.content import ISSUE, PULL, Change, Line, Review
 from lichen.apps.git.issues.push_hook import merged_item, publish_item
 from lichen.apps.git.issues.rules import Issue
@@ -24,67 +21,23 @@ from lichen.apps.git.repos.queries import trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
 from lichen.apps.git.viewer.text import path_bytes
 from lichen.apps.git.viewer.trees import checked_path
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.node.app import to_json
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer
-from lichen.node.posts.asking import Options
 from lichen.node.posts.linking import Linked, link_text
-from lichen.store.views.queries import EVERYTHING
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-_Count = Annotated[int, msgspec.Meta(ge=0, le=EVERYTHING)]
 _VERDICTS = {"approve": "Approved.", "changes": "Changes requested."}
 """The default text of a review, since other apps show only the text."""
 
 
-class Asked(msgspec.Struct, frozen=True, rename="camel"):
-    """What methods and forms take; see docs/git-issues.md."""
-
-    repo: str = ""
-    id: str = ""
-    pulls: bool = False
-    state: Literal["open", "closed", "merged", "all"] = "open"
-    label: str = ""
-    assignee: str = ""
-    search: str = ""
-    limit: _Count = 100
-    before: _Count = EVERYTHING
-    title: str | None = None
-    text: str | None = None
-    people: dict[str, str | None] = {}
-    open: bool | None = None
-    draft: bool | None = None
-    labels: dict[str, bool] = {}
-    assignees: dict[FeedId, bool] = {}
-    base: str = ""
-    head: str = ""
-    head_repo: str = ""
-    revision: str = ""
-    since: str = ""
-    path: str = ""
-    line: _Count = 0
-    side: Literal["old", "new"] = "new"
-    verdict: Literal["", "approve", "changes"] = ""
-    comment: str = ""
-    emoji: str = queries.LIKE
-
-
-def parse_asked(options: Options) -> Asked:
-    """Read the options of a method or the fields of a form; null is the default."""
-    given = {name: value for name, value in options.items() if value is not None}
-    try:
-        return msgspec.convert(given, Asked, strict=False)
-    except msgspec.ValidationError as error:
-        raise ApiError("usage", str(error)) from error
-
-
-async def _link(peer: Peer, asked: Asked) -> Linked:
-    text = (asked.text or "").replace("\r\n", "\n").strip("\n").rstrip()
-    return await link_text(peer, text, {"people": {**asked.people}})
+async def _link(peer: Peer, request: api.TextRequest) -> Linked:
+    text = (request.text or "").replace("\r\n", "\n").strip("\n").rstrip()
+    return await link_text(peer, text, {"people": {**request.people}})
 
 
 async def _publish(peer: Peer, repo: Repo, members: Content, linked: Linked) -> MsgId:
@@ -95,23 +48,23 @@ async def _publish(peer: Peer, repo: Repo, members: Content, linked: Linked) -> 
     return stored.key
 
 
-async def create(peer: Peer, repo: Repo, asked: Asked) -> MsgId:
+async def create(peer: Peer, repo: Repo, request: api.Create) -> MsgId:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
-    linked = await _link(peer, asked)
+    linked = await _link(peer, request)
     members: Content = {"type": ISSUE, "project": repo.id}
     async with peer.lock("git.issues"):
-        if asked.pulls:
-            members = await _pull(peer, repo, asked)
-        members["text"] = content.encode_text(asked.title or "", linked.said.text)
+        if request.pulls:
+            members = await _pull(peer, repo, request)
+        members["text"] = content.encode_text(request.title or "", linked.said.text)
         return await _publish(peer, repo, members, linked)
 
 
-async def _pull(peer: Peer, repo: Repo, asked: Asked) -> Content:
-    source = await open_repo(peer, asked.head_repo or repo.id)
+async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
+    source = await open_repo(peer, request.head_repo or repo.id)
     if not pulls.may_offer(source, repo):
         raise ApiError("refused", N_("Not all readers of this repository can read that branch."))
     mirror = await open_mirror(peer, repo)
-    base, head = (asked.base or mirror.head).removeprefix(HEADS), asked.head.removeprefix(HEADS)
+    base, head = (request.base or mirror.head).removeprefix(HEADS), request.head.removeprefix(HEADS)
     commit = pushable_refs(await open_mirror(peer, source), peer.id).get(HEADS + head)
     if HEADS + base not in mirror.refs:
         raise pulls.no_branch(base)
@@ -125,50 +78,48 @@ async def _pull(peer: Peer, repo: Repo, asked: Asked) -> Content:
         is_same = (pull.base, pull.head_repo, pull.head) == (base, source.id, head)
         if is_same and each.state == "open" and each.author == peer.id:
             raise ApiError("refused", N_("This branch has a pull request: {id}", id=each.id))
-    return content.encode_pull(repo.id, base, source.id, head, commit) | {
-        "draft": bool(asked.draft)
-    }
+    return content.encode_pull(repo.id, base, source.id, head, commit) | {"draft": request.draft}
 
 
-async def comment(peer: Peer, issue: Issue, asked: Asked) -> MsgId:
+async def comment(peer: Peer, issue: Issue, request: api.Comment) -> MsgId:
     """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
-    linked = await _link(peer, asked)
-    text = linked.said.text or _VERDICTS.get(asked.verdict)
+    linked = await _link(peer, request)
+    text = linked.said.text or _VERDICTS.get(request.verdict)
     if not text:
         raise ApiError("usage", N_("A comment needs a text."))
     members: Content = {"type": "post", "text": text, "root": issue.id}
     members |= {"branch": [*rules.latest_of(issue)], "issue": issue.id, "repo": issue.repo.id}
-    if asked.verdict or asked.path:
+    if request.verdict or request.path:
         pulls.pull_of(issue)
-        revision = pulls.pick(await pulls.revisions(peer, issue), asked.revision)
-        if asked.verdict:
+        revision = pulls.pick(await pulls.revisions(peer, issue), request.revision)
+        if request.verdict:
             if issue.author == peer.id:
                 raise ApiError("refused", N_("You cannot review your own pull request."))
-            members["review"] = to_json(Review(revision.commit, asked.verdict))
-        if asked.path:
+            members["review"] = to_json(Review(revision.commit, request.verdict))
+        if request.path:
             async with pulls.compare(peer, issue, revision, WAIT_S) as one:
-                members["line"] = to_json(await _line(one, asked))
+                members["line"] = to_json(await _line(one, request))
     return await _publish(peer, issue.repo, members, linked)
 
 
-async def _line(one: pulls.Comparison, asked: Asked) -> Line:
-    commit = one.start if asked.side == "old" else one.commit
-    path = checked_path(asked.path.removeprefix("./"))
+async def _line(one: pulls.Comparison, request: api.Comment) -> Line:
+    commit = one.start if request.side == "old" else one.commit
+    path = checked_path(request.path.removeprefix("./"))
     ended = await run_git(one.path, "cat-file", "blob", f"{commit}:{os.fsdecode(path_bytes(path))}")
-    if not 0 < asked.line <= len(ended.output.splitlines()):
+    if not 0 < request.line <= len(ended.output.splitlines()):
         words = N_(
-            "This revision has no line {place}.", place=f"{clean_line(path, 200)}:{asked.line}"
+            "This revision has no line {place}.", place=f"{clean_line(path, 200)}:{request.line}"
         )
         raise ApiError("not-found", words)
-    return Line(one.commit, path, asked.line, asked.side)
+    return Line(one.commit, path, request.line, request.side)
 
 
-async def edit(peer: Peer, key: str, asked: Asked) -> MsgId | None:
+async def edit(peer: Peer, request: api.Edit) -> MsgId | None:
     """Publish what differs from the current state. Return None if nothing does."""
-    linked = await _link(peer, asked)
+    linked = await _link(peer, request)
     async with peer.lock("git.issues"):
-        issue = await queries.open_issue(peer, key)
-        change = _difference(issue, asked, linked.said.text)
+        issue = await queries.open_issue(peer, request.id)
+        change = _difference(issue, request, linked.said.text)
         if change == Change():
             return None
         if issue.state == "merged" and change.open:
@@ -188,51 +139,51 @@ async def edit(peer: Peer, key: str, asked: Asked) -> MsgId | None:
         return await _publish(peer, issue.repo, members, linked)
 
 
-def _difference(issue: Issue, asked: Asked, text: str) -> Change:
-    if not all(map(is_feed_id, asked.assignees)):
+def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
+    if not all(map(is_feed_id, request.assignees)):
         raise ApiError("usage", N_("Give people by their full ids."))
-    if asked.draft is not None:
+    if request.draft is not None:
         pulls.pull_of(issue)
     most = content.LABEL_CHARACTERS_MAX
-    if not all(content.label_of(name) and len(name) <= most for name in asked.labels):
+    if not all(content.label_of(name) and len(name) <= most for name in request.labels):
         raise ApiError("usage", N_("A label has between 1 and {most} characters.", most=most))
-    title = issue.title if asked.title is None else content.checked_title(asked.title)
-    labels = {content.label_of(name): is_set for name, is_set in asked.labels.items()}
+    title = issue.title if request.title is None else content.checked_title(request.title)
+    labels = {content.label_of(name): is_set for name, is_set in request.labels.items()}
     return Change(
-        open=None if asked.open == (issue.state == "open") else asked.open,
-        draft=None if asked.draft == issue.is_draft else asked.draft,
+        open=None if request.open == (issue.state == "open") else request.open,
+        draft=None if request.draft == issue.is_draft else request.draft,
         title=None if title == issue.title else title,
-        text=None if asked.text is None or text == issue.text else text,
+        text=None if request.text is None or text == issue.text else text,
         labels={name: value for name, value in labels.items() if value != (name in issue.labels)},
         assignees={
             who: value
-            for who, value in asked.assignees.items()
+            for who, value in request.assignees.items()
             if value != (who in issue.assignees)
         },
     )
 
 
-async def react(peer: Peer, issue: Issue, asked: Asked) -> MsgId | None:
+async def react(peer: Peer, issue: Issue, request: api.React) -> MsgId | None:
     """Set the owner's reaction to an issue or one of its comments. An empty emoji removes it."""
-    start = "%" + asked.comment.removeprefix("%").partition("…")[0]
+    start = "%" + request.comment.removeprefix("%").partition("…")[0]
     keys = (
         [each.id for each in issue.events if each.id.startswith(start)]
-        if asked.comment
+        if request.comment
         else [issue.id]
     )
     if len(keys) != 1:
         raise ApiError(
             "not-found", N_("No single comment begins with {id}.", id=clean_line(start, 60))
         )
-    if asked.emoji and queries.emoji_of(asked.emoji) != asked.emoji:
+    if request.emoji and queries.emoji_of(request.emoji) != request.emoji:
         raise ApiError("usage", N_("A reaction is one emoji."))
     given = await asyncio.to_thread(queries.reactions_on, peer, issue.repo, keys[0])
-    if asked.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
+    if request.emoji == next((sign for sign, who in given.items() if peer.id in who), ""):
         return None
     vote: Content = {
         "link": keys[0],
-        "value": int(bool(asked.emoji)),
-        "expression": asked.emoji or "Unlike",
+        "value": int(bool(request.emoji)),
+        "expression": request.emoji or "Unlike",
     }
     return (await publish_to(peer, issue.repo, {"type": "vote", "vote": vote})).key
 

@@ -10,8 +10,7 @@ import msgspec
 
 from lichen.apps.git.app import issue_path
 from lichen.apps.git.content import HEADS, Repo
-from lichen.apps.git.issues import actions, pulls, queries
-from lichen.apps.git.issues.actions import parse_asked
+from lichen.apps.git.issues import actions, api, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL, label_of
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.pages.frame import NO_PAGE, mirror_of, repo_of, repo_path, show_in_repo
@@ -216,9 +215,8 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
     async def publish(fields: Options) -> str:
         source, _, head = str(fields.get("source", "")).partition(" ")
         more: Options = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
-        return issue_path(
-            await actions.create(peer, repo, parse_asked({**fields, **more, "pulls": is_pull}))
-        )
+        request = api.Create.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
+        return issue_path(await actions.create(peer, repo, request))
 
     return FormPage(
         repo, f"{repo_path(repo)}/{tab}/new", "git/issues/new.html", blank, publish, data
@@ -243,7 +241,8 @@ async def comment_form(visit: Visit) -> FormPage:
     path = issue_path(issue.id)
 
     async def publish(fields: Options) -> str:
-        key = await actions.comment(visit.peer, issue, parse_asked({**fields, "revision": seen}))
+        request = api.Comment.parse([{**fields, "id": issue.id, "revision": seen}])
+        key = await actions.comment(visit.peer, issue, request)
         return f"{path}#m-{segment_of(key)}"
 
     data = {
@@ -263,7 +262,7 @@ async def edit_form(visit: Visit) -> FormPage:
     path, blank = issue_path(issue.id), {"title": issue.title, "text": issue.text}
 
     async def publish(fields: Options) -> str:
-        await actions.edit(visit.peer, issue.id, parse_asked(fields))
+        await actions.edit(visit.peer, api.Edit.parse([{**fields, "id": issue.id}]))
         return path
 
     return FormPage(
@@ -290,7 +289,8 @@ async def line_form(visit: Visit) -> FormPage:
     )
 
     async def publish(fields: Options) -> str:
-        key = await actions.comment(visit.peer, issue, parse_asked({**fields, **line}))
+        request = api.Comment.parse([{**fields, **line, "id": issue.id}])
+        key = await actions.comment(visit.peer, issue, request)
         return f"{path}/files?revision={revision.number}#m-{segment_of(key)}"
 
     return FormPage(
@@ -311,15 +311,15 @@ async def _refused(visit: Visit, error: ApiError) -> Shown:
 async def change(visit: Visit) -> Answer:
     """Change state, title, labels or assignees. Only what the user changed is published."""
     form, key = visit.form, message_at(visit)
-    asked: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
+    members: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
     had = {*filter(None, form.get("had", "").split(","))}
     typed = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
-    asked["labels"] = {typed.get(name, name): name in typed for name in had ^ {*typed} if name}
-    asked["assignees"] = {
+    members["labels"] = {typed.get(name, name): name in typed for name in had ^ {*typed} if name}
+    members["assignees"] = {
         form[name]: name == "assign" for name in ("assign", "unassign") if form.get(name)
     }
     try:
-        await actions.edit(visit.peer, key, parse_asked(asked))
+        await actions.edit(visit.peer, api.Edit.parse([{**members, "id": key}]))
     except ApiError as error:
         return await _refused(visit, error)
     return Moved(issue_path(key))
@@ -328,9 +328,9 @@ async def change(visit: Visit) -> Answer:
 async def react(visit: Visit) -> Answer:
     """Set or remove a reaction."""
     issue = await issue_at(visit)
-    asked = parse_asked({name: visit.form.get(name, "") for name in ("comment", "emoji")})
-    await actions.react(visit.peer, issue, asked)
-    target = asked.comment if is_msg_id(asked.comment) else issue.id
+    request = api.React(issue.id, visit.form.get("comment", ""), visit.form.get("emoji", ""))
+    await actions.react(visit.peer, issue, request)
+    target = request.comment if is_msg_id(request.comment) else issue.id
     return Moved(f"{issue_path(issue.id)}#m-{segment_of(target)}")
 
 

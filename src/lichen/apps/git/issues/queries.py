@@ -69,7 +69,7 @@ async def open_issue(peer: Peer, text: str) -> Issue:
 
 def get_issue(peer: Peer, repo: Repo, key: object) -> Issue | None:
     """Return an issue of a repository, without reactions; None if it must not be shown."""
-    for root in repos.said_in(peer, repo, [key]):
+    for root in repos.messages_in(peer, repo, [key]):
         maintainers = repos.trust_of(peer, repo).counted
         hidden = circle_of(peer, peer.id).hidden
         answers = (
@@ -84,13 +84,13 @@ def get_issue(peer: Peer, repo: Repo, key: object) -> Issue | None:
 def _answers(peer: Peer, repo: Repo, target: MsgId) -> Iterator[Message]:
     if repo.is_private:
         sql = "SELECT key FROM private_git_answers WHERE target = ?"
-        yield from repos.said_in(
+        yield from repos.messages_in(
             peer, repo, [key for (key,) in peer.private.views.read(sql, (target,))]
         )
         return
     after = 0
     while found := peer.views.by_link(target, Page(ROWS_AT_ONCE, after, newest_first=False)):
-        yield from repos.said_in(peer, repo, [each.key for each in found])
+        yield from repos.messages_in(peer, repo, [each.key for each in found])
         after = found[-1].received_no
 
 

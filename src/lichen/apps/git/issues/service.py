@@ -1,119 +1,89 @@
-"""The methods ``git.issues.*`` and ``git.pulls.*``. Each takes one object."""
+"""The ``git.issues.*`` and ``git.pulls.*`` methods. ``api.py`` documents them."""
 
 import asyncio
 from collections.abc import AsyncIterator
 
-import msgspec
+from msgspec.structs import asdict
 
-from lichen.apps.git.issues import actions, pulls, queries
-from lichen.apps.git.issues.actions import Asked, parse_asked
+from lichen.apps.git.issues import actions, api, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL
-from lichen.apps.git.issues.rules import Issue
+from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.limits import WAIT_S
 from lichen.apps.git.repos.lookup import open_repo
-from lichen.feed.canonical import JsonValue
-from lichen.node.app import Call, answer, source, to_json
+from lichen.apps.git.repos.status import encode_phrases
 from lichen.node.peer import Peer
-from lichen.words import Phrase
+from lichen.sdk.methods import method_table
+from lichen.store.views.queries import EVERYTHING
 
 PIECE_CHARACTERS = 8_000
-"""Of a diff in one packet of the local socket."""
+"""A diff is sent in pieces, each of which fits into a packet of the local socket."""
 
 
-async def _open(call: Call) -> tuple[Peer, Issue, Asked]:
-    asked = parse_asked(call.options())
-    return call.peer, await queries.open_issue(call.peer, asked.id), asked
-
-
-def _published(key: str | None) -> JsonValue:
-    return {"id": key} if key else {"already": True}
-
-
-async def list_some(call: Call) -> AsyncIterator[JsonValue]:
-    """Yield issues: ``{repo, pulls, state, label, assignee, search, limit, before}``."""
-    peer, asked = call.peer, parse_asked(call.options())
+async def _list(peer: Peer, request: api.List) -> AsyncIterator[Issue]:
     await queries.folded(peer)
-    repo = await open_repo(peer, asked.repo)
-    issues = queries.issues_of(peer, repo, PULL if asked.pulls else ISSUE, asked.before)
-    wishes = {name: getattr(asked, name) for name in ("state", "label", "assignee", "search")}
-    for each in await asyncio.to_thread(queries.filter_issues, peer, issues, asked.limit, **wishes):
-        yield to_json(each)
+    repo = await open_repo(peer, request.repo)
+    before = EVERYTHING if request.before is None else request.before
+    issues = queries.issues_of(peer, repo, PULL if request.pulls else ISSUE, before)
+    filters = {name: getattr(request, name) for name in ("state", "label", "assignee", "search")}
+    found = await asyncio.to_thread(queries.filter_issues, peer, issues, request.limit, **filters)
+    for issue in found:
+        yield issue
 
 
-async def read(call: Call) -> AsyncIterator[JsonValue]:
-    """Yield an issue with its ``revisions``, and then each of its events: ``{id}``."""
-    peer, issue, _ = await _open(call)
+async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRevisions | Event]:
+    issue = await queries.open_issue(peer, request.id)
     await asyncio.to_thread(queries.add_reactions, peer, issue)
-    known = await pulls.revisions(peer, issue)
-    yield to_json({**msgspec.to_builtins(issue), "events": [], "revisions": known})
-    for event in issue.events:
-        yield to_json(event)
+    events, issue.events = issue.events, []
+    yield api.IssueWithRevisions(**asdict(issue), revisions=await pulls.revisions(peer, issue))
+    for event in events:
+        yield event
 
 
-async def create(call: Call) -> JsonValue:
-    """Open an issue: ``{repo, title, text}``; with ``{pulls, base, headRepo, head, draft}``."""
-    asked = parse_asked(call.options())
-    return _published(
-        await actions.create(call.peer, await open_repo(call.peer, asked.repo), asked)
-    )
+async def _create(peer: Peer, request: api.Create) -> api.Published:
+    return api.Published(await actions.create(peer, await open_repo(peer, request.repo), request))
 
 
-async def comment(call: Call) -> JsonValue:
-    """Comment or review: ``{id, text, verdict, revision, path, line, side}``."""
-    return _published(await actions.comment(*await _open(call)))
+async def _comment(peer: Peer, request: api.Comment) -> api.Published:
+    issue = await queries.open_issue(peer, request.id)
+    return api.Published(await actions.comment(peer, issue, request))
 
 
-async def edit(call: Call) -> JsonValue:
-    """Change an issue: ``{id, open, draft, title, text, labels, assignees}``."""
-    asked = parse_asked(call.options())
-    return _published(await actions.edit(call.peer, asked.id, asked))
+async def _edit(peer: Peer, request: api.Edit) -> api.Published:
+    key = await actions.edit(peer, request)
+    return api.Published(key, already=key is None)
 
 
-async def react(call: Call) -> JsonValue:
-    """React: ``{id, comment, emoji}``."""
-    return _published(await actions.react(*await _open(call)))
+async def _react(peer: Peer, request: api.React) -> api.Published:
+    key = await actions.react(peer, await queries.open_issue(peer, request.id), request)
+    return api.Published(key, already=key is None)
 
 
-async def diff(call: Call) -> AsyncIterator[JsonValue]:
-    """Yield a diff, or a range-diff, in pieces of ``text``: ``{id, revision, since}``."""
-    peer, issue, asked = await _open(call)
+async def _diff(peer: Peer, request: api.Diff) -> AsyncIterator[api.DiffPiece]:
+    issue = await queries.open_issue(peer, request.id)
     pulls.pull_of(issue)
     known = await pulls.revisions(peer, issue)
-    async with pulls.compare(peer, issue, pulls.pick(known, asked.revision), WAIT_S) as one:
-        if asked.since:
-            text = await pulls.range_diff(peer, issue, pulls.pick(known, asked.since), one)
+    async with pulls.compare(peer, issue, pulls.pick(known, request.revision), WAIT_S) as one:
+        if request.since:
+            text = await pulls.range_diff(peer, issue, pulls.pick(known, request.since), one)
         else:
             text = await pulls.patch_of(one)
     for start in range(0, len(text), PIECE_CHARACTERS):
-        yield {"text": text[start : start + PIECE_CHARACTERS]}
+        yield api.DiffPiece(text[start : start + PIECE_CHARACTERS])
 
 
-async def locate(call: Call) -> JsonValue:
-    """Return a revision with the ``path`` of a repository that has it: ``{id, revision}``."""
-    peer, issue, asked = await _open(call)
+async def _locate(peer: Peer, request: api.Locate) -> api.Located:
+    issue = await queries.open_issue(peer, request.id)
     pulls.pull_of(issue)
-    revision = pulls.pick(await pulls.revisions(peer, issue), asked.revision)
+    revision = pulls.pick(await pulls.revisions(peer, issue), request.revision)
     mirror = await pulls.fetched(peer, issue, revision, WAIT_S)
-    return {"id": issue.id, "path": str(mirror.path), **msgspec.to_builtins(revision)}
+    return api.Located(**asdict(revision), id=issue.id, path=str(mirror.path))
 
 
-async def merge(call: Call) -> JsonValue:
-    """Merge a pull request: ``{id, revision}``."""
-    peer, issue, asked = await _open(call)
-    push = await actions.merge(peer, issue, asked.revision)
-    notes = [each.to_json() for each in push.notes if isinstance(each, Phrase)]
+async def _merge(peer: Peer, request: api.Merge) -> api.Merged:
+    issue = await queries.open_issue(peer, request.id)
+    push = await actions.merge(peer, issue, request.revision)
     state = (await queries.open_issue(peer, issue.id)).state
-    return to_json({"id": issue.id, "state": state, "refs": push.refs, "notes": notes})
+    return api.Merged(issue.id, state, push.refs, encode_phrases(push.notes))
 
 
-METHODS = {
-    "git.issues.list": source(list_some),
-    "git.issues.read": source(read),
-    "git.issues.create": answer(create),
-    "git.issues.comment": answer(comment),
-    "git.issues.edit": answer(edit),
-    "git.issues.react": answer(react),
-    "git.pulls.diff": source(diff),
-    "git.pulls.locate": answer(locate),
-    "git.pulls.merge": answer(merge),
-}
+METHODS = method_table(_list, _read, _create, _comment, _edit, _react, _diff, _locate, _merge)

@@ -1,14 +1,23 @@
 """Warnings and progress messages about the state of a repository."""
 
+from collections.abc import Iterable
+
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.repos import checks
 from lichen.apps.git.repos.lookup import SHOWN_MAX, name_people
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.feed.canonical import JsonValue
+from lichen.node.app import phrase_json
 from lichen.node.peer import Peer
 from lichen.words import N_, N_many, Phrase
 
 QUOTA_HINT = N_("Raise the quota with lichen git quota, or make room with lichen git forget.")
 _REASONS = {str(each): each for each in (checks.TOO_LARGE, checks.NO_PACK, checks.NO_MODULES)}
+
+
+def encode_phrases(texts: Iterable[str]) -> list[JsonValue]:
+    """Return phrases as JSON, for the caller to translate."""
+    return [phrase_json(text) or text for text in texts]
 
 
 def warnings_of(peer: Peer, mirror: Mirror) -> list[Phrase]:

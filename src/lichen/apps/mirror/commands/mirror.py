@@ -2,11 +2,10 @@
 
 import json
 from collections.abc import Sequence
-from typing import Any
 
 import click
 
-from lichen.apps.mirror import texts
+from lichen.apps.mirror import api, texts
 from lichen.apps.mirror.commands import SUMMARY
 from lichen.apps.mirror.rules import BYTES_MAX, FEEDS_MAX
 from lichen.cli.app import Content, Naming
@@ -14,9 +13,8 @@ from lichen.cli.command import OPENS_DATA, command, section
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve
 from lichen.cli.rendering import indented, local_time
-from lichen.cli.session import Session, member
+from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.feed.canonical import JsonValue
 
 EXITS = (*OPENS_DATA, Exit.NOT_FOUND, Exit.UNREACHABLE)
 MEGABYTE = 10**6
@@ -34,7 +32,7 @@ list_option = click.option(
 @list_option
 async def add_command(session: Session, who: Sequence[str], is_list: bool) -> None:
     """Fetch and serve feeds while the peer runs. Nothing is published."""
-    await _change(session, "mirror.add", who, is_list=is_list)
+    await _change(session, api.Add, who, is_list=is_list)
 
 
 @command("remove", examples=("lichen mirror remove @bo",), exits=EXITS)
@@ -42,15 +40,17 @@ async def add_command(session: Session, who: Sequence[str], is_list: bool) -> No
 @list_option
 async def remove_command(session: Session, who: Sequence[str], is_list: bool) -> None:
     """Stop mirroring feeds. Their messages stay on the disk."""
-    await _change(session, "mirror.remove", who, is_list=is_list)
+    await _change(session, api.Remove, who, is_list=is_list)
 
 
-async def _change(session: Session, method: str, who: Sequence[str], *, is_list: bool) -> None:
+async def _change(
+    session: Session, kind: type[api.ChangeRequest], who: Sequence[str], *, is_list: bool
+) -> None:
     async with session.client() as client:
-        ids: list[JsonValue] = [await resolve(client, each, FEED) for each in who]
-        answer = await client.call(method, {"ids": ids, "list": is_list})
+        ids = [await resolve(client, each, FEED) for each in who]
+        result = await kind(ids, is_list).call(client)
     same = _("Nothing to change; nothing was published.")
-    session.out.value(answer, _("Your choice is saved.") if member(answer, "changed") else same)
+    session.out.value(result, _("Your choice is saved.") if result.changed else same)
 
 
 @command("list", examples=("lichen mirror list", "lichen mirror list @anna"), exits=EXITS)
@@ -59,23 +59,24 @@ async def list_command(session: Session, who: str | None) -> None:
     """Show what is mirrored here, or somebody's published list."""
     async with session.client() as client:
         owner, names = None if who is None else await resolve(client, who, FEED), Names(client)
-        entries: list[Any] = [each async for each in client.source("mirror.list", {"id": owner})]
-        status: Any = {"lists": []} if owner else await client.call("mirror.quota")
-        await names.learn(entry["id"] for entry in entries)
+        entries = [each async for each in api.List(owner).stream(client)]
+        status = None if owner else await api.SetQuota().call(client)
+        await names.learn(entry.id for entry in entries)
+    followed = status.lists if status else ()
     for entry in entries:
-        feed, source, lines = entry["id"], entry["listedBy"], texts.entry_lines(WORDS, entry)
-        lines[0] += f" · {texts.copies_text(WORDS, entry['copies'])}"
-        if feed in status["lists"]:
+        feed, source, lines = entry.id, entry.listed_by, texts.entry_lines(WORDS, entry)
+        lines[0] += f" · {texts.copies_text(WORDS, entry.copies)}"
+        if feed in followed:
             lines.append(_("You follow their list."))
-        elif source in status["lists"]:
+        elif source in followed:
             lines.append(_("From the list of {name}").format(name=names.name(source)))
         # An id prefix finds only feeds that have stored messages.
-        title = names.name(feed) if entry["size"] else feed
+        title = names.name(feed) if entry.size else feed
         session.out.value(entry, "\n".join([title, *map(indented, lines)]))
     session.out.flush()
     if not entries:
         session.out.words(_("No feeds are listed."))
-    if not owner:
+    if status:
         session.out.words("\n".join(texts.status_lines(WORDS, status)))
 
 
@@ -90,15 +91,14 @@ async def list_command(session: Session, who: str | None) -> None:
 @click.option("--dry-run", is_flag=True, help=_("Show what would be published."))
 async def publish_command(session: Session, daily: bool | None, dry_run: bool) -> None:
     """Tell everybody which feeds you mirror, and how much of each."""
-    async with session.client() as client:
-        done: Any = await client.call("mirror.publish", {"daily": daily, "dryRun": dry_run})
+    done = await api.Publish(daily, dry_run).call(session)
     if dry_run:
-        lines = [json.dumps(content, indent=2) for content in done["contents"]]
+        lines = [json.dumps(content, indent=2) for content in done.contents]
     elif daily is False:
         lines = [_("Your choice is saved.")]
     else:
-        lines = [*done["keys"], _("The published list is up to date.")]
-        lines += [_("Changes are published once a day.")] if done["daily"] else []
+        lines = [*done.keys, _("The published list is up to date.")]
+        lines += [_("Changes are published once a day.")] if done.daily else []
     session.out.value(done, "\n".join(lines) or _("Nothing to change; nothing was published."))
 
 
@@ -108,11 +108,15 @@ async def copies_command(session: Session, who: str | None) -> None:
     """Show who holds a copy of your feed, or of another one."""
     async with session.client() as client:
         feed, names = None if who is None else await resolve(client, who, FEED), Names(client)
-        copies: Any = await client.call("mirror.copies", {"id": feed})
-        await names.learn(holder["id"] for holder in copies["holders"])
+        copies = await api.GetCopies(feed).call(client)
+        await names.learn(holder.id for holder in copies.holders)
     lines = [texts.copies_text(WORDS, copies)]
-    for each in copies["holders"]:
-        parts = names.name(each["id"]), texts.messages_text(WORDS, each), local_time(each["time"])
+    for each in copies.holders:
+        parts = (
+            names.name(each.id),
+            texts.messages_text(WORDS, each.messages),
+            local_time(each.time),
+        )
         lines.append(indented("  ".join(parts)))
     session.out.value(copies, "\n".join(lines))
     session.out.flush()
@@ -127,9 +131,8 @@ async def quota_command(
     session: Session, total: int | None, per_feed: int | None, feeds: int | None
 ) -> None:
     """Show or set how much the mirror may store."""
-    sizes = {"total": total and total * MEGABYTE, "perFeed": per_feed and per_feed * MEGABYTE}
-    async with session.client() as client:
-        status: Any = await client.call("mirror.quota", {**sizes, "feeds": feeds})
+    request = api.SetQuota(total and total * MEGABYTE, per_feed and per_feed * MEGABYTE, feeds)
+    status = await request.call(session)
     session.out.value(status, "\n".join(texts.status_lines(WORDS, status)))
 
 
@@ -138,12 +141,9 @@ def mirror_line(_content: Content, _author: str, _names: Naming) -> str:
     return _("updates their list of mirrored feeds")
 
 
-_COMMANDS = (
-    add_command,
-    remove_command,
-    list_command,
-    publish_command,
-    copies_command,
-    quota_command,
+mirror_command = section(
+    "mirror",
+    SUMMARY,
+    *(add_command, remove_command, list_command),
+    *(publish_command, copies_command, quota_command),
 )
-mirror_command = section("mirror", SUMMARY, *_COMMANDS)

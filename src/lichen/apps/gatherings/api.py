@@ -1,0 +1,146 @@
+"""The requests and results of the ``gatherings.*`` methods."""
+
+import msgspec
+
+from lichen.feed.message import BlobId, FeedId, MsgId
+from lichen.sdk.requests import Json, Request, StreamRequest
+
+PAGE_MAX = 200
+"""The number of gatherings that one call lists."""
+OPEN_END_MS = 3 * 3_600_000
+"""How long a gathering without an end counts as running, so that latecomers still find it."""
+
+
+class Gathering(msgspec.Struct, frozen=True, rename="camel"):
+    """The current state of a gathering."""
+
+    id: MsgId
+    host: FeedId
+    received_no: int
+    title: str
+    location: str
+    description: str
+    start_ms: int | None
+    end_ms: int | None
+    zone: str
+    """The zone as its author wrote it, which may be invalid."""
+    image: BlobId | None
+    image_name: str
+    attendee_count: int
+    is_attending: bool | None
+    """The owner's answer, or None if there is none."""
+    changed_ms: float
+    editors: list[FeedId]
+    """The people other than the host who wrote one of the current fields."""
+    changed_in: MsgId
+    """The message of the latest change."""
+    sources: dict[str, MsgId]
+    """The message that set each field."""
+
+    def is_over(self, now_ms: float) -> bool:
+        """Return whether the gathering has ended."""
+        return self.start_ms is not None and (self.end_ms or self.start_ms + OPEN_END_MS) <= now_ms
+
+
+class GatheringWithAttendees(Gathering, frozen=True):
+    """A gathering with its attendees."""
+
+    host_version: Gathering
+    """The gathering without the changes of anybody but its host."""
+    attendees: list[FeedId]
+
+
+class Published(msgspec.Struct, frozen=True):
+    """What was published for a gathering, or would be in a dry run."""
+
+    id: MsgId
+    """The gathering; a placeholder in the dry run of a new one."""
+    contents: list[dict[str, Json]]
+    """Empty if nothing differs from the current state."""
+
+
+class List(StreamRequest[Gathering]):
+    """List gatherings."""
+
+    METHOD = "gatherings.list"
+    READS = "always"
+    list: str = "upcoming"
+    """upcoming, attending, past or newest. Only newest includes gatherings without a date."""
+    limit: int = PAGE_MAX
+    """A limit above 200 counts as 200."""
+    after: str | None = None
+    """The id of the gathering after which the list continues."""
+
+
+class Get(Request[GatheringWithAttendees]):
+    """Return a gathering with its attendees."""
+
+    METHOD = "gatherings.get"
+    READS = "always"
+    id: str
+
+
+class WriteRequest(Request[Published], kw_only=True):
+    """The details of a gathering. An absent one is unchanged, and an empty one is removed."""
+
+    title: str | None = None
+    start: str | None = None
+    """A date and time as a person would type it, such as 2031-05-17 18:30."""
+    end: str | None = None
+    """A date and time, or a time alone."""
+    zone: str | None = None
+    """The time zone of start and end; by default the gathering's, or else the peer's."""
+    location: str | None = None
+    description: str | None = None
+    """Markdown."""
+    image: str | None = None
+    """The id of a blob with a picture."""
+    image_name: str | None = None
+    """A description of the picture."""
+    dry_run: bool = False
+    recps: Json = None
+    """Always refused: gatherings are public."""
+
+
+class Create(WriteRequest):
+    """Announce a gathering that the owner attends. It needs a title and a start."""
+
+    METHOD = "gatherings.create"
+
+
+class Edit(WriteRequest):
+    """Change a gathering. Without an ``end`` it keeps its length."""
+
+    METHOD = "gatherings.edit"
+    id: str
+
+
+class Attend(Request[Published]):
+    """Publish whether the owner attends a gathering."""
+
+    METHOD = "gatherings.attend"
+    id: str
+    attending: bool = True
+    dry_run: bool = False
+
+
+class Reminders(Request[list[Gathering]]):
+    """Return the gatherings whose reminder is due."""
+
+    METHOD = "gatherings.reminders"
+    READS = "without arguments"
+    before: str | None = None
+    """Saves how long before the start to remind: hour, day, week or never."""
+    dismiss: bool = False
+    """Dismisses the reminders that are returned."""
+
+
+class Calendar(StreamRequest[str]):
+    """Yield iCalendar text in pieces: one gathering, or all from the last 30 days on."""
+
+    METHOD = "gatherings.calendar"
+    READS = "always"
+    id: str | None = None
+    attending: bool = False
+    """Without ``id``: only the gatherings that the owner attends."""
+    language: str = "en"

@@ -1,0 +1,192 @@
+"""The requests and results of the ``git.issues.*`` and ``git.pulls.*`` methods.
+
+``id`` is always the id of an issue or pull request, or a unique prefix. ``revision`` is the number
+or commit of a revision, by default the latest. Numbers and booleans may also be given as strings.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Literal, Self
+
+import msgspec
+from msgspec import field
+
+from lichen.apps.git.api import Count
+from lichen.apps.git.content import Refs
+from lichen.apps.git.issues.content import LIKE
+from lichen.apps.git.issues.rules import Event, Issue, Revision
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk.requests import BaseRequest, Json, Request, Result, StreamRequest
+
+
+class Published(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The id of the new message, or ``already`` if there was nothing to change."""
+
+    id: MsgId | None = None
+    already: bool = False
+
+
+class IssueWithRevisions(Issue):
+    """An issue, or a pull request with its revisions."""
+
+    revisions: list[Revision] = field(default_factory=list)
+
+
+class DiffPiece(msgspec.Struct, frozen=True):
+    """A piece of a diff."""
+
+    text: str
+
+
+class Located(Revision, frozen=True):
+    """A revision of the pull request ``id``, and the path of a bare repository that has it."""
+
+    id: MsgId
+    path: str
+
+
+class Merged(msgspec.Struct, frozen=True):
+    """The refs that a merge pushed. With a threshold, the state may still be open."""
+
+    id: MsgId
+    state: str
+    refs: Refs
+    notes: list[Json]
+
+
+class _Lenient(BaseRequest[Result]):
+    """A request that accepts numbers and booleans as strings, which is how forms send them."""
+
+    @classmethod
+    def parse(cls, args: Sequence[Json]) -> Self:
+        members = dict(args[0]) if args and isinstance(args[0], dict) else {}
+        for member in msgspec.structs.fields(cls):
+            name = member.encode_name
+            with suppress(KeyError, msgspec.ValidationError):
+                members[name] = msgspec.convert(members[name], member.type, strict=False)
+        return super().parse([members])
+
+
+class List(StreamRequest[Issue], _Lenient[Issue]):
+    """List the issues of a repository without their events, last received first."""
+
+    METHOD = "git.issues.list"
+    repo: str
+    pulls: bool = False
+    """Lists pull requests instead."""
+    state: Literal["open", "closed", "merged", "all"] = "open"
+    """closed includes merged."""
+    label: str = ""
+    assignee: str = ""
+    search: str = ""
+    """Words that must all occur in the title or description."""
+    limit: Count = 100
+    before: Count | None = None
+    """The ``receivedNo`` below which the list continues."""
+
+
+class Read(StreamRequest[IssueWithRevisions | Event]):
+    """Yield an issue without its events, and then each event."""
+
+    METHOD = "git.issues.read"
+    id: str
+
+    def _parse_result(self, value: Json) -> IssueWithRevisions | Event:
+        if isinstance(value, dict) and "revisions" in value:
+            return msgspec.convert(value, IssueWithRevisions)
+        return msgspec.convert(value, Event)
+
+
+class TextRequest(Request[Published], _Lenient[Published], kw_only=True):
+    """A request that publishes a text, which must fit into one message."""
+
+    text: str | None = None
+    """Markdown."""
+    people: dict[str, str | None] = field(default_factory=dict)
+    """The feed that each ambiguous @name in the text refers to; null leaves it unlinked."""
+
+
+class Create(TextRequest):
+    """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
+
+    METHOD = "git.issues.create"
+    repo: str
+    title: str | None = None
+    pulls: bool = False
+    base: str = ""
+    """The branch to merge into; by default the default branch."""
+    head_repo: str = ""
+    """The repository that has the branch ``head``; by default ``repo``."""
+    head: str = ""
+    draft: bool = False
+
+
+class Comment(TextRequest):
+    """Publish a comment. On a pull request it may refer to a line, or have a verdict."""
+
+    METHOD = "git.issues.comment"
+    id: str
+    verdict: Literal["", "approve", "changes"] = ""
+    """Refused on the owner's own pull request."""
+    revision: str = ""
+    path: str = ""
+    """The file that has the line."""
+    line: Count = 0
+    side: Literal["old", "new"] = "new"
+
+
+class Edit(TextRequest):
+    """Publish a change of an issue. A change that would not count is refused.
+
+    Maintainers set labels and assignees, the author sets the text, and both set the rest.
+    """
+
+    METHOD = "git.issues.edit"
+    id: str
+    title: str | None = None
+    open: bool | None = None
+    draft: bool | None = None
+    labels: dict[str, bool] = field(default_factory=dict)
+    """True adds a label, and false removes it."""
+    assignees: dict[FeedId, bool] = field(default_factory=dict)
+
+
+class React(Request[Published]):
+    """Set the owner's reaction to an issue or to one of its comments."""
+
+    METHOD = "git.issues.react"
+    id: str
+    comment: str = ""
+    """The id of a comment, or a unique prefix."""
+    emoji: str = LIKE
+    """An empty one removes the reaction."""
+
+
+class Diff(StreamRequest[DiffPiece]):
+    """Yield the diff of a revision in pieces."""
+
+    METHOD = "git.pulls.diff"
+    id: str
+    revision: str = ""
+    since: str = ""
+    """An earlier revision, to get the range-diff instead."""
+
+
+class Locate(Request[Located]):
+    """Fetch the commits of a revision, and return where git can read them."""
+
+    METHOD = "git.pulls.locate"
+    id: str
+    revision: str = ""
+
+
+class Merge(Request[Merged]):
+    """Merge the latest revision of a pull request and push the result, as a maintainer.
+
+    Drafts, conflicts and branches with several merge bases are refused. So is a revision newer
+    than ``revision``, or else than the owner's last review.
+    """
+
+    METHOD = "git.pulls.merge"
+    id: str
+    revision: str = ""

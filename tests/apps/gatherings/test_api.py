@@ -1,0 +1,48 @@
+"""The typed requests of the ``gatherings.*`` methods."""
+
+from typing import Any
+
+import pytest
+
+from lichen.apps.gatherings import api
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+
+SWAP = {"title": "Swap", "start": "2131-05-17T18:30", "zone": "UTC"}
+REFUSED = [
+    ("gatherings.attend", {"id": "%x", "attending": "no"}, "`attending`"),
+    ("gatherings.attend", {"attending": True}, "`id`"),
+    ("gatherings.create", {**SWAP, "location": ["Hall"]}, "`location`"),
+    ("gatherings.create", {**SWAP, "dryRun": "false"}, "`dryRun`"),
+    ("gatherings.reminders", {"dismiss": "no"}, "`dismiss`"),
+    ("gatherings.attend", {"id": "%x", "recps": ["@x"]}, "recps"),
+    ("gatherings.create", {**SWAP, "recps": []}, "recipients"),
+    ("gatherings.edit", {"id": "%x", "recps": ["@x"]}, "recipients"),
+]
+
+
+def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        before = house.own_messages()
+        for method, members, word in REFUSED:
+            with pytest.raises(ApiError, match=word) as caught:
+                await house.call(method, members)
+            assert caught.value.slug == "usage", (method, members)
+        assert house.own_messages() == before
+
+    visit(scene)
+
+
+def test_loose_forms_are_accepted(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        client = OfflineClient(house.service)
+        given = {**SWAP, "location": 42, "end": None, "dryRun": 0, "unknown": []}
+        key = (await house.call("gatherings.create", given))["id"]
+        for attending in (0, 1, None):
+            await house.call("gatherings.attend", {"id": key, "attending": attending})
+            assert (await api.Get(key).call(client)).is_attending is bool(attending)
+        for limit, locations in ((-1, []), (10**6, ["42"])):
+            listed = api.List(limit=limit).stream(client)
+            assert [each.location async for each in listed] == locations
+
+    visit(scene)

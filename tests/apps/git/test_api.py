@@ -1,0 +1,60 @@
+"""The typed requests of the ``git.*`` methods."""
+
+from typing import Any
+
+import pytest
+
+from lichen.apps.git import api
+from lichen.apps.git.issues import api as issues
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+
+REFUSED = [
+    ("git.create", {"name": ["notes"]}, "`name`"),
+    ("git.create", {"name": "notes", "recps": "@x"}, "`recps`"),
+    ("git.star", {"repo": "notes", "starred": "no"}, "`starred`"),
+    ("git.quota", {"quota": -1}, "`quota`"),
+    ("git.who", {"repo": "notes", "add": ["@x"]}, "full ids"),
+    ("git.issues.edit", {"id": "%x", "open": "no"}, "`open`"),
+    ("git.issues.comment", {"id": "%x", "verdict": "maybe"}, "`verdict`"),
+    ("git.fork", {"repo": "notes", "recps": ["@x"]}, "recps"),
+    ("git.issues.create", {"repo": "notes", "title": "Secret", "recps": ["@x"]}, "recps"),
+    ("git.issues.comment", {"id": "%x", "text": "Secret", "recps": ["@x"]}, "recps"),
+]
+
+
+def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        before = house.own_messages()
+        for method, members, word in REFUSED:
+            with pytest.raises(ApiError, match=word) as caught:
+                await house.call(method, members)
+            assert caught.value.slug == "usage", (method, members)
+        assert house.own_messages() == before
+
+    visit(scene)
+
+
+def test_loose_forms_are_accepted(visit: Any, project: Any) -> None:
+    async def scene(house: Any) -> None:
+        client, repo = OfflineClient(house.service), (await project(house)).repo.id
+        assert (await house.call("git.star", {"repo": repo, "starred": 1}))["isStarred"] is True
+        new = {"repo": repo, "title": 404, "text": None, "pulls": "false"}
+        key = (await house.call("git.issues.create", new))["id"]
+        change = {"id": key, "open": "0", "labels": {"bug": 1}}
+        assert list(await house.call("git.issues.edit", change)) == ["id"]
+        assert await house.call("git.issues.edit", change) == {"already": True}
+        listed = client.source("git.issues.list", {"repo": repo, "state": "closed", "limit": "1"})
+        assert [each["title"] async for each in listed] == ["404"]
+        issue, event = [each async for each in issues.Read(key).stream(client)]
+        assert (issue.labels, issue.revisions, event.change.open) == (["bug"], [], False)
+
+    visit(scene)
+
+
+def test_empty_recps_make_a_repository_private(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        repo = await api.Create("diary", recps=[]).call(OfflineClient(house.service))
+        assert repo.recps == (house.own,)
+
+    visit(scene)

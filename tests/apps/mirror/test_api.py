@@ -1,0 +1,44 @@
+"""The typed requests of the ``mirror.*`` methods."""
+
+from typing import Any
+
+import pytest
+
+from lichen.apps.mirror import api
+from lichen.node.client import OfflineClient
+from lichen.node.errors import ApiError
+
+REFUSED = [
+    ("mirror.add", {"ids": "@x"}, "`ids`"),
+    ("mirror.add", {"ids": [], "list": "no"}, "`list`"),
+    ("mirror.add", {"ids": ["@x"]}, "not a feed id"),
+    ("mirror.quota", {"perFeed": "1"}, "`perFeed`"),
+    ("mirror.quota", {"feeds": True}, "`feeds`"),
+    ("mirror.quota", {"feeds": 5_001}, "whole number"),
+    ("mirror.publish", {"daily": "no"}, "`daily`"),
+    ("mirror.publish", {"recps": ["@x"]}, "recps"),
+]
+
+
+def test_a_wrong_member_is_named_and_nothing_is_published(visit: Any) -> None:
+    async def scene(house: Any) -> None:
+        before = house.own_messages()
+        for method, members, word in REFUSED:
+            with pytest.raises(ApiError, match=word) as caught:
+                await house.call(method, members)
+            assert caught.value.slug == "usage", (method, members)
+        assert house.own_messages() == before
+
+    visit(scene)
+
+
+def test_loose_forms_are_accepted(visit: Any, writer: Any) -> None:
+    async def scene(house: Any) -> None:
+        client, anna = OfflineClient(house.service), writer(1).id
+        assert await house.call("mirror.add", {"ids": [anna], "list": 1}) == {"changed": True}
+        await house.call("mirror.quota", {"total": None, "feeds": 0})
+        status = await api.SetQuota().call(client)
+        assert (status.lists, status.quota.feeds, status.quota.total) == ((anna,), 0, 2 * 10**9)
+        assert not (await house.call("mirror.publish", {"daily": True, "dryRun": 1}))["daily"]
+
+    visit(scene)
