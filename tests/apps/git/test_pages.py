@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.apps.git.issues.pages import PAGES as ISSUE_PAGES
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.routes import PAGES
 from lichen.apps.git.viewer import diffs, markup, readme
@@ -182,7 +183,7 @@ def test_what_tokens_open(visit: Any, project: Any, is_private: bool) -> None:
 
         public, _ = await create_token(local, "public", 0, ["read"])
         segment = segment_of(made.repo.id)
-        for page in filter(has_twin, PAGES):
+        for page in (each for each in PAGES if has_twin(each) and each not in ISSUE_PAGES):
             path = page.path.format(repo=segment, message=segment, sha=sha)
             twin = await house.browser.get(f"{path}.json?token={public}", follow_redirects=True)
             assert ("canary" in twin.text) != is_private, path

@@ -86,6 +86,10 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
         """Return whether its messages and packs are encrypted."""
         return bool(self.recps)
 
+    def may_include(self, other: "Repo") -> bool:
+        """Return whether all its readers may read another, which a fork or merge discloses."""
+        return not other.is_private or (self.is_private and {*self.recps} <= {*other.recps})
+
 
 class MaintainerList(msgspec.Struct, frozen=True):
     """A ``git-maintainers`` message: whose pushes count for its author, and how many must agree."""
@@ -156,6 +160,12 @@ def is_star(content: Mapping[str, JsonValue]) -> bool:
     vote = content.get("vote")
     value = vote.get("value") if isinstance(vote, dict) else None
     return isinstance(value, int | float) and value > 0
+
+
+def text_in(content: JsonValue | Mapping[str, JsonValue], name: str) -> str:
+    """Return a member if it is a string, else ""."""
+    text = content.get(name) if isinstance(content, Mapping) else None
+    return text if isinstance(text, str) else ""
 
 
 def listed(value: JsonValue) -> list[JsonValue]:

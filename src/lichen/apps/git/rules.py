@@ -124,8 +124,8 @@ def decide(
 ) -> list[Claim]:
     """Return the claim that gives a ref its value, then those in conflict with it.
 
-    ``claims`` are of people who count, oldest first. With a threshold above 1 the value is the last
-    one that the pushes of so many people contained.
+    ``claims`` are those of maintainers, oldest first. With a threshold above 1, the value is the
+    latest one that this many people's pushes contained.
     """
     if threshold == 1:
         return _furthest(unreplaced(claims, clocks), contains)

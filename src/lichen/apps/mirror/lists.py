@@ -85,7 +85,7 @@ def listed_feeds(peer: Peer, choices: Choices, kept: Collection[FeedId]) -> dict
     """Map each listed feed to the owner of its list, in order of priority.
 
     A feed that is ``kept`` already does not lose its place to a newer entry of a followed list. No
-    feed is added by a message whose signature is still to be checked.
+    feed is added by a message whose signature has not been verified yet.
     """
     listed = dict.fromkeys(choices.feeds, peer.id)
     for owner in choices.lists:

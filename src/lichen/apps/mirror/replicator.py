@@ -101,7 +101,7 @@ class Replicator:
         self._seen: object = None
         self._reported: object = None
         self._lock = asyncio.Lock()
-        # Peers that connect before counting ends must not be told that the feeds are unwanted.
+        # Peers that connect before counting ends must already see these feeds as replicated.
         peer.further.keep_feeds(dict.fromkeys(self.kept, 0))
 
     async def run(self, pause_s: float) -> None:

@@ -61,7 +61,7 @@ async def create(peer: Peer, repo: Repo, request: api.Create) -> MsgId:
 
 async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
     source = await open_repo(peer, request.head_repo or repo.id)
-    if not pulls.may_offer(source, repo):
+    if not repo.may_include(source):
         raise ApiError("refused", N_("Not all readers of this repository can read that branch."))
     mirror = await open_mirror(peer, repo)
     base, head = (request.base or mirror.head).removeprefix(HEADS), request.head.removeprefix(HEADS)

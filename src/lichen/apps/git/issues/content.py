@@ -10,7 +10,7 @@ from typing import Annotated, Literal, TypeVar
 
 import msgspec
 
-from lichen.apps.git.content import Content, listed
+from lichen.apps.git.content import Content, listed, text_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
@@ -69,11 +69,6 @@ def parse_as(kind: type[_Value], value: object) -> _Value | None:
     with suppress(msgspec.ValidationError):
         return msgspec.convert(value, kind)
     return None
-
-
-def text_in(content: Mapping[str, JsonValue], name: str) -> str:
-    """Return a member if it is a string, else ""."""
-    return text if isinstance(text := content.get(name), str) else ""
 
 
 def parse_text(content: Mapping[str, JsonValue]) -> tuple[str, str]:

@@ -226,7 +226,7 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
 async def _heads(peer: Peer, repo: Repo, tip: str | None) -> list[tuple[Repo, str]]:
     """Return the branches that can be proposed: those of the owner's forks and the repository."""
     forks = await asyncio.to_thread(forks_of, peer, repo)
-    own = [each for each in forks if each.owner == peer.id and pulls.may_offer(each, repo)]
+    own = [each for each in forks if each.owner == peer.id and repo.may_include(each)]
     return [
         (each, name.removeprefix(HEADS))
         for each in (*own, repo)

@@ -48,15 +48,10 @@ def no_branch(name: str) -> ApiError:
     return ApiError("not-found", N_("There is no branch {name}.", name=clean_line(name, 100)))
 
 
-def may_offer(head: Repo, base: Repo) -> bool:
-    """Return whether all readers of the base may read the head, which a merge would disclose."""
-    return not head.is_private or (base.is_private and {*base.recps} <= {*head.recps})
-
-
 def head_of(peer: Peer, issue: Issue) -> Repo | None:
     """Return the head repository of a pull request, if it is stored and may be used."""
     head = queries.get_repo(peer, pull_of(issue).head_repo)
-    is_usable = head and may_offer(head, issue.repo) and not queries.is_blocked(peer, head.owner)
+    is_usable = head and issue.repo.may_include(head) and not queries.is_blocked(peer, head.owner)
     return head if is_usable else None
 
 

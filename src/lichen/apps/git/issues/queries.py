@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
 
-from lichen.apps.git.content import Message, Repo, is_star
-from lichen.apps.git.issues.content import LIKE, label_of, text_in
+from lichen.apps.git.content import Message, Repo, is_star, text_in
+from lichen.apps.git.issues.content import LIKE, label_of
 from lichen.apps.git.issues.rules import Issue, resolve_issue
 from lichen.apps.git.issues.view import IssuesView, PrivateIssuesView
 from lichen.apps.git.repos import queries as repos

@@ -9,9 +9,9 @@ from typing import TypeVar
 
 import msgspec
 
-from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed
+from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed, text_in
 from lichen.apps.git.issues import content
-from lichen.apps.git.issues.content import PULL, Change, Line, Review, parse_as, text_in
+from lichen.apps.git.issues.content import PULL, Change, Line, Review, parse_as
 from lichen.apps.git.rules import in_order
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id

@@ -46,8 +46,8 @@ async def publish_push(
 ) -> Push:
     """Publish new values of refs, whose objects are in the repository at ``path``.
 
-    ``expected``: values that refs must still have. ``current``: the pusher's branch, which becomes
-    the default branch if there is none. It goes on if the caller is cancelled. Raises ApiError.
+    ``expected`` has the values that refs must still have. ``current`` is the pusher's branch, which
+    becomes the default if there is none. Cancelling the caller does not stop it. Raises ApiError.
     """
 
     async def run() -> Push:

@@ -106,7 +106,7 @@ def encode_chain(
 ) -> list[Content]:
     """Return the updates of a push of ``count`` commits. Raises ApiError if one is too large.
 
-    In all but the first, ``repoBranch`` is yet to be set to the id of the one before.
+    The caller must set ``repoBranch`` of each later update to the id of the previous one.
     """
     repo = push.mirror.repo
     blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.owner}

@@ -39,7 +39,7 @@ def ids_in(index: bytes) -> list[bytes]:
 async def write_packs(path: Path, folder: Path, revisions: bytes, sent: set[bytes]) -> list[Path]:
     """Pack the objects of ``revisions`` that were not ``sent``, commits last. Raises ApiError.
 
-    Beside each pack in ``folder`` lies its index.
+    Each pack is written to ``folder``, next to its index.
     """
     listing = await read_git(
         path, "rev-list", "--objects", "--stdin", data=revisions, cpu_s=limits.PACKING_S_MAX

@@ -150,7 +150,7 @@ async def find_complete(
 ) -> list[str]:
     """Return the objects whose history is complete, given that it is for those in ``known``.
 
-    A list with a broken object is halved, at most ``halvings`` times if that is given.
+    A list with a broken object is bisected, at most ``halvings`` times if that is given.
     """
     if not shas:
         return []
@@ -167,7 +167,7 @@ async def find_complete(
 async def find_listable(path: Path, shas: Sequence[str], halvings: int = -1) -> list[str]:
     """Return those complete objects whose files can be listed within the limits.
 
-    A list that fails is halved as in ``find_complete``.
+    A list that fails is bisected as in ``find_complete``.
     """
     if not shas or await _are_listable(path, shas):
         return list(shas)

@@ -47,7 +47,7 @@ class FetchStatus(msgspec.Struct, rename="camel"):
 class Mirror(msgspec.Struct, frozen=True):
     """A snapshot of a bare repository. Read it with ``run_git``; never write to it.
 
-    It holds the keys of packs and a path of this machine: give pages its parts, not all of it.
+    It holds the keys of packs and a local path, so pass only its parts to a template.
     """
 
     repo: Repo

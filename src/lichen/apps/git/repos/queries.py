@@ -15,6 +15,7 @@ from lichen.apps.git.content import (
     Repo,
     is_star,
     parse_maintainers,
+    text_in,
 )
 from lichen.apps.git.limits import UPSTREAMS_MAX
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, Rows, read, read_both
@@ -90,19 +91,14 @@ def get_repo(peer: Peer, key: object) -> Repo | None:
         message.key,
         f"ssb://{message.key}",
         message.author,
-        _line(message, "name", NAME_CHARACTERS_MAX),
-        _line(message, "description", DESCRIPTION_CHARACTERS_MAX),
+        clean_line(text_in(message.content, "name"), NAME_CHARACTERS_MAX),
+        clean_line(text_in(message.content, "description"), DESCRIPTION_CHARACTERS_MAX),
         upstream if is_msg_id(upstream) else None,
         message.recps,
         message.shown_ms,
         message.received_no,
     )
     return msgspec.structs.replace(repo, name=_name_of(peer, repo) or repo.id[:9])
-
-
-def _line(message: Message, member: str, characters_max: int) -> str:
-    text = message.content.get(member)
-    return clean_line(text, characters_max) if isinstance(text, str) else ""
 
 
 def _name_of(peer: Peer, repo: Repo) -> str:
@@ -155,7 +151,7 @@ def forks_of(peer: Peer, repo: Repo, limit: int = 200) -> list[Repo]:
     """Return the direct forks of a repository, first received first."""
     sql = "SELECT received_no, key FROM git_repos WHERE upstream = ? ORDER BY received_no LIMIT ?"
     forks = _repos(peer, sorted(read_both(peer, sql, repo.id, limit)))
-    return [fork for fork in forks if _may_inherit(fork, repo)]
+    return [fork for fork in forks if fork.may_include(repo)]
 
 
 def _repos(peer: Peer, rows: Rows) -> list[Repo]:
@@ -168,15 +164,10 @@ def lineage_of(peer: Peer, repo: Repo) -> list[Repo]:
     lineage = [repo]
     while len(lineage) <= UPSTREAMS_MAX:
         upstream = get_repo(peer, lineage[0].upstream)
-        if upstream is None or not _may_inherit(lineage[0], upstream):
+        if upstream is None or not lineage[0].may_include(upstream):
             break
         lineage.insert(0, upstream)
     return lineage
-
-
-def _may_inherit(fork: Repo, upstream: Repo) -> bool:
-    """Return whether all readers of a fork may read its upstream, which the fork would disclose."""
-    return not upstream.is_private or (fork.is_private and {*fork.recps} <= {*upstream.recps})
 
 
 def keys_of(

@@ -69,7 +69,7 @@ async def watch_packs(
 ) -> AsyncIterator[Mirror]:
     """Yield a repository's mirror now and whenever packs arrive, until none is missing.
 
-    It also ends when no peer is connected, or nothing came for ``wait_s``.
+    It also ends when no peer is connected, or nothing has arrived for ``wait_s``.
     """
     while True:
         mirror = await open_mirror(peer, repo)

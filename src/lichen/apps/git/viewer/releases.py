@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import msgspec
 
-from lichen.apps.git.content import Content, Message, is_ref_name, is_sha, listed
+from lichen.apps.git.content import Content, Message, is_ref_name, is_sha, listed, text_in
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import messages_in
@@ -14,7 +14,6 @@ from lichen.apps.git.viewer.commits import LINE_CHARACTERS_MAX
 from lichen.apps.git.viewer.trees import TAGS, find_commit
 from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
-from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.node.attachments.attaching import facts_of, shown_name
@@ -65,28 +64,23 @@ def releases_of(peer: Peer, mirror: Mirror, skip: int, limit: int) -> list[Relea
     ]
     last: dict[str, Message] = {}
     for message in sorted(messages_in(peer, repo, keys), key=lambda each: -each.shown_ms):
-        tag = _text(message.content, "tag")
+        tag = text_in(message.content, "tag")
         if is_ref_name(TAGS + tag) and is_sha(message.content.get("commit")):
             last.setdefault(tag, message)
     return [_release(peer, message) for message in list(last.values())[skip : skip + limit]]
-
-
-def _text(content: JsonValue, member: str) -> str:
-    value = content.get(member) if isinstance(content, dict) else None
-    return value if isinstance(value, str) else ""
 
 
 def _release(peer: Peer, message: Message) -> Release:
     files = []
     for each in listed(message.content.get("mentions"))[:FILES_MAX]:
         if isinstance(each, dict) and is_blob_id(blob := each.get("link")):
-            unbox = _text(each.get("query"), "unbox")
+            unbox = text_in(each.get("query"), "unbox")
             facts = facts_of(peer.blobs, blob, unbox)
-            name = shown_name(_text(each, "name"))
+            name = shown_name(text_in(each, "name"))
             link = f"{blob}?unbox={unbox}" if unbox else blob
             files.append(Asset(name, link, facts.size if facts else None))
     tag, commit, title, text = (
-        _text(message.content, n) for n in ("tag", "commit", "title", "text")
+        text_in(message.content, n) for n in ("tag", "commit", "title", "text")
     )
     title = clean_line(title, LINE_CHARACTERS_MAX) or tag
     return Release(message.key, message.author, message.shown_ms, tag, commit, title, text, files)
