@@ -11,8 +11,8 @@ import pytest
 from lichen.apps.git import limits
 from lichen.apps.git.process import read_git
 from lichen.apps.git.repos import actions, checks, queries, replication
-from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import open_mirror
+from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.client import OfflineClient

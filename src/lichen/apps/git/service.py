@@ -12,8 +12,8 @@ from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
 from lichen.apps.git.remote.actions import publish_push, pushable_refs, set_default_branch
 from lichen.apps.git.repos import actions, bare, queries, replication
-from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
+from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import encode_phrases, progress_of, warnings_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId

@@ -1,29 +1,40 @@
 """``git issue``, and the commands that ``git pr`` shares with it."""
 
-from collections.abc import Callable
+import os
+import sys
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from copy import copy
+from pathlib import Path
+from textwrap import indent
 from typing import Literal
 
 import click
 import msgspec
 from msgspec.structs import asdict
 
-from lichen.apps.git.commands.issue_text import issue_lines, message_text, state_of
-from lichen.apps.git.commands.working_copy import EXITS, resolve_feeds, resolve_repo
+from lichen.apps.git.commands.working_copy import EXITS, local_git, resolve_feeds, resolve_repo
 from lichen.apps.git.issues import api
-from lichen.apps.git.issues.content import LIKE
-from lichen.apps.git.issues.rules import Event, Issue
-from lichen.cli.command import LichenCommand, command, limit_option, section
+from lichen.apps.git.issues.api import IssueWithRevisions
+from lichen.apps.git.issues.content import LIKE, Change
+from lichen.apps.git.issues.rules import Event, Issue, Revision
+from lichen.cli.command import LichenCommand, command, limit_option, section, usage_error
 from lichen.cli.ids import FEED, Names, resolve
+from lichen.cli.publishing import read_stdin
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
-from lichen.cli.words import _
+from lichen.cli.terminal import clean_block, clean_line
+from lichen.cli.words import WORDS, _
+from lichen.feed.texts import TextError, decode_text
+from lichen.node.errors import ApiError
 from lichen.text.lines import split_commas
 
 Function = Callable[..., object]
 id_argument = click.argument("key", metavar="ID")
 title_option = click.option("-t", "--title", help=_("The title; by default the first line."))
 _remove = click.option("--remove", is_flag=True, help=_("Remove instead of adding."))
+_CUT = "# ------------------------ >8 ------------------------"
 
 
 def text_options(function: Function) -> Function:
@@ -31,6 +42,41 @@ def text_options(function: Function) -> Function:
     encoding = click.option("--encoding", metavar="NAME", help=_("The encoding of standard input."))
     words = _("The text, in place of the editor; - reads standard input.")
     return click.option("-m", "--message", "text", help=words)(encoding(function))
+
+
+@contextmanager
+def _message_text(
+    session: Session, given: str | None, encoding: str | None, hint: str, start: str = ""
+) -> Iterator[str]:
+    """Yield the text of ``--message``, or else the editor's, which is printed on an error."""
+    if given is not None:
+        yield read_stdin(encoding) if given == "-" else given
+        return
+    text = _edit(f"{start}\n\n{_CUT}\n# {hint}\n")
+    try:
+        yield text
+    except ApiError:
+        session.out.words(_("Your text was:") + f"\n\n{text}\n")
+        raise
+
+
+def _edit(start: str) -> str:
+    is_named = any(os.environ.get(name) for name in ("GIT_EDITOR", "VISUAL", "EDITOR"))
+    if not (is_named or sys.stdin.isatty()):
+        raise usage_error(_("Give the text with --message, or set EDITOR."))
+    with tempfile.TemporaryDirectory(prefix="lichen-") as folder:
+        file = Path(folder, "TEXT.md")
+        file.write_text(start, "utf-8")
+        try:
+            click.edit(editor=local_git("var", "GIT_EDITOR"), filename=str(file))
+            text = decode_text(file.read_bytes(), None).partition(_CUT)[0].strip()
+        except (click.ClickException, OSError) as error:
+            raise ApiError("failed", _("The editor failed, so nothing was published.")) from error
+        except TextError as error:
+            raise usage_error(_("Have the editor save the text as UTF-8.")) from error
+    if not text:
+        raise usage_error(_("The text is empty, so nothing was published."))
+    return text
 
 
 async def publish(session: Session, request: api.TextRequest | api.React) -> None:
@@ -47,7 +93,7 @@ async def publish_titled(
         await publish(session, request)
         return
     hint = _("Write the title in the first line, and the description below it.")
-    with message_text(session, request.text, encoding, hint, start) as text:
+    with _message_text(session, request.text, encoding, hint, start) as text:
         if request.title is None and (isinstance(request, api.Create) or request.text is None):
             request.title, request.text = text.strip().partition("\n")[::2]
         else:
@@ -60,7 +106,7 @@ async def publish_comment(session: Session, request: api.Comment, encoding: str 
     if request.text is None:
         await _read(session, request.id)  # a wrong id fails before the editor opens
     hint = _("Write your comment above this line.")
-    with message_text(session, request.text, encoding, hint) as text:
+    with _message_text(session, request.text, encoding, hint) as text:
         request.text = text
         await publish(session, request)
 
@@ -76,6 +122,68 @@ async def _read(session: Session, key: str) -> tuple[api.IssueWithRevisions, Nam
             feed for each in issue.events for feed in (each.author, *each.change.assignees)
         )
     return issue, names
+
+
+def _state_of(issue: Issue) -> str:
+    """Return the translated state of an issue."""
+    if issue.state == "open":
+        return _("Draft") if issue.is_draft else _("Open")
+    return _("Merged") if issue.state == "merged" else _("Closed")
+
+
+def _issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
+    """Yield the lines of an issue and its events."""
+    yield f"{clean_line(issue.title)}  [{_state_of(issue)}]"
+    yield _byline(issue.id, issue, names)
+    if pull := issue.pull:
+        yield clean_line(f"{pull.head_repo[:9]}:{pull.head} → {pull.base}")
+    for each in issue.revisions:
+        label = _("Revision {number}").format(number=each.number)
+        yield _byline(f"{label}  {each.commit[:8]}", each, names)
+    if issue.labels:
+        yield clean_line(f"{_('Labels')}: {', '.join(issue.labels)}")
+    if issue.assignees:
+        yield f"{_('Assignees')}: {', '.join(map(names.name, issue.assignees))}"
+    yield from _body(issue)
+    for event in issue.events:
+        yield "\n" + _byline(event.id[:9], event, names)
+        yield from (clean_line(each) for each in _changes(event.change, names))
+        for change in _changes(event.ignored, names):
+            yield clean_line(f"{change} ({_('does not count')})")
+        if review := event.review:
+            verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
+            yield f"{verdict}: {review.commit[:8]}"
+        if line := event.line:
+            side = "-" * (line.side == "old")
+            yield clean_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
+        yield from _body(event)
+
+
+def _byline(label: str, item: Issue | Revision | Event, names: Names) -> str:
+    return f"{label}  {names.name(item.author)}  {WORDS.moment(item.created_ms / 1000)}"
+
+
+def _body(item: Issue | Event) -> Iterator[str]:
+    if item.text:
+        yield indent(clean_block(item.text), "    ")
+    if item.reactions:
+        yield clean_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
+
+
+def _changes(change: Change, names: Names) -> Iterator[str]:
+    if change.merged or change.open is not None:
+        state = _("Merged") if change.merged else _("Reopened") if change.open else _("Closed")
+        yield f"{state} {(change.object or '')[:8]}"
+    if change.draft is not None:
+        yield _("Draft") if change.draft else _("Ready for review")
+    if change.title is not None:
+        yield f"{_('Title')}: {change.title}"
+    if change.text is not None:
+        yield _("Description changed")
+    for label, is_set in change.labels.items():
+        yield f"{_('Labels')}: {'-+'[is_set]}{label}"
+    for feed, is_set in change.assignees.items():
+        yield f"{_('Assignees')}: {'-+'[is_set]}{names.name(feed)}"
 
 
 @command("new", examples=('lichen git issue new -t "Crash at start" -m "Since 1.2."',), exits=EXITS)
@@ -132,7 +240,7 @@ async def list_command(
         rows = [
             (
                 each.id[:9],
-                state_of(each),
+                _state_of(each),
                 names.name(each.author),
                 ", ".join(each.labels),
                 each.title,
@@ -151,7 +259,7 @@ async def list_command(
 async def show_command(session: Session, key: str) -> None:
     """Show an issue or pull request with its discussion."""
     issue, names = await _read(session, key)
-    session.out.value(issue, "\n".join(issue_lines(issue, names)))
+    session.out.value(issue, "\n".join(_issue_lines(issue, names)))
 
 
 @command("comment", examples=('lichen git issue comment %Kwa6Ey -m "Here too."',), exits=EXITS)

@@ -15,12 +15,10 @@ from lichen.apps.git.remote.actions import publish_push, pushable_refs
 from lichen.apps.git.remote.push import Push
 from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.checks import contains
-from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import open_mirror
-from lichen.apps.git.repos.queries import trust_of
+from lichen.apps.git.repos.queries import open_repo, trust_of
 from lichen.apps.git.repos.replication import wait_until_indexed
-from lichen.apps.git.viewer.text import path_bytes
-from lichen.apps.git.viewer.trees import checked_path
+from lichen.apps.git.viewer.objects import checked_path, path_bytes
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.node.app import to_json

@@ -19,7 +19,7 @@ from lichen.apps.git.repos.mirror import open_mirror
 from lichen.apps.git.repos.queries import forks_of, trust_of
 from lichen.apps.git.repos.view import read
 from lichen.apps.git.viewer.diffs import read_diff
-from lichen.apps.git.viewer.text import text_of
+from lichen.apps.git.viewer.objects import text_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id
 from lichen.node.errors import ApiError

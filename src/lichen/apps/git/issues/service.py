@@ -9,7 +9,7 @@ from lichen.apps.git.issues import actions, api, pulls, queries
 from lichen.apps.git.issues.content import ISSUE, PULL
 from lichen.apps.git.issues.rules import Event, Issue
 from lichen.apps.git.limits import WAIT_S
-from lichen.apps.git.repos.lookup import open_repo
+from lichen.apps.git.repos.queries import open_repo
 from lichen.apps.git.repos.status import encode_phrases
 from lichen.node.peer import Peer
 from lichen.sdk.methods import method_table

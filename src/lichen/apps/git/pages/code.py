@@ -11,10 +11,9 @@ from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
 from lichen.apps.git.pages.smart_http import clone_url
 from lichen.apps.git.process import read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.viewer import trees
+from lichen.apps.git.viewer import objects
 from lichen.apps.git.viewer.markup import highlight, render_markdown
-from lichen.apps.git.viewer.text import file_text
-from lichen.apps.git.viewer.trees import Item
+from lichen.apps.git.viewer.objects import Item, file_text
 from lichen.node.attachments.kinds import OTHER, media_type
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Download, Sent, Visit
@@ -35,7 +34,7 @@ _README = re.compile(r"readme(\.(md|markdown|txt|rst|org|adoc))?", re.IGNORECASE
 
 async def show_code(visit: Visit, mirror: Mirror) -> Answer:
     """Show a folder with its readme, or a file."""
-    at, path = visit.query.get("at", ""), trees.checked_path(visit.query.get("path", ""))
+    at, path = visit.query.get("at", ""), objects.checked_path(visit.query.get("path", ""))
     data: dict[str, object] = {
         "at": at,
         "path": path,
@@ -48,9 +47,9 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
         "commit": None,
     }
     if at or mirror.head in mirror.refs:
-        commit = await trees.find_commit(mirror, at)
-        item = await trees.find_item(mirror.path, commit.sha, path)
-        is_outside = await trees.is_outside(mirror, at, commit)
+        commit = await objects.find_commit(mirror, at)
+        item = await objects.find_item(mirror.path, commit.sha, path)
+        is_outside = await objects.is_outside(mirror, at, commit)
         data |= {"commit": commit, "item": item, "is_outside": is_outside}
         if item.kind == "folder":
             data |= await _folder(visit, mirror, commit.sha, item, path)
@@ -63,7 +62,7 @@ async def _folder(
     visit: Visit, mirror: Mirror, commit: str, item: Item, path: str
 ) -> dict[str, object]:
     skip = number_in(visit.query, "skip")
-    items = await trees.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
+    items = await objects.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
     return {
         "entries": items[:ITEMS_MAX],
         "next": skip + ITEMS_MAX if items[ITEMS_MAX:] else 0,
@@ -80,7 +79,7 @@ async def _readme(
         path = f"{folder}/{each.name}".lstrip("/")
         if each.kind == "file":
             return await _file(visit, mirror, replace(each, name=path))
-        if target := await trees.follow_links(mirror.path, commit, path):
+        if target := await objects.follow_links(mirror.path, commit, path):
             return await _file(visit, mirror, target, is_markdown=_is_markdown(each.name))
     return None
 
@@ -97,7 +96,7 @@ async def _file(
     shown |= {"path": item.name, "is_picture": False}
     if item.size > SHOWN_BYTES_MAX:
         return shown
-    data = await trees.read_file(mirror.path, item)
+    data = await objects.read_file(mirror.path, item)
     shown["is_picture"] = media_type(data).startswith("image/")
     text = await asyncio.to_thread(file_text, data)
     if text is None or text.count("\n") > SHOWN_LINES_MAX:
@@ -111,12 +110,12 @@ async def _file(
 
 async def send_file(visit: Visit, mirror: Mirror) -> Answer:
     """Send a file as a download. An image can also be embedded, but nothing in it can run."""
-    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
-    path = trees.checked_path(visit.query.get("path", ""))
-    item = await trees.find_item(mirror.path, commit.sha, path)
+    commit = await objects.find_commit(mirror, visit.query.get("at", ""))
+    path = objects.checked_path(visit.query.get("path", ""))
+    item = await objects.find_item(mirror.path, commit.sha, path)
     if item.kind not in {"file", "link"}:
-        raise ApiError("not-found", trees.NO_FILE)
-    data = await trees.read_file(mirror.path, item)
+        raise ApiError("not-found", objects.NO_FILE)
+    data = await objects.read_file(mirror.path, item)
     kind = "image/svg+xml" if path.lower().endswith(".svg") else media_type(data)
     headers = {
         "content-disposition": f"attachment; filename*=UTF-8''{quote(path.rpartition('/')[2])}",
@@ -128,7 +127,7 @@ async def send_file(visit: Visit, mirror: Mirror) -> Answer:
 
 async def send_archive(visit: Visit, mirror: Mirror) -> Answer:
     """Send the files of a revision as a ZIP file."""
-    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
+    commit = await objects.find_commit(mirror, visit.query.get("at", ""))
     name = f"{_folder_name(mirror)}-{commit.sha[:8]}"
     data = await read_git(mirror.path, "archive", "--format=zip", f"--prefix={name}/", commit.sha)
     return Download(iter([data]), "application/zip", f"{name}.zip")

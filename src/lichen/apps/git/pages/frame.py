@@ -7,9 +7,8 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 import msgspec
 
 from lichen.apps.git.content import Repo
-from lichen.apps.git.repos.lookup import open_repo
 from lichen.apps.git.repos.mirror import Mirror, open_mirror
-from lichen.apps.git.repos.queries import get_repo, keys_of, stars_of
+from lichen.apps.git.repos.queries import get_repo, keys_of, open_repo, stars_of
 from lichen.apps.git.repos.status import warnings_of
 from lichen.feed.message import FeedId
 from lichen.feed.refs import RefError

@@ -8,9 +8,14 @@ from lichen.apps.git.process import run_git
 from lichen.apps.git.remote.actions import set_default_branch
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import pushes_of
-from lichen.apps.git.viewer.commits import read_commits
 from lichen.apps.git.viewer.diffs import read_diff
-from lichen.apps.git.viewer.trees import checked_path, find_commit, is_outside, newest_first
+from lichen.apps.git.viewer.objects import (
+    checked_path,
+    find_commit,
+    is_outside,
+    newest_first,
+    read_commits,
+)
 from lichen.node.page import Answer, Moved, Visit
 from lichen.store.views.queries import EVERYTHING
 

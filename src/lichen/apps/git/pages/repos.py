@@ -1,4 +1,4 @@
-"""Lists of repositories; creating, forking and starring one; live updates."""
+"""The pages that list and manage repositories: forks, stars, people and releases."""
 
 import asyncio
 from contextlib import suppress
@@ -12,21 +12,27 @@ from lichen.apps.git.pages.frame import (
     show_in_repo,
     state_of,
 )
-from lichen.apps.git.pages.people import people_in
 from lichen.apps.git.repos import actions, queries
-from lichen.apps.git.repos.lookup import SEARCHED_MAX, open_repo
+from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import Mirror, builders_of, has_new_packs
-from lichen.apps.git.repos.queries import get_repo
-from lichen.apps.git.repos.replication import kept_repos
+from lichen.apps.git.repos.queries import SEARCHED_MAX, get_repo, open_repo, stars_of
+from lichen.apps.git.repos.replication import ask_holders, holders_of, keep, kept_repos
+from lichen.apps.git.repos.view import PrivateReleasesView, ReleasesView
+from lichen.apps.git.viewer.objects import TAGS, newest_first
+from lichen.apps.git.viewer.releases import publish_release, releases_of
 from lichen.feed.canonical import JsonValue
-from lichen.feed.pasted import clean_pasted
-from lichen.feed.refs import RefError, extract_ref, is_msg_id
+from lichen.feed.message import FeedId
+from lichen.feed.pasted import clean_pasted, feed_in
+from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import message_of, segment_of
 from lichen.node.peer import Peer
 from lichen.people.circle import circle_of
+from lichen.people.names import feeds_named
 from lichen.store.views.queries import EVERYTHING
+from lichen.text.lines import clean_line, split_commas
+from lichen.words import N_
 
 PAGE_REPOS = 50
 """The number of repositories on one page."""
@@ -34,6 +40,10 @@ FORKS_MAX = 200
 """The number of direct and indirect forks on one page."""
 NAMES_MAX = 100
 """The number of repositories that one page may ask about."""
+PEOPLE_MAX = 100
+"""The number of people in one list."""
+PAGE_RELEASES = 20
+"""The number of releases on one page."""
 
 
 async def show_repos(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -142,3 +152,102 @@ async def watch_names(visit: Visit) -> JsonValue:
         return names
 
     return await asyncio.to_thread(read)
+
+
+async def people_in(visit: Visit, field: str) -> list[FeedId]:
+    """Resolve the names or ids in a form field. Raises ApiError."""
+    texts = filter(None, map(clean_pasted, split_commas(visit.form.get(field, ""))))
+    return [await asyncio.to_thread(_person, visit.peer, text) for text in texts]
+
+
+def _person(peer: Peer, text: str) -> FeedId:
+    """Resolve a name or id. Only followed people match by name, since anybody can take a name."""
+    if feed := text if is_feed_id(text) else feed_in(text):
+        return FeedId(feed)
+    named = feeds_named(peer, peer.id, text.removeprefix("@"))
+    found = [each for each in named if each == peer.id or peer.relation(each) == 1]
+    if len(found) != 1:
+        words = N_(
+            "You follow nobody called {name}, or several people. Enter the person's id.",
+            name=clean_line(text, 60),
+        )
+        raise ApiError("usage", words)
+    return found[0]
+
+
+async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
+    """Show the people of a repository."""
+    peer, repo, trust = visit.peer, mirror.repo, mirror.trust
+    pushers = {claim.author for claim in mirror.lineage[-1].claims} - {*trust.counted}
+    lists = {
+        "maintainers": list(dict.fromkeys((trust.owner, *trust.named, *trust.added))),
+        "pushers": sorted(pushers)[:PEOPLE_MAX],
+        "stars": (await asyncio.to_thread(stars_of, peer, repo))[:PEOPLE_MAX],
+        "readers": [each for each in repo.recps if is_feed_id(each)],
+    }
+    holders = await asyncio.to_thread(holders_of, peer, repo)
+    data = {
+        **lists,
+        "trust": trust,
+        "holders": holders,
+        "withheld": mirror.fetch.withheld,
+        "is_kept": mirror.fetch.is_kept,
+        "was_asked": "asked" in visit.query,
+        "typed": visit.form,
+        "fault": error,
+    }
+    people = [*holders, *(feed for found in lists.values() for feed in found)]
+    return await show_in_repo(visit, mirror, "git/people.html", data, people, 400 if error else 200)
+
+
+async def change_people(visit: Visit, mirror: Mirror) -> Answer:
+    """Add or remove maintainers, or set the threshold."""
+    threshold = number_in(visit.form, "threshold") if "threshold" in visit.form else None
+    try:
+        add, remove = await people_in(visit, "add"), await people_in(visit, "remove")
+        await change_trust(visit.peer, mirror.repo, add, remove, threshold)
+    except ApiError as error:
+        return await show_people(visit, mirror, error)
+    return Moved(f"{repo_path(mirror.repo)}/people")
+
+
+async def ask_for_copies(visit: Visit, mirror: Mirror) -> Answer:
+    """Ask the connected peers whether they have a copy."""
+    await ask_holders(visit.peer, mirror)
+    return Moved(f"{repo_path(mirror.repo)}/people?asked#copies")
+
+
+async def keep_repo(visit: Visit, mirror: Mirror) -> Answer:
+    """Keep the repository, including all packs of the people in ``from``."""
+    await keep(visit.peer, mirror.repo, await people_in(visit, "from"))
+    return Moved(f"{repo_path(mirror.repo)}/people")
+
+
+async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
+    """List releases, newest first."""
+    peer, skip = visit.peer, number_in(visit.query, "skip")
+    if mirror.repo.is_private:
+        await peer.private.folded(PrivateReleasesView.name)
+    else:
+        await peer.folded(ReleasesView.name)
+    found = await asyncio.to_thread(releases_of, peer, mirror, skip, PAGE_RELEASES + 1)
+    data = {
+        "releases": found[:PAGE_RELEASES],
+        "next": skip + PAGE_RELEASES if found[PAGE_RELEASES:] else 0,
+        "tags": newest_first(ref.removeprefix(TAGS) for ref in mirror.refs if ref.startswith(TAGS)),
+        "may_push": peer.id in mirror.trust.counted,
+        "typed": visit.form,
+        "fault": error,
+    }
+    people, status = (each.author for each in found), 400 if error else 200
+    return await show_in_repo(visit, mirror, "git/releases.html", data, people, status)
+
+
+async def create_release(visit: Visit, mirror: Mirror) -> Answer:
+    """Publish a release."""
+    tag, title, text = (visit.form.get(name, "") for name in ("tag", "title", "text"))
+    try:
+        await publish_release(visit.peer, mirror, tag, title, text, list(visit.uploads.values()))
+    except ApiError as error:
+        return await show_releases(visit, mirror, error)
+    return Moved(f"{repo_path(mirror.repo)}/releases")

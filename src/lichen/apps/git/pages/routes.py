@@ -1,7 +1,7 @@
 """The routes and watches of all pages of the git app."""
 
 from lichen.apps.git.issues import pages as issues
-from lichen.apps.git.pages import code, history, people, releases, repos, smart_http
+from lichen.apps.git.pages import code, history, repos, smart_http
 from lichen.apps.git.pages.frame import in_repo
 from lichen.node.page import Page, Watch
 
@@ -21,15 +21,15 @@ PAGES = (
     Page("/git/{repo}/branches", in_repo(history.show_branches)),
     Page("/git/{repo}/branches", in_repo(history.choose_default_branch), "POST"),
     Page("/git/{repo}/activity", in_repo(history.show_activity)),
-    Page("/git/{repo}/releases", in_repo(releases.show_releases)),
-    Page("/git/{repo}/releases", in_repo(releases.publish), "POST"),
+    Page("/git/{repo}/releases", in_repo(repos.show_releases)),
+    Page("/git/{repo}/releases", in_repo(repos.create_release), "POST"),
     Page("/git/{repo}/forks", in_repo(repos.show_forks)),
     Page("/git/{repo}/forks", repos.fork, "POST"),
     Page("/git/{repo}/star", repos.star, "POST"),
-    Page("/git/{repo}/people", in_repo(people.show_people)),
-    Page("/git/{repo}/people", in_repo(people.change), "POST"),
-    Page("/git/{repo}/copies", in_repo(people.ask_for_copies), "POST"),
-    Page("/git/{repo}/keep", in_repo(people.keep_repo), "POST"),
+    Page("/git/{repo}/people", in_repo(repos.show_people)),
+    Page("/git/{repo}/people", in_repo(repos.change_people), "POST"),
+    Page("/git/{repo}/copies", in_repo(repos.ask_for_copies), "POST"),
+    Page("/git/{repo}/keep", in_repo(repos.keep_repo), "POST"),
 )
 WATCHES = (
     *issues.WATCHES,

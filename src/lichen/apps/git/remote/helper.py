@@ -2,20 +2,25 @@
 
 It asks the peer for a bare repository and connects git to git's own programs there. It starts for
 every fetch, so it imports the store and the apps only if no peer runs.
+
+A push runs ``git receive-pack`` on a scratch repository, with this process as its ``proc-receive``
+hook (githooks(5)). A shell script forwards the hook's input and output through two pipes, so Python
+starts only once. A ref that bypassed the hook would change only in the scratch repository, so the
+``update`` hook refuses such refs.
 """
 
 import asyncio
 import gc
 import os
 import shutil
+import subprocess
 import sys
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.apps.git.remote import checks
-from lichen.apps.git.remote.hook import receive_pack
 from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
@@ -24,6 +29,16 @@ from lichen.words import N_, language_of_environment, parse_phrase, words_for
 
 if TYPE_CHECKING:
     from lichen.node.client import Client
+
+
+_SETTINGS = (
+    "receive.advertisePushOptions=true",
+    "receive.procReceiveRefs=refs",
+    "receive.unpackLimit=1",
+    "receive.autogc=false",
+    "core.hooksPath=hooks",
+    "core.fsync=none",
+)
 
 
 def main() -> None:
@@ -163,3 +178,65 @@ def _print(*phrases: object) -> None:
         text = words.tell(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")
         harmless = "".join(sign if sign.isprintable() else " " for sign in text)
         sys.stderr.write(f"lichen: {harmless}\n")
+
+
+class Hook:
+    """The hook's side of one push."""
+
+    def __init__(self, incoming: BinaryIO, outgoing: BinaryIO) -> None:
+        self._incoming, self._outgoing = incoming, outgoing
+
+    def receive(self) -> tuple[list[list[str]], list[str]]:
+        """Return the old value, new value and name of each ref, and the push options."""
+        greeting = self._read()
+        if not greeting:  # nothing to push
+            return [], []
+        has_options = "push-options" in greeting[0]
+        self.write(["version=1\0push-options" if has_options else "version=1"])
+        commands = [line.split(" ", 2) for line in self._read()]
+        return commands, self._read() if has_options else []
+
+    def write(self, lines: Iterable[str]) -> None:
+        """Send lines, followed by a flush packet."""
+        for line in lines:
+            data = line.encode("utf-8", "surrogateescape")
+            self._outgoing.write(b"%04x%b" % (len(data) + 4, data))
+        self._outgoing.write(b"0000")
+        self._outgoing.flush()
+
+    def _read(self) -> list[str]:
+        lines = []
+        while size := int(self._incoming.read(4) or b"0", 16):
+            lines.append(
+                self._incoming.read(size - 4).decode("utf-8", "surrogateescape").rstrip("\n")
+            )
+        return lines
+
+
+@contextmanager
+def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
+    """Run ``receive-pack`` on standard input and output, and wait for it after the block."""
+    (incoming, to_us), (from_us, outgoing) = os.pipe(), os.pipe()
+    _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
+    _write_hook(path, "update", "exit 1")
+    command = [
+        "git",
+        *(word for each in _SETTINGS for word in ("-c", each)),
+        "receive-pack",
+        str(path),
+    ]
+    with (
+        subprocess.Popen(command, env=environment, pass_fds=(to_us, from_us)),  # noqa: S603 (our path)
+        os.fdopen(incoming, "rb") as reader,
+        os.fdopen(outgoing, "wb") as writer,
+    ):
+        os.close(to_us)
+        os.close(from_us)
+        yield Hook(reader, writer)
+
+
+def _write_hook(path: Path, name: str, commands: str) -> None:
+    script = path / "hooks" / name
+    script.parent.mkdir(exist_ok=True)
+    script.write_text(f"#!/bin/sh\n{commands}\n")
+    script.chmod(0o700)

@@ -12,9 +12,8 @@ from pathlib import Path
 
 from lichen.apps.git.content import HEADS, Content, File, Update
 from lichen.apps.git.process import lines_of, read_git
-from lichen.apps.git.remote.chain import basis_of, encode_chain, interrupted
 from lichen.apps.git.remote.packs import ids_in, refusal, write_packs
-from lichen.apps.git.remote.push import Push
+from lichen.apps.git.remote.push import Push, basis_of, encode_chain, interrupted
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import builder_of, lock_of
 from lichen.apps.git.repos.status import QUOTA_HINT

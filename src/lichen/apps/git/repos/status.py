@@ -4,8 +4,8 @@ from collections.abc import Iterable
 
 from lichen.apps.git.content import HEADS
 from lichen.apps.git.repos import checks
-from lichen.apps.git.repos.lookup import SHOWN_MAX, name_people
 from lichen.apps.git.repos.mirror import Mirror
+from lichen.apps.git.repos.queries import SHOWN_MAX, name_people
 from lichen.feed.canonical import JsonValue
 from lichen.node.app import phrase_json
 from lichen.node.peer import Peer

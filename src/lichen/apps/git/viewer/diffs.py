@@ -9,8 +9,7 @@ import msgspec
 
 from lichen.apps.git.content import EMPTY_TREE
 from lichen.apps.git.process import read_git, run_git
-from lichen.apps.git.viewer.commits import READ_S_MAX
-from lichen.apps.git.viewer.text import path_bytes, path_text, text_of
+from lichen.apps.git.viewer.objects import READ_S_MAX, path_bytes, path_text, text_of
 
 FILES_MAX = 1_000
 """The number of changed files that one page lists."""

@@ -10,8 +10,7 @@ from lichen.apps.git.repos.actions import publish_to
 from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.queries import messages_in
 from lichen.apps.git.repos.view import read
-from lichen.apps.git.viewer.commits import LINE_CHARACTERS_MAX
-from lichen.apps.git.viewer.trees import TAGS, find_commit
+from lichen.apps.git.viewer.objects import LINE_CHARACTERS_MAX, TAGS, find_commit
 from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.message import BlobId, FeedId, MsgId

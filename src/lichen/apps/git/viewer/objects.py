@@ -1,5 +1,10 @@
-"""Revisions, folders and files of a bare repository."""
+"""Reads the commits, folders and files of a bare repository, and decodes them for display.
 
+The authors and dates of commits are unverified: only pushes are signed. Invisible characters in
+paths and texts are made visible.
+"""
+
+import codecs
 import os
 import re
 from collections.abc import Iterable
@@ -11,20 +16,103 @@ from lichen.apps.git.content import HEADS, is_sha
 from lichen.apps.git.limits import OBJECT_BYTES_MAX
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.viewer.commits import READ_S_MAX, Commit, read_commits
-from lichen.apps.git.viewer.text import path_bytes, path_text
 from lichen.node.errors import ApiError
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
-TAGS = "refs/tags/"
+READ_S_MAX = 5
+"""The CPU time of one git process for a page."""
+LINE_CHARACTERS_MAX = 200
+"""The length of a subject or an author's name."""
+BODY_BYTES_MAX = 20_000
+"""The size of one commit message; a page has fifty."""
+PARENTS_MAX = 100
+"""The number of parents that are read. Real merges have fewer."""
 PATH_BYTES_MAX = 4_096
 """No system can check out a longer path."""
 FOLDER_BYTES_MAX = 16 << 20
 """The size of one folder's listing: about 200,000 files."""
 LINK_STEPS_MAX = 32
 """Lookups to resolve a symbolic link. Each costs a process, and links can loop."""
+TAGS = "refs/tags/"
 NO_FILE = N_("There is no such file or folder in this revision.")
+_TIME_DIGITS_MAX = 10
+_FIELDS = ("%H", "%P", "%an", "%at", "%s", "%b")
 _KINDS = {b"040000": "folder", b"120000": "link", b"160000": "submodule"}
+_HIDDEN = "\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069"
+_IN_TEXT = re.compile(f"[{_HIDDEN}]")
+_IN_PATH = re.compile(f"[{_HIDDEN}\t\n\\\\\udc80-\udcff]")
+_ESCAPE = re.compile(rb"\\x([0-9a-f]{2})")
+
+
+class Commit(msgspec.Struct, frozen=True):
+    """A commit, prepared for display."""
+
+    sha: str
+    parents: list[str]
+    author: str
+    time_ms: int
+    subject: str
+    body: str
+
+
+async def read_commits(
+    path: Path, head: str, *, base: str = "", file: str = "", skip: int = 0, limit: int = 50
+) -> list[Commit]:
+    """Return the commits of ``head`` that ``base`` lacks, newest first. Raises ApiError."""
+    output = await read_git(
+        path,
+        *("log", "-z", "--no-mailmap", f"--format={'%x00'.join(_FIELDS)}"),
+        *(f"--skip={skip}", f"--max-count={limit}", "--end-of-options"),
+        *(f"{base}..{head}" if base else head, "--"),
+        *([os.fsdecode(path_bytes(file))] if file else []),
+        cpu_s=READ_S_MAX,
+    )
+    fields = iter(output.split(b"\0"))
+    return [
+        Commit(
+            _line(sha),
+            text_of(parents).split()[:PARENTS_MAX],
+            _line(author),
+            int(time) * 1000 if time.isdigit() and len(time) <= _TIME_DIGITS_MAX else 0,
+            _line(subject),
+            text_of(body[:BODY_BYTES_MAX]).strip(),
+        )
+        for sha, parents, author, time, subject, body in zip(*[fields] * len(_FIELDS), strict=False)
+    ]
+
+
+def _line(data: bytes) -> str:
+    return clean_line(text_of(data[:BODY_BYTES_MAX]), LINE_CHARACTERS_MAX)
+
+
+def path_text(path: bytes) -> str:
+    r"""Return a path as text. Controls, backslashes and invalid UTF-8 become ``\xNN``."""
+    return _IN_PATH.sub(
+        lambda found: "".join(f"\\x{b:02x}" for b in found[0].encode("utf-8", "surrogateescape")),
+        path.decode("utf-8", "surrogateescape"),
+    )
+
+
+def path_bytes(text: str) -> bytes:
+    """Return the bytes of a path from ``path_text``."""
+    return _ESCAPE.sub(lambda found: bytes([int(found[1], 16)]), text.encode("utf-8", "replace"))
+
+
+def text_of(data: bytes) -> str:
+    """Decode UTF-8, or else Windows-1252. Control and bidirectional characters are escaped."""
+    try:
+        text = data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        text = data.decode("cp1252", "replace")
+    return _IN_TEXT.sub(lambda found: f"<U+{ord(found[0]):04X}>", text.replace("\r\n", "\n"))
+
+
+def file_text(data: bytes) -> str | None:
+    """Decode a file, which may be UTF-16. Return None if it is binary."""
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        data = data.decode("utf-16", "replace").encode()
+    return None if b"\0" in data else text_of(data)
 
 
 class Item(msgspec.Struct, frozen=True):
