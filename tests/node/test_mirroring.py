@@ -14,7 +14,7 @@ from lichen.node.work import at_work
 @pytest.fixture(autouse=True)
 def _quick(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(app, "LOOK_S", 0.02)
-    monkeypatch.setattr(keeper, "TURN_S", 0.2)
+    monkeypatch.setattr(replicator, "TURN_S", 0.2)
 
 
 async def call(peer: Any, name: str, **options: Any) -> Any:
@@ -66,7 +66,7 @@ def test_a_reader_gets_feed_and_blob_while_the_author_is_away(
                 assert await third.blobs.read(blob) == b"map"
                 assert (await call(third, "copies", id=feed))["current"] == 2
 
-    monkeypatch.setattr(blobs, "SOUGHT_MAX", 1)  # the lost blob has to give way
+    monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)  # the missing blob must make way
     asyncio.run(scene())
 
 
@@ -135,5 +135,5 @@ def test_a_full_mirror_still_gets_its_lists(
             await lister.publish([{"type": "mirror", "feeds": {feed: None}}])
             await until(lambda: feed not in mirror.shell.core.wanted())
 
-    monkeypatch.setattr(keeper, "LISTS_SHARE", 0.5)
+    monkeypatch.setattr(replicator, "LISTS_SHARE", 0.5)
     asyncio.run(scene())

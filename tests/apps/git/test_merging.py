@@ -1,19 +1,18 @@
-"""A merge takes what was reviewed, and messages of others neither publish nor break anything."""
+"""Only what was reviewed is merged, and others' messages cannot publish or break anything."""
 
 import asyncio
 from typing import Any
 
 import pytest
 
-from lichen.apps.git.app import APP
-from lichen.apps.git.commands.pr import spelled_out
-from lichen.apps.git.issues import pulls, reading
-from lichen.apps.git.issues.pages.showing import path_of_message
-from lichen.apps.git.issues.part import issue_path
+from lichen.apps.git.app import APP, issue_path
+from lichen.apps.git.commands.pr import escape_patch
+from lichen.apps.git.issues import pulls, queries
+from lichen.apps.git.issues.pages import path_of_message
 from lichen.apps.git.issues.rules import Revision
 from lichen.apps.git.pages.frame import repo_path
+from lichen.apps.git.repos.actions import change_trust
 from lichen.apps.git.repos.mirror import open_mirror
-from lichen.apps.git.repos.writing import change_trust
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.web.data.readonly import PublicScriptPeer
@@ -59,7 +58,7 @@ def test_two_merge_bases_and_old_commits(visit: Any, project: Any, writer: Any) 
         key = other.write(request(made))
         await made.push_as(other, {FIX: undoing})
         await made.push()
-        assert (await reading.open_issue(made.peer, old)).state == "open"
+        assert (await queries.open_issue(made.peer, old)).state == "open"
         with pytest.raises(ApiError, match="several merge bases"):
             await house.call("git.pulls.merge", {"id": key})
         assert (await made.mirror()).refs == work.refs()
@@ -80,7 +79,7 @@ def test_a_revision_keeps_the_push_of_a_colleague(visit: Any, project: Any, writ
     visit(scene)
 
 
-def test_the_beginning_of_two_commits_names_neither(writer: Any) -> None:
+def test_a_prefix_of_two_commits_is_ambiguous(writer: Any) -> None:
     known = [Revision(number, f"{'a' * 39}{number}", writer(1).id, 0) for number in (1, 2)]
     with pytest.raises(ApiError, match="Several"):
         pulls.pick(known, "a" * 8)
@@ -88,7 +87,7 @@ def test_the_beginning_of_two_commits_names_neither(writer: Any) -> None:
 
 def test_a_patch_hides_nothing_in_a_terminal() -> None:
     patch = "+# \x1b]\n+\trun(ä)\u202e\rx\r\n"
-    assert spelled_out(patch) == "+# <U+001B>]\n+\trun(ä)<U+202E><U+000D>x\r\n"
+    assert escape_patch(patch) == "+# <U+001B>]\n+\trun(ä)<U+202E><U+000D>x\r\n"
 
 
 def test_malformed_messages_break_no_page(visit: Any, project: Any, writer: Any) -> None:
@@ -128,13 +127,13 @@ def test_a_public_token_does_not_undo_a_private_block(
     async def scene(house: Any) -> None:
         made, other = await project(house, {"a": "1"}), writer(1)
         await made.push_as(other, {FIX: made.work.commit("Fix")})
-        assert other.id in (await made.mirror()).decided.pushed
+        assert other.id in (await made.mirror()).resolved.pushed
         block = {"type": "contact", "contact": other.id, "blocking": True, "recps": [made.peer.id]}
         await made.peer.publish([block])
         await house.receive()
-        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (no event tells it)
+        while made.peer.relation(other.id) != -1:  # noqa: ASYNC110 (there is no event for it)
             await asyncio.sleep(0.01)
-        seen = await open_mirror(PublicScriptPeer(house.service, APP), made.repo)
-        assert other.id not in seen.decided.pushed
+        seen = await open_mirror(PublicOnlooker(house.service, APP), made.repo)
+        assert other.id not in seen.resolved.pushed
 
     visit(scene)

@@ -1,4 +1,4 @@
-"""Folders and files. ``?at=`` is the revision and ``?path=`` the path: both may contain slashes."""
+"""Folders and files. ``?at=`` is the revision and ``?path=`` the path; both may contain slashes."""
 
 import asyncio
 import re
@@ -7,35 +7,34 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from lichen.apps.git.browsing import trees
-from lichen.apps.git.browsing.formatting import highlight, render_markdown
-from lichen.apps.git.browsing.text import file_text
-from lichen.apps.git.browsing.trees import Item
-from lichen.apps.git.pages.fetching import clone_url
 from lichen.apps.git.pages.frame import number_in, repo_path, show_in_repo
+from lichen.apps.git.pages.smart_http import clone_url
+from lichen.apps.git.process import read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.apps.git.running import read_git
+from lichen.apps.git.viewer import objects
+from lichen.apps.git.viewer.markup import highlight, render_markdown
+from lichen.apps.git.viewer.objects import Item, file_text
 from lichen.node.attachments.kinds import OTHER, media_type
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Download, Sent, Visit
 
 ITEMS_MAX = 2_000
-"""Entries of a folder on one page."""
+"""The number of a folder's entries on one page."""
 SHOWN_BYTES_MAX = 1 << 20
 """Larger files are only offered for download."""
 SHOWN_LINES_MAX = 20_000
 """So are files with more lines."""
 CHOICES_MAX = 300
-"""Branches and tags in the menu; the page of branches has all."""
+"""The number of branches and tags in the menu. The page of branches has them all."""
 READMES_MAX = 3
-"""Readmes of one folder that are tried; a symbolic link may lead nowhere."""
+"""The number of readmes tried in one folder, since a symbolic link may be dangling."""
 _MARKDOWN = (".md", ".markdown")
 _README = re.compile(r"readme(\.(md|markdown|txt|rst|org|adoc))?", re.IGNORECASE)
 
 
 async def show_code(visit: Visit, mirror: Mirror) -> Answer:
     """Show a folder with its readme, or a file."""
-    at, path = visit.query.get("at", ""), trees.checked_path(visit.query.get("path", ""))
+    at, path = visit.query.get("at", ""), objects.checked_path(visit.query.get("path", ""))
     data: dict[str, object] = {
         "at": at,
         "path": path,
@@ -44,13 +43,13 @@ async def show_code(visit: Visit, mirror: Mirror) -> Answer:
         "clone_url": clone_url(visit, mirror.repo),
         "folder_name": _folder_name(mirror),
         "may_push": visit.peer.id in mirror.trust.counted,
-        "proposal_count": len(mirror.decided.proposals),
+        "proposal_count": len(mirror.resolved.proposals),
         "commit": None,
     }
     if at or mirror.head in mirror.refs:
-        commit = await trees.find_commit(mirror, at)
-        item = await trees.find_item(mirror.path, commit.sha, path)
-        is_outside = await trees.is_outside(mirror, at, commit)
+        commit = await objects.find_commit(mirror, at)
+        item = await objects.find_item(mirror.path, commit.sha, path)
+        is_outside = await objects.is_outside(mirror, at, commit)
         data |= {"commit": commit, "item": item, "is_outside": is_outside}
         if item.kind == "folder":
             data |= await _folder(visit, mirror, commit.sha, item, path)
@@ -63,7 +62,7 @@ async def _folder(
     visit: Visit, mirror: Mirror, commit: str, item: Item, path: str
 ) -> dict[str, object]:
     skip = number_in(visit.query, "skip")
-    items = await trees.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
+    items = await objects.read_folder(mirror.path, item.sha, skip, ITEMS_MAX + 1)
     return {
         "entries": items[:ITEMS_MAX],
         "next": skip + ITEMS_MAX if items[ITEMS_MAX:] else 0,
@@ -74,13 +73,13 @@ async def _folder(
 async def _readme(
     visit: Visit, mirror: Mirror, commit: str, folder: str, items: Sequence[Item]
 ) -> dict[str, object] | None:
-    """Return a folder's readme, Markdown first; for a symbolic link, the file that it leads to."""
+    """Return a folder's readme, preferring Markdown and following symbolic links."""
     readmes = [each for each in items if each.kind != "folder" and _README.fullmatch(each.name)]
     for each in sorted(readmes, key=lambda each: not _is_markdown(each.name))[:READMES_MAX]:
         path = f"{folder}/{each.name}".lstrip("/")
         if each.kind == "file":
             return await _file(visit, mirror, replace(each, name=path))
-        if target := await trees.follow_links(mirror.path, commit, path):
+        if target := await objects.follow_links(mirror.path, commit, path):
             return await _file(visit, mirror, target, is_markdown=_is_markdown(each.name))
     return None
 
@@ -97,7 +96,7 @@ async def _file(
     shown |= {"path": item.name, "is_picture": False}
     if item.size > SHOWN_BYTES_MAX:
         return shown
-    data = await trees.read_file(mirror.path, item)
+    data = await objects.read_file(mirror.path, item)
     shown["is_picture"] = media_type(data).startswith("image/")
     text = await asyncio.to_thread(file_text, data)
     if text is None or text.count("\n") > SHOWN_LINES_MAX:
@@ -110,13 +109,13 @@ async def _file(
 
 
 async def send_file(visit: Visit, mirror: Mirror) -> Answer:
-    """Send a file to save. A picture can also be embedded; nothing in it can run."""
-    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
-    path = trees.checked_path(visit.query.get("path", ""))
-    item = await trees.find_item(mirror.path, commit.sha, path)
+    """Send a file as a download. An image can also be embedded, but nothing in it can run."""
+    commit = await objects.find_commit(mirror, visit.query.get("at", ""))
+    path = objects.checked_path(visit.query.get("path", ""))
+    item = await objects.find_item(mirror.path, commit.sha, path)
     if item.kind not in {"file", "link"}:
-        raise ApiError("not-found", trees.NO_FILE)
-    data = await trees.read_file(mirror.path, item)
+        raise ApiError("not-found", objects.NO_FILE)
+    data = await objects.read_file(mirror.path, item)
     kind = "image/svg+xml" if path.lower().endswith(".svg") else media_type(data)
     headers = {
         "content-disposition": f"attachment; filename*=UTF-8''{quote(path.rpartition('/')[2])}",
@@ -128,12 +127,12 @@ async def send_file(visit: Visit, mirror: Mirror) -> Answer:
 
 async def send_archive(visit: Visit, mirror: Mirror) -> Answer:
     """Send the files of a revision as a ZIP file."""
-    commit = await trees.find_commit(mirror, visit.query.get("at", ""))
+    commit = await objects.find_commit(mirror, visit.query.get("at", ""))
     name = f"{_folder_name(mirror)}-{commit.sha[:8]}"
     data = await read_git(mirror.path, "archive", "--format=zip", f"--prefix={name}/", commit.sha)
     return Download(iter([data]), "application/zip", f"{name}.zip")
 
 
 def _folder_name(mirror: Mirror) -> str:
-    """Return the name of a repository so that it is safe in a command that people paste."""
+    """Return the name of a repository in a form that is safe to paste into a shell."""
     return re.sub(r"[^\w.-]+", "-", mirror.repo.name).strip(".-") or "repository"

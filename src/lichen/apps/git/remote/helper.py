@@ -2,21 +2,27 @@
 
 It asks the peer for a bare repository and connects git to git's own programs there. It starts for
 every fetch, so it imports the store and the apps only if no peer runs.
+
+A push runs ``git receive-pack`` on a scratch repository, with this process as its ``proc-receive``
+hook (githooks(5)). A shell script forwards the hook's input and output through two pipes, so Python
+starts only once. A ref that bypassed the hook would change only in the scratch repository, so the
+``update`` hook refuses such refs.
 """
 
 import asyncio
 import gc
 import os
 import shutil
+import subprocess
 import sys
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 from lichen.api.socket_client import running_peer
 from lichen.apps.git.remote import checks
-from lichen.apps.git.remote.receiving import receiving
+from lichen.node.api.calling import running_peer
 from lichen.node.errors import ApiError
 from lichen.node.home import Settings, find_home
 from lichen.node.logs import log
@@ -26,22 +32,32 @@ if TYPE_CHECKING:
     from lichen.api.client import Client
 
 
+_SETTINGS = (
+    "receive.advertisePushOptions=true",
+    "receive.procReceiveRefs=refs",
+    "receive.unpackLimit=1",
+    "receive.autogc=false",
+    "core.hooksPath=hooks",
+    "core.fsync=none",
+)
+
+
 def main() -> None:
-    """Serve one command of git."""
+    """Serve one git command."""
     os.umask(0o077)
     try:
         if len(sys.argv) != 3:
-            _say(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
+            _print(N_("Git runs this program for ssb:// URLs. See lichen git --help."))
             sys.exit(2)
         _serve(sys.argv[2])
     except ApiError as error:
-        _say(error.message, error.hint)
+        _print(error.message, error.hint)
         sys.exit(error.exit_code)
     except KeyboardInterrupt:
         sys.exit(130)
-    except BrokenPipeError:  # git has ended
+    except BrokenPipeError:  # git has exited
         sys.exit(1)
-    gc.freeze()  # git waits for the exit, so the modules are not collected
+    gc.freeze()  # git waits for this process, so skip collecting the modules
 
 
 def _serve(url: str) -> None:
@@ -57,13 +73,13 @@ def _serve(url: str) -> None:
                     os.write(1, b"ok\n")
                 case ["connect", "git-receive-pack"]:
                     checks.check_version()
-                    _say(*checks.lfs_warnings())
+                    _print(*checks.lfs_warnings())
                     asyncio.run(_push(url, is_quiet))
                     return
                 case ["connect", "git-upload-pack" | "git-upload-archive" as service]:
                     path = asyncio.run(_fetch(url, is_quiet))
                     if checks.is_cloning():
-                        _say(*checks.clone_warnings(path, _environment()))
+                        _print(*checks.clone_warnings(path, _environment()))
                     os.write(1, b"\n")
                     command = ["git", service.removeprefix("git-"), str(path)]
                     os.execvpe("git", command, _environment())  # noqa: S606, S607 (the user's git)
@@ -98,7 +114,7 @@ async def _open(client: "Client", url: str, is_quiet: bool, *, is_push: bool) ->
     async for state in client.source(
         "git.open", {"repo": url, "push": is_push, "wait": int(wait) if wait.isdecimal() else None}
     ):
-        _say(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
+        _print(*(() if is_quiet else state.get("progress", ())), *state.get("warnings", ()))
     return Path(state["path"])
 
 
@@ -112,33 +128,33 @@ async def _push(url: str, is_quiet: bool) -> None:
         path = await _open(client, url, is_quiet, is_push=True)
         try:
             os.write(1, b"\n")
-            with receiving(path, _environment()) as hook:
+            with receive_pack(path, _environment()) as hook:
                 commands, options = hook.receive()
                 if commands:
-                    asked = {
+                    request = {
                         "repo": url,
                         "path": str(path),
                         "commands": commands,
                         "options": options,
                         "branch": checks.current_branch(commands),
                     }
-                    hook.write(await _publish(client, asked, is_quiet))
+                    hook.write(await _publish(client, request, is_quiet))
         finally:
             shutil.rmtree(path, ignore_errors=True)
 
 
-async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> list[str]:
-    """Have the peer publish a push; return the report for git."""
-    names = [name for _old, _new, name in asked["commands"]]
+async def _publish(client: "Client", request: dict[str, Any], is_quiet: bool) -> list[str]:
+    """Have the peer publish a push, and return the report for git."""
+    names = [name for _old, _new, name in request["commands"]]
     if not is_quiet:
-        _say(N_("Packing and publishing…"))
+        _print(N_("Packing and publishing…"))
     try:
-        done: Any = await client.call("git.push", asked)
+        done: Any = await client.call("git.push", request)
     except ApiError as error:
-        _say(error.message, error.hint)
+        _print(error.message, error.hint)
         return [f"ng {name} {error.slug}" for name in names]
     if not is_quiet:
-        _say(*done["notes"])
+        _print(*done["notes"])
     report = []
     for name in names:
         report.append(f"ok {name}")
@@ -148,7 +164,7 @@ async def _publish(client: "Client", asked: dict[str, Any], is_quiet: bool) -> l
 
 
 def _environment() -> dict[str, str]:
-    """Return the environment without what points git to the user's repository and settings."""
+    """Return the environment without the variables that select the user's repository and config."""
     kept = {
         name: value
         for name, value in os.environ.items()
@@ -157,9 +173,71 @@ def _environment() -> dict[str, str]:
     return kept | {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
 
 
-def _say(*phrases: object) -> None:
+def _print(*phrases: object) -> None:
     for phrase in filter(None, phrases):
         words = words_for(language_of_environment(os.environ))
         text = words.tell(phrase if isinstance(phrase, str) else parse_phrase(phrase) or "")
         harmless = "".join(sign if sign.isprintable() else " " for sign in text)
         sys.stderr.write(f"lichen: {harmless}\n")
+
+
+class Hook:
+    """The hook's side of one push."""
+
+    def __init__(self, incoming: BinaryIO, outgoing: BinaryIO) -> None:
+        self._incoming, self._outgoing = incoming, outgoing
+
+    def receive(self) -> tuple[list[list[str]], list[str]]:
+        """Return the old value, new value and name of each ref, and the push options."""
+        greeting = self._read()
+        if not greeting:  # nothing to push
+            return [], []
+        has_options = "push-options" in greeting[0]
+        self.write(["version=1\0push-options" if has_options else "version=1"])
+        commands = [line.split(" ", 2) for line in self._read()]
+        return commands, self._read() if has_options else []
+
+    def write(self, lines: Iterable[str]) -> None:
+        """Send lines, followed by a flush packet."""
+        for line in lines:
+            data = line.encode("utf-8", "surrogateescape")
+            self._outgoing.write(b"%04x%b" % (len(data) + 4, data))
+        self._outgoing.write(b"0000")
+        self._outgoing.flush()
+
+    def _read(self) -> list[str]:
+        lines = []
+        while size := int(self._incoming.read(4) or b"0", 16):
+            lines.append(
+                self._incoming.read(size - 4).decode("utf-8", "surrogateescape").rstrip("\n")
+            )
+        return lines
+
+
+@contextmanager
+def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
+    """Run ``receive-pack`` on standard input and output, and wait for it after the block."""
+    (incoming, to_us), (from_us, outgoing) = os.pipe(), os.pipe()
+    _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
+    _write_hook(path, "update", "exit 1")
+    command = [
+        "git",
+        *(word for each in _SETTINGS for word in ("-c", each)),
+        "receive-pack",
+        str(path),
+    ]
+    with (
+        subprocess.Popen(command, env=environment, pass_fds=(to_us, from_us)),  # noqa: S603 (our path)
+        os.fdopen(incoming, "rb") as reader,
+        os.fdopen(outgoing, "wb") as writer,
+    ):
+        os.close(to_us)
+        os.close(from_us)
+        yield Hook(reader, writer)
+
+
+def _write_hook(path: Path, name: str, commands: str) -> None:
+    script = path / "hooks" / name
+    script.parent.mkdir(exist_ok=True)
+    script.write_text(f"#!/bin/sh\n{commands}\n")
+    script.chmod(0o700)
