@@ -44,14 +44,14 @@ from shaking import shake_hands
 
 from lichen.apps import all_apps
 from lichen.apps.social.content import parse_vote
-from lichen.apps.social.reading import people, profiles, threads, timeline
-from lichen.apps.social.reading.entries import read_entry
-from lichen.apps.social.reading.reactions import reactions
+from lichen.apps.social.queries import people, profiles, threads, timeline
+from lichen.apps.social.queries.reactions import reactions
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.corpus import generate_corpus
 from lichen.node.app import views_of
+from lichen.node.posts.entries import read_entry
 from lichen.people.circle import circle_of, read_circle
 from lichen.store.binding import read_binding
 from lichen.store.log import Stored

@@ -34,10 +34,10 @@ import figures
 import install
 import queries
 
-from lichen.apps.social.search.asking import Asked, ask
 from lichen.apps.social.search.people import people_meant
 from lichen.apps.social.search.query import Query, parse_query
-from lichen.apps.social.search.reading import Answer, Matched, find
+from lichen.apps.social.search.results import Answer, Matched, find
+from lichen.apps.social.search.service import SearchResult, run_search
 from lichen.apps.social.search.view import SearchView
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import FeedId
@@ -206,8 +206,8 @@ def choose_questions(store: Store) -> tuple[dict[str, str], FeedId]:
 
 def ask_once(store: Store, me: FeedId, text: str) -> Answer:
     """Ask as a page does."""
-    asked = ask(store, me, text, time.time())
-    assert isinstance(asked, Asked), asked
+    asked = run_search(store, me, text, time.time())
+    assert isinstance(asked, SearchResult), asked
     return asked.answer
 
 

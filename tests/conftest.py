@@ -61,7 +61,7 @@ ANSWER_LIMITS = (
     "lichen.node.limits.FOLD_S_MAX",
     "lichen.web.limits.NUMBER_S_MAX",
     "lichen.apps.social.search.service.FOLD_S_MAX",
-    "lichen.apps.social.pages.finding.SLOW_S_MAX",
+    "lichen.apps.social.pages.search.SLOW_S_MAX",
 )
 MEMORY = Path("/dev/shm")
 MEMORY_BYTES_MIN = 4 << 30

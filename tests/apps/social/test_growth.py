@@ -10,9 +10,9 @@ import apsw
 import pytest
 
 from lichen.apps import all_apps
-from lichen.apps.social.reading import people, threads, timeline
-from lichen.apps.social.search import asking, reading
-from lichen.apps.social.search.asking import ask
+from lichen.apps.social.queries import people, threads, timeline
+from lichen.apps.social.search import results, service
+from lichen.apps.social.search.service import run_search
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import parse_secret_file
 from lichen.feed.message import FeedId, MsgId, RawMessage
@@ -58,7 +58,7 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
             found = {}
             others = sorted(feed for feed in store.log.clock() if feed != own)
             circle = Circle(own, frozenset(others[:20]), frozenset(others[20:23]))
-            patch.setattr(asking, "circle_of", lambda _store, _viewer: circle)
+            patch.setattr(service, "circle_of", lambda _store, _viewer: circle)
             for name, question in questions(store, own, circle).items():
                 counted.clear()
                 question()
@@ -67,8 +67,8 @@ def steps(tmp_path_factory: pytest.TempPathFactory) -> tuple[Steps, Steps]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Readers, "_open", opened)
-        patch.setattr(reading, "WINDOW", 20)
-        patch.setattr("lichen.apps.social.reading.lifting.CHUNK_ROWS", 20)
+        patch.setattr(results, "WINDOW", 20)
+        patch.setattr("lichen.apps.social.queries.bumps.CHUNK_ROWS", 20)
         patch.setattr(views_of_all, "AUTHOR_NUMBERS_FIRST", 50)
         patch.setattr(people, "NEARBY_SPAN", 200)
         patch.setattr(people, "FOLLOWERS_LOOKED_AT", 3)
@@ -124,8 +124,10 @@ def questions(store: Store, own: FeedId, circle: Circle) -> dict[str, Callable[[
         "follows": lambda: people.people(store, own, **told),
         "followers": lambda: people.people(store, own, "followers", **told),
         "nearby": lambda: people.people(store, own, "nearby", **told),
-        "search": lambda: ask(store, own, "bread", NOW_S, limit=LIMIT),
-        "search, long ago": lambda: ask(store, own, "bread before:2020-01-03", NOW_S, limit=LIMIT),
+        "search": lambda: run_search(store, own, "bread", NOW_S, limit=LIMIT),
+        "search, long ago": lambda: run_search(
+            store, own, "bread before:2020-01-03", NOW_S, limit=LIMIT
+        ),
     }
 
 

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.reading import cards, channels, lifting
-from lichen.apps.social.reading.timeline import count_fresh
+from lichen.apps.social.queries import bumps, cards, channels
+from lichen.apps.social.queries.timeline import count_fresh
 from lichen.node.paths import segment_of
 
 
@@ -56,7 +56,7 @@ def test_each_filter_has_its_threads_and_reasons(visit: Any, writer: Any) -> Non
 def test_pages_hold_each_thread_and_channel_once(
     visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(lifting, "CHUNK_ROWS", 3)
+    monkeypatch.setattr(bumps, "CHUNK_ROWS", 3)
     monkeypatch.setattr(cards, "THREADS_LOOKED_AT_MAX", 3)
     monkeypatch.setattr(channels, "PAGE_CHANNELS", 2)
 

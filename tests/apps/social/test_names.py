@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.reading.people import PeopleKind, people
+from lichen.apps.social.queries.people import PeopleKind, people
 from lichen.apps.social.search import people as meant
 from lichen.apps.social.search.people import people_called, people_meant
 from lichen.node.errors import ApiError
@@ -98,7 +98,7 @@ def test_nul_and_quotes_reach_no_syntax(desk: Any) -> None:
 def test_lists_by_name_are_paged_like_the_whole(
     desk: Any, anna: Any, bert: Any, kind: PeopleKind, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("lichen.apps.social.reading.people.NAMES_AT_ONCE", 2)
+    monkeypatch.setattr("lichen.apps.social.queries.people.NAMES_AT_ONCE", 2)
     others = crowd(anna, 12)
     names = ["Ánna", "Mary Ann", "Hannah", "anno 🌱", "", "ann", "Bert", "🌱"] * 2
     for person, name in zip(others, names, strict=False):

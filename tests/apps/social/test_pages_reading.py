@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
-from lichen.apps.social.pages.reading import watch_unchecked
+from lichen.apps.social.pages.threads import watch_unchecked
 from lichen.feed.message import RawMessage
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.page import Visit as Visiting

@@ -10,9 +10,8 @@ from urllib.parse import parse_qs, quote
 
 import pytest
 
-from lichen.apps.social.pages import finding
-from lichen.apps.social.search.asking import Asked
-from lichen.apps.social.search.service import answer_question
+from lichen.apps.social.pages import search
+from lichen.apps.social.search.service import SearchResult, search_messages
 from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
 from lichen.node.paths import segment_of
@@ -225,8 +224,8 @@ def test_a_word_of_a_private_message_is_not_said_to_be_nowhere(visit: Visit) -> 
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
 
         app = next(each for each in house.service.apps if each.name == "social")
-        seen = await answer_question(PublicOnlooker(house.service, app), "marzipan")
-        assert isinstance(seen, Asked)
+        seen = await search_messages(PublicOnlooker(house.service, app), "marzipan")
+        assert isinstance(seen, SearchResult)
         assert seen.has_private is None, "a token for public data learns nothing"
 
     visit(scene)
@@ -266,8 +265,8 @@ def test_nobody_waits_long_for_who_begins_so(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        monkeypatch.setattr(finding, "SLOW_S_MAX", 0.5)
-        monkeypatch.setattr(finding, "_beginning", never)
+        monkeypatch.setattr(search, "SLOW_S_MAX", 0.5)
+        monkeypatch.setattr(search, "_beginning", never)
         assert "<mark>stone</mark>" in await page_of(house, "stone")
 
     visit(scene)
@@ -276,7 +275,7 @@ def test_nobody_waits_long_for_who_begins_so(
 def test_what_takes_long_can_be_waited_for(
     visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real = finding.answer_question
+    real = search.answer_question
 
     async def slow(*args: Any, **options: Any) -> Any:
         await asyncio.sleep(0.2)
@@ -286,8 +285,8 @@ def test_what_takes_long_can_be_waited_for(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await house.receive(anna)
-        monkeypatch.setattr(finding, "answer_question", slow)
-        monkeypatch.setattr(finding, "SLOW_S_MAX", 0.01)
+        monkeypatch.setattr(search, "answer_question", slow)
+        monkeypatch.setattr(search, "SLOW_S_MAX", 0.01)
         page = await page_of(house, "stone")
         assert "This is taking a while." in page
         (path,) = re.findall(r'href="([^"]+&amp;wait)"', page)

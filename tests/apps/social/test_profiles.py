@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.reading import profiles
-from lichen.apps.social.reading.people import people
-from lichen.apps.social.reading.profiles import OtherName, Some, open_profile
-from lichen.apps.social.reading.reactions import Reaction, own_vote, reactions
+from lichen.apps.social.queries import profiles
+from lichen.apps.social.queries.people import people
+from lichen.apps.social.queries.profiles import OtherName, Some, open_profile
+from lichen.apps.social.queries.reactions import Reaction, own_vote, reactions
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.people.abouts import encode_block, encode_follow, encode_unfollow
 from lichen.people.circle import Circle, Relation, circle_of

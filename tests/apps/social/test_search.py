@@ -13,11 +13,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.apps.social.search import asking, reading, view
 from lichen.apps.social.search import people as meant
-from lichen.apps.social.search.asking import Asked, ask
+from lichen.apps.social.search import results, service, view
 from lichen.apps.social.search.people import channels_beginning, people_called, people_meant
-from lichen.apps.social.search.query import Complaint
+from lichen.apps.social.search.query import InvalidQuery
+from lichen.apps.social.search.service import SearchResult, run_search
 from lichen.apps.social.search.view import SearchView
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import FeedState, MsgId
@@ -42,9 +42,9 @@ def say(person: Any, day: float, text: str = "", **members: Any) -> MsgId:
     return message.key
 
 
-def asked(desk: Any, text: str, **options: Any) -> Asked:
-    answer = ask(desk.store, desk.id, text, time.time(), **options)
-    assert isinstance(answer, Asked), answer
+def asked(desk: Any, text: str, **options: Any) -> SearchResult:
+    answer = run_search(desk.store, desk.id, text, time.time(), **options)
+    assert isinstance(answer, SearchResult), answer
     return answer
 
 
@@ -223,7 +223,7 @@ def test_what_is_said_about_an_answer(desk: Any, anna: Any, bert: Any) -> None:
     assert "Private" in asked(desk, "is:private x").notes[0]
     desk.relate("block", anna)
     assert "You block" in asked(desk, f"author:{anna.id}").notes[0]
-    assert isinstance(ask(desk.store, desk.id, "a*", 0), Complaint)
+    assert isinstance(run_search(desk.store, desk.id, "a*", 0), InvalidQuery)
 
 
 def test_where_no_word_is_that_is_said(desk: Any, anna: Any) -> None:
@@ -242,7 +242,7 @@ def test_more_people_than_can_be_meant_are_said_to_be_more(
         person.write(type="about", about=person.id, name="Kim")
     desk.receive(anna, bert)
     assert str(asked(desk, "author:kim").notes[0]) == "kim matches 2 people; all are included."
-    for module in (asking, meant):
+    for module in (service, meant):
         monkeypatch.setattr(module, "PEOPLE_MAX", 2)
     assert "kim matches 2 people or more" in str(asked(desk, "author:kim").notes[0])
 
@@ -264,7 +264,7 @@ def test_the_best_have_the_words_more_often(desk: Any, anna: Any) -> None:
 def test_pages_are_whole_and_stable(
     desk: Any, anna: Any, bert: Any, limit: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reading, "WINDOW", 10)
+    monkeypatch.setattr(results, "WINDOW", 10)
     rng = random.Random(limit)
     keys = [say(rng.choice([anna, bert]), rng.randrange(100), f"stone {n}") for n in range(30)]
     desk.receive(anna, bert, one_by_one=True)
@@ -317,13 +317,13 @@ def test_a_foreign_cursor_begins_anew(desk: Any, anna: Any) -> None:
 def test_much_that_may_not_be_shown_is_looked_through_in_steps(
     desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reading, "WINDOW", 5)
+    monkeypatch.setattr(results, "WINDOW", 5)
     key = say(anna, 1, "stone")
     for day in range(60):
         say(bert, day, "stone")
     desk.receive(anna, bert)
     desk.relate("block", bert)
-    monkeypatch.setattr(reading, "_numbers_listed", lambda _feeds: "[-1]")
+    monkeypatch.setattr(results, "_numbers_listed", lambda _feeds: "[-1]")
     steps = list(pages(desk, "stone", 10))
     assert len(steps) > 1
     assert joined(steps) == [key]
@@ -333,9 +333,9 @@ def test_much_that_may_not_be_shown_is_looked_through_in_steps(
 def test_dates_are_found_in_whatever_order_messages_came(
     desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
-    for module in (view, reading):
+    for module in (view, results):
         monkeypatch.setattr(module, "SPAN_BITS", 2)
-    monkeypatch.setattr(reading, "WINDOW", 10)
+    monkeypatch.setattr(results, "WINDOW", 10)
     rng = random.Random(seed)
     days = {
         say(rng.choice([anna, bert]), day := rng.randrange(40), "stone"): day for _ in range(60)

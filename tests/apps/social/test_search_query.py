@@ -11,12 +11,12 @@ from hypothesis import strategies as st
 from lichen.apps.social.search.query import (
     PARTS_MAX,
     QUERY_CHARACTERS_MAX,
-    Complaint,
     Facet,
+    InvalidQuery,
     Query,
-    Said,
-    can_fit,
-    matching,
+    Term,
+    can_match,
+    match_expression,
     parse_query,
 )
 from lichen.apps.social.search.view import SearchView
@@ -39,8 +39,8 @@ DAY = {
 }
 
 
-def said(*texts: str) -> tuple[tuple[Said], ...]:
-    return tuple((Said(text),) for text in texts)
+def said(*texts: str) -> tuple[tuple[Term], ...]:
+    return tuple((Term(text),) for text in texts)
 
 
 READINGS: dict[str, Query] = {
@@ -50,22 +50,22 @@ READINGS: dict[str, Query] = {
     "bread oven": Query(said("bread", "oven")),
     '"two  Bales" x': Query(said("two bales", "x")),
     '"never closed': Query(said("never closed")),
-    "stra*": Query(((Said("stra", is_beginning=True),),)),
-    '"two bal"*': Query(((Said("two bal", is_beginning=True),),)),
-    "straw OR hay": Query(((Said("straw"), Said("hay")),)),
+    "stra*": Query(((Term("stra", is_beginning=True),),)),
+    '"two bal"*': Query(((Term("two bal", is_beginning=True),),)),
+    "straw OR hay": Query(((Term("straw"), Term("hay")),)),
     "a straw OR hay | reed b": Query(
-        (*said("a"), (Said("straw"), Said("hay"), Said("reed")), *said("b"))
+        (*said("a"), (Term("straw"), Term("hay"), Term("reed")), *said("b"))
     ),
     "OR straw OR": Query(said("straw")),
     "straw or hay": Query(said("straw", "or", "hay")),
-    "bread -white": Query(said("bread"), (Said("white"),)),
-    'bread -"stale crust"': Query(said("bread"), (Said("stale crust"),)),
+    "bread -white": Query(said("bread"), (Term("white"),)),
+    'bread -"stale crust"': Query(said("bread"), (Term("stale crust"),)),
     "bread -": Query(said("bread")),
     "well-known": Query(said("well-known")),
     "Straße": Query(said("strasse")),
     "Ìyábọ̀": Query(said("iyabo")),
     "石垣": Query(said("石 垣")),
-    "石*": Query(((Said("石", is_beginning=True),),)),
+    "石*": Query(((Term("石", is_beginning=True),),)),
     "!!! ???": Query(),
     "https://example.com/x": Query(said("https //example.com/x")),
     "author:anna": Query(((Facet("author", "anna"),),)),
@@ -123,7 +123,7 @@ def test_the_narrower_of_two_dates_counts() -> None:
 @pytest.mark.parametrize("text", COMPLAINTS)
 def test_what_cannot_be_answered_says_why_and_what_to_do(text: str) -> None:
     complaint = parse_query(text, NOW)
-    assert isinstance(complaint, Complaint), complaint
+    assert isinstance(complaint, InvalidQuery), complaint
     assert COMPLAINTS[text] in complaint.message
     assert complaint.hint.endswith((".", "*")) or ":" in complaint.hint
 
@@ -181,14 +181,14 @@ def index() -> apsw.Connection:
 @example("\uff02 \uff02word\uff02")
 def test_any_text_is_a_question_or_a_complaint(index: apsw.Connection, text: str) -> None:
     query = parse_query(text, NOW)
-    if isinstance(query, Complaint):
+    if isinstance(query, InvalidQuery):
         assert query.message
         assert query.hint
         return
     assert not any(set('"\0') & set(part.text) for part in query.said)
     people = {typed: ([ANNA, BERT] if len(typed) % 2 else []) for typed in query.people()}
-    match = matching(query, people)
-    if can_fit(query, people) and match is not None:
+    match = match_expression(query, people)
+    if can_match(query, people) and match is not None:
         index.execute(
             "SELECT rowid, bm25(search) FROM search WHERE search MATCH ?", (match,)
         ).fetchall()
@@ -197,7 +197,7 @@ def test_any_text_is_a_question_or_a_complaint(index: apsw.Connection, text: str
 def test_nothing_typed_reaches_a_facet_or_the_syntax(index: apsw.Connection) -> None:
     for text in ("\ue000r", '"\ue000r"', 'x" OR "word', "word NEAR x", "said:word", "NOT word"):
         query: Any = parse_query(text, NOW)
-        match = matching(query, {})
+        match = match_expression(query, {})
         assert (
             match is None
             or not index.execute(

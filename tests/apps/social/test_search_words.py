@@ -9,10 +9,10 @@ from lichen.apps.social.search.excerpts import (
     EXCERPT_CHARACTERS,
     Excerpt,
     excerpt_of,
-    find_said,
+    find_terms,
     plain_text,
 )
-from lichen.apps.social.search.query import Said
+from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.view import SearchView
 from lichen.apps.social.search.words import (
     IMAGE,
@@ -65,7 +65,7 @@ NOT_FOUND_BY = [
 @pytest.mark.parametrize(("text", "asked"), FOUND_BY)
 def test_a_text_is_found_by(text: str, asked: str) -> None:
     assert is_found(text, asked)
-    assert find_said(plain_text(text), [Said(" ".join(fold_text(asked).lower().split()))])
+    assert find_terms(plain_text(text), [Term(" ".join(fold_text(asked).lower().split()))])
 
 
 @pytest.mark.parametrize(("text", "asked"), NOT_FOUND_BY)
@@ -110,7 +110,7 @@ def test_nobody_can_write_a_facet() -> None:
 
 def test_an_excerpt_is_around_the_first_mark() -> None:
     text = "word " * 100 + "**stone** wall of [Bert](" + BERT + ") " + "word " * 100
-    excerpt = excerpt_of(text, [Said("stone"), Said("bert")])
+    excerpt = excerpt_of(text, [Term("stone"), Term("bert")])
     assert [piece for piece, is_marked in excerpt.pieces if is_marked] == ["stone", "Bert"]
     assert excerpt.text.startswith("…word")
     assert excerpt.text.endswith("word…")
@@ -125,20 +125,20 @@ def test_paragraphs_are_kept_apart() -> None:
 
 
 def test_an_excerpt_without_marks_is_the_beginning() -> None:
-    assert excerpt_of("# Stone\n\n> wall", [Said("hay")]) == Excerpt("Stone · wall")
+    assert excerpt_of("# Stone\n\n> wall", [Term("hay")]) == Excerpt("Stone · wall")
     assert plain_text("a | b\n---|---\n`c` | ~~d~~ __e_f__\n\n- g-h") == "a b · c d e_f · g-h"
 
 
 def test_marks_are_those_of_the_words_as_written() -> None:
     excerpt = excerpt_of(
-        "In der Straße: Ìyábọ̀, 水門の石垣で", [Said("strasse"), Said("iyabo"), Said("石 垣")]
+        "In der Straße: Ìyábọ̀, 水門の石垣で", [Term("strasse"), Term("iyabo"), Term("石 垣")]
     )
     assert [text for text, is_marked in excerpt.pieces if is_marked] == ["Straße", "Ìyábọ̀", "石垣"]
 
 
 @given(st.text(max_size=400), st.lists(st.text(min_size=1, max_size=6), max_size=4))
 def test_marks_are_in_the_text_and_in_order(text: str, asked: list[str]) -> None:
-    said = [Said(" ".join(fold_text(one).replace('"', " ").lower().split())) for one in asked]
+    said = [Term(" ".join(fold_text(one).replace('"', " ").lower().split())) for one in asked]
     excerpt = excerpt_of(text, said)
     assert "".join(piece for piece, _ in excerpt.pieces) == excerpt.text
     ends = [place for mark in excerpt.marks for place in mark]

@@ -6,10 +6,11 @@ import msgspec
 import pytest
 
 from lichen.apps.social.content import Place
-from lichen.apps.social.reading import threads
-from lichen.apps.social.reading.entries import Entry, Gap, Hidden, read_entry
-from lichen.apps.social.reading.threads import Participant, count_replies_after, open_thread
+from lichen.apps.social.queries import threads
+from lichen.apps.social.queries.entries import Gap, Hidden
+from lichen.apps.social.queries.threads import Participant, count_replies_after, open_thread
 from lichen.feed.refs import msg_id_from_bytes
+from lichen.node.posts.entries import Entry, read_entry
 from lichen.store.log import Stored
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)

@@ -5,10 +5,11 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social.reading import cards, entries, timeline
-from lichen.apps.social.reading.entries import Entry, Gap
-from lichen.apps.social.reading.timeline import channel_page, count_fresh, home_page, profile_page
+from lichen.apps.social.queries import cards, entries, timeline
+from lichen.apps.social.queries.entries import Gap
+from lichen.apps.social.queries.timeline import channel_page, count_fresh, home_page, profile_page
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
+from lichen.node.posts.entries import Entry
 from lichen.people.circle import Circle
 
 NOWHERE = msg_id_from_bytes(b"\x11" * 32)
@@ -237,7 +238,7 @@ def test_what_arrives_between_pages_shifts_nothing(desk: Any, anna: Any) -> None
 def test_silent_people_are_found_however_long_ago_they_wrote(
     desk: Any, anna: Any, bert: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("lichen.apps.social.reading.lifting.ROWS_FIRST", 2)
+    monkeypatch.setattr("lichen.apps.social.queries.bumps.ROWS_FIRST", 2)
     desk.relate("follow", anna)
     old = post(anna)
     desk.receive(anna)
@@ -289,7 +290,7 @@ def test_channel_has_named_and_tagged_posts(desk: Any, anna: Any, bert: Any, car
 def test_channel_pages_hold_each_thread_once(
     desk: Any, anna: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("lichen.apps.social.reading.lifting.CHUNK_ROWS", 3)
+    monkeypatch.setattr("lichen.apps.social.queries.bumps.CHUNK_ROWS", 3)
     rng = random.Random(4)
     roots: list[Any] = []
     last: dict[Any, int] = {}

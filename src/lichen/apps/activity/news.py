@@ -4,7 +4,7 @@ import asyncio
 
 import msgspec
 
-from lichen.apps.activity import reading, telling
+from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS
 from lichen.node.peer import Peer
@@ -36,7 +36,7 @@ class News(msgspec.Struct, frozen=True):
     title: str
     body: str = ""
     path: str = "/activity"
-    items: tuple[reading.Item, ...] = ()
+    items: tuple[queries.Item, ...] = ()
 
 
 async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[News | None, int]:
@@ -56,13 +56,13 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
     fresh = {
         kind: [
             each
-            for each in reading.unread(peer, inbox, kind, after)
+            for each in queries.unread(peer, inbox, kind, after)
             if each.shown_ms > oldest_ms or kind == GATHERING  # it may still lie ahead
         ]
         for kind in KINDS
     }
-    events = reading.newest(fresh, KINDS, ITEMS_MAX)
-    items = tuple(await asyncio.to_thread(reading.items_of, peer, events, fresh))
+    events = queries.newest(fresh, KINDS, ITEMS_MAX)
+    items = tuple(await asyncio.to_thread(queries.items_of, peer, events, fresh))
     part = Page(PRIVATE_MAX, after, inbox.newest_no + 1)
     private = await asyncio.to_thread(_private_posts, peer, part, oldest_ms)
     if not items and not private:
@@ -71,14 +71,14 @@ async def news_after(peer: Peer, words: Words, after: int, now: float) -> tuple[
         return None, after
     counts = {kind: len(each) for kind, each in fresh.items()}
     count = sum(counts.values()) + len(private)
-    summary = telling.summary(words, counts, len(private))
+    summary = sentences.summary(words, counts, len(private))
     if not items:
         path = "/groups" if private[0].group else "/private"
         return News(count, summary, summary, path=path), inbox.newest_no
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
-    said = telling.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
+    said = sentences.sentence(words, last.kind, last.detail).format(name=name, detail=last.detail)
     if count == 1:
         return News(count, summary, said, last.text, last.path, items), inbox.newest_no
     return News(count, summary, summary, said, items=items), inbox.newest_no

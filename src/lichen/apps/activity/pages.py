@@ -6,10 +6,10 @@ from itertools import islice
 
 import msgspec
 
-from lichen.apps.activity import hook, reading, telling, threads
+from lichen.apps.activity import hook, queries, sentences, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.news import PAUSE_S_MIN, news_after
-from lichen.apps.activity.reading import PAGE_ITEMS
+from lichen.apps.activity.queries import PAGE_ITEMS
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -31,30 +31,32 @@ NUMBER_DIGITS_MAX = 18
 async def show_activity(visit: Visit) -> Answer:
     """Show a page of events. If all that are unread are on it, they count as read from now on."""
     peer, kind = visit.peer, visit.query.get("kind", "")
-    kinds, before = reading.parse_kinds(kind), _number_in(visit.query, "before")
+    kinds, before = queries.parse_kinds(kind), _number_in(visit.query, "before")
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
-    fresh = reading.unread_by_kind(peer, inbox)
-    events = reading.newest(inbox.events, kinds, PAGE_ITEMS + 1, before)
+    fresh = queries.unread_by_kind(peer, inbox)
+    events = queries.newest(inbox.events, kinds, PAGE_ITEMS + 1, before)
     items = await asyncio.to_thread(
-        reading.items_of, peer, events[:PAGE_ITEMS], fresh, shows_hidden=shows_hidden
+        queries.items_of, peer, events[:PAGE_ITEMS], fresh, shows_hidden=shows_hidden
     )
-    causes = await asyncio.to_thread(reading.causes_of, peer, items) if shows_hidden else {}
+    causes = await asyncio.to_thread(queries.causes_of, peer, items) if shows_hidden else {}
     named = {feed for why in causes.values() for feed in why.named}
     circle = circle_of(peer, peer.id)
     counts = {each: len(fresh[each]) for each in KINDS}
     unread = sum(counts[each] for each in kinds)
     if inbox.is_whole and unread == sum(each.is_unread for each in items):
-        reading.mark_read(peer, kinds, inbox.newest_no)
+        queries.mark_read(peer, kinds, inbox.newest_no)
         # Counted again: for a script the marks have not moved.
-        counts |= {each: len(list(reading.unread(peer, inbox, each, 0))) for each in kinds}
+        counts |= {each: len(list(queries.unread(peer, inbox, each, 0))) for each in kinds}
         unread = sum(counts[each] for each in kinds)
     return Shown(
         "activity/list.html",
         {
             "kind": kind,
             "items": items,
-            "sentences": [telling.sentence(visit.words, each.kind, each.detail) for each in items],
+            "sentences": [
+                sentences.sentence(visit.words, each.kind, each.detail) for each in items
+            ],
             "counts": counts,
             "unread": unread,
             "newest_no": inbox.newest_no,
@@ -71,7 +73,7 @@ async def show_activity(visit: Visit) -> Answer:
 async def mark_read(visit: Visit) -> Answer:
     """Count as read what came up to a message: what came since was on no page yet."""
     kind = visit.form.get("kind", "")
-    reading.mark_read(visit.peer, reading.parse_kinds(kind), _number_in(visit.form, "newest") or 0)
+    queries.mark_read(visit.peer, queries.parse_kinds(kind), _number_in(visit.form, "newest") or 0)
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
@@ -85,8 +87,10 @@ async def show_settings(visit: Visit) -> Answer:
     return Shown(
         "activity/settings.html",
         {
-            "threads": {key: telling.state_words(visit.words, choices[key].state) for key in shown},
-            "texts": await asyncio.to_thread(reading.excerpts, peer, shown),
+            "threads": {
+                key: sentences.state_words(visit.words, choices[key].state) for key in shown
+            },
+            "texts": await asyncio.to_thread(queries.excerpts, peer, shown),
             "next_first": end if end < len(choices) else None,
             "has_hook": bool(hook.command_of(peer)),
             "has_failed": peer.note(hook.FAILURE_NOTE) is not None,
@@ -98,7 +102,7 @@ async def show_choice(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show whether a thread is followed or muted, with the form that changes it."""
     thread = _thread_at(visit)
     state = await threads.state_of(visit.peer, thread)
-    texts = await asyncio.to_thread(reading.excerpts, visit.peer, [thread])
+    texts = await asyncio.to_thread(queries.excerpts, visit.peer, [thread])
     mute = circle_of(visit.peer, visit.peer.id).choices.threads.get(thread)
     return Shown(
         "activity/choice.html",
@@ -108,7 +112,7 @@ async def show_choice(visit: Visit, fault: ApiError | None = None) -> Answer:
             "state": visit.form.get("state", state),
             "terms": {**terms_of(mute), **visit.form},
             "fault": fault,
-            "saved": telling.state_words(visit.words, state) if "saved" in visit.query else "",
+            "saved": sentences.state_words(visit.words, state) if "saved" in visit.query else "",
         },
         400 if fault else 200,
     )
@@ -153,12 +157,12 @@ async def watch_thread(visit: Visit) -> JsonValue:
     """Tell that a thread is followed or muted; null if it is neither."""
     thread = visit.query.get("thread")
     state = await threads.state_of(visit.peer, thread) if is_msg_id(thread) else DEFAULT
-    return None if state == DEFAULT else {"text": telling.state_words(visit.words, state)}
+    return None if state == DEFAULT else {"text": sentences.state_words(visit.words, state)}
 
 
 async def _count(visit: Visit, kinds: Sequence[str], after: int) -> int:
     inbox = await inbox_of(visit.peer)
-    events = (each for kind in kinds for each in reading.unread(visit.peer, inbox, kind, after))
+    events = (each for kind in kinds for each in queries.unread(visit.peer, inbox, kind, after))
     return len(list(islice(events, COUNTED_MAX)))
 
 

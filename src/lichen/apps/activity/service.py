@@ -2,7 +2,7 @@
 
 import asyncio
 
-from lichen.apps.activity import hook, reading, threads
+from lichen.apps.activity import hook, queries, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
 from lichen.feed.canonical import JsonValue
@@ -23,15 +23,15 @@ async def list_items(call: Call) -> JsonValue:
     Answers ``{items, unread, upTo}``: ``unread`` counts by kind, ``upTo`` is for ``markRead``.
     """
     peer, options = call.peer, call.options()
-    kinds, before = reading.parse_kinds(options.get("kind")), _number(call, "before", 0)
-    limit = _number(call, "limit", reading.PAGE_ITEMS)
+    kinds, before = queries.parse_kinds(options.get("kind")), _number(call, "before", 0)
+    limit = _number(call, "limit", queries.PAGE_ITEMS)
     if not 1 <= limit <= LIMIT_MAX:
         raise ApiError("usage", N_("limit is a whole number up to {most}.", most=LIMIT_MAX))
     inbox = await inbox_of(peer)
-    fresh = reading.unread_by_kind(peer, inbox)
-    events = reading.newest(fresh if options.get("unread") else inbox.events, kinds, limit, before)
+    fresh = queries.unread_by_kind(peer, inbox)
+    events = queries.newest(fresh if options.get("unread") else inbox.events, kinds, limit, before)
     return {
-        "items": to_json(await asyncio.to_thread(reading.items_of, peer, events, fresh)),
+        "items": to_json(await asyncio.to_thread(queries.items_of, peer, events, fresh)),
         "unread": {kind: len(each) for kind, each in fresh.items()},
         "upTo": inbox.newest_no,
     }
@@ -39,8 +39,8 @@ async def list_items(call: Call) -> JsonValue:
 
 async def mark_read(call: Call) -> JsonValue:
     """Mark everything as read, or a part: ``{kind, upTo}``. Answers null."""
-    kinds = reading.parse_kinds(call.options().get("kind"))
-    reading.mark_read(call.peer, kinds, _number(call, "upTo", call.peer.log.last_no))
+    kinds = queries.parse_kinds(call.options().get("kind"))
+    queries.mark_read(call.peer, kinds, _number(call, "upTo", call.peer.log.last_no))
     return None
 
 
@@ -48,7 +48,7 @@ async def list_threads(call: Call) -> JsonValue:
     """Return the followed and muted threads: ``[{thread, state, text}]``."""
     await call.peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, call.peer)
-    texts = await asyncio.to_thread(reading.excerpts, call.peer, choices)
+    texts = await asyncio.to_thread(queries.excerpts, call.peer, choices)
     return [
         {"thread": key, "state": each.state, "text": texts.get(key, "")}
         for key, each in choices.items()

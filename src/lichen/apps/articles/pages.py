@@ -2,8 +2,13 @@
 
 import asyncio
 
-from lichen.apps.articles.reading import cause_of, find_article, list_articles, read_text
-from lichen.apps.articles.writing import publish_article
+from lichen.apps.articles.service import (
+    cause_of,
+    find_article,
+    list_articles,
+    publish_article,
+    read_text,
+)
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Page, Shown, Visit, Watch

@@ -3,8 +3,8 @@
 import asyncio
 
 from lichen.apps.bookmarks import tags
-from lichen.apps.bookmarks.bookmarks import bookmarks_of, is_bookmarked, set_bookmark
-from lichen.apps.bookmarks.listing import PAGE_LINES, REASONS, Line, lines_of
+from lichen.apps.bookmarks.lines import PAGE_LINES, REASONS, Line, lines_of
+from lichen.apps.bookmarks.service import bookmarks_of, is_bookmarked, set_bookmark
 from lichen.node.page import Answer, Moved, Page, Shown, Visit
 from lichen.node.paths import segment_of
 from lichen.node.peer import Peer

@@ -1,18 +1,24 @@
-"""The ``bookmarks.`` and ``tags.`` methods."""
+"""The ``bookmarks.`` and ``tags.`` methods.
+
+A bookmark is a private fact, named by the id of its message. Its value gives the order.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator
 
 from lichen.apps.bookmarks import tags
-from lichen.apps.bookmarks.bookmarks import bookmarks_of, set_bookmark
-from lichen.apps.bookmarks.listing import lines_of
+from lichen.apps.bookmarks.lines import lines_of
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
 from lichen.node.app import Call, Method, answer, source, to_json
 from lichen.node.errors import ApiError
+from lichen.node.facts import FactsView
 from lichen.node.peer import Peer
 from lichen.node.posts.answers import published
 from lichen.node.posts.asking import message_id
 from lichen.words import N_
+KIND = "bookmark"
 
 
 async def bookmark(call: Call) -> JsonValue:
@@ -73,3 +79,33 @@ METHODS: dict[str, Method] = {
     "tags.list": source(list_tags, reads="always"),
     "tags.messages": source(list_tagged, reads="always"),
 }
+
+
+
+
+
+
+def is_bookmarked(peer: Peer, key: MsgId) -> bool:
+    """Tell whether the owner has bookmarked a message."""
+    return peer.private.facts.get(KIND, key) is not None
+
+
+async def bookmarks_of(peer: Peer) -> list[MsgId]:
+    """Return the bookmarked messages, the one added last first."""
+    await peer.private.folded(FactsView.name)
+    found = [
+        (value if isinstance(value, int) else 0, key)
+        for key, value in peer.private.facts.all(KIND).items()
+        if is_msg_id(key)
+    ]
+    return [key for _order, key in sorted(found, reverse=True)]
+
+
+async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
+    """Add or remove a bookmark; tell whether that changed anything. Raises ApiError."""
+    async with peer.lock("bookmarks"):
+        await peer.private.folded(FactsView.name)
+        if is_bookmarked(peer, key) == is_set:
+            return False
+        order = peer.log.received(peer.id) + 1
+        return await peer.private.facts.set(KIND, key, order if is_set else None)

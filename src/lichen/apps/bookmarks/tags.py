@@ -6,7 +6,7 @@ from typing import cast
 
 import msgspec
 
-from lichen.apps.bookmarks.listing import PAGE_LINES, Line, lines_of
+from lichen.apps.bookmarks.lines import PAGE_LINES, Line, lines_of
 from lichen.apps.bookmarks.view import TYPE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
-from lichen.apps.moderation import deciding, reading
+from lichen.apps.moderation import queries, service
 from lichen.feed.message import FeedId
 from lichen.node.app import finish
 from lichen.node.errors import ApiError
@@ -22,23 +22,23 @@ NAMED_MAX = 8
 MEGABYTE = 1_000_000
 
 
-async def _set_limit(peer: Peer, form: deciding.Options) -> None:
+async def _set_limit(peer: Peer, form: service.Options) -> None:
     typed = str(form.get("megabytes", "")).strip()
     is_number = typed.isdecimal() and len(typed) < 10
     await peer.storage.limit.change(int(typed) * MEGABYTE if is_number else None)
 
 
-ACTS: dict[str, Callable[[Peer, deciding.Options], Awaitable[object]]] = {
-    "mute": deciding.mute,
-    "unmute": deciding.unmute,
-    "block": deciding.block,
-    "unblock": deciding.unblock,
-    "remove": deciding.remove,
+ACTS: dict[str, Callable[[Peer, service.Options], Awaitable[object]]] = {
+    "mute": service.mute,
+    "unmute": service.unmute,
+    "block": service.block,
+    "unblock": service.unblock,
+    "remove": service.remove,
     "limit": _set_limit,
     "compact": lambda peer, _form: finish(peer.storage.compact()),
-    "list": deciding.set_list,
-    "shown": deciding.set_shown,
-    "threshold": deciding.set_threshold,
+    "list": service.set_list,
+    "shown": service.set_shown,
+    "threshold": service.set_threshold,
 }
 
 Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
@@ -47,15 +47,15 @@ Show = Callable[[Visit, ApiError | None], Awaitable[Answer]]
 async def show_all(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show who and what is hidden, and whose blocks count."""
     peer, part = visit.peer, _part(visit)
-    circle = await reading.own_circle(peer)
-    chosen, causes = circle.choices, await asyncio.to_thread(reading.causes_in, circle)
-    people = await asyncio.to_thread(reading.explain, peer, circle, causes[part])
+    circle = await queries.own_circle(peer)
+    chosen, causes = circle.choices, await asyncio.to_thread(queries.causes_in, circle)
+    people = await asyncio.to_thread(queries.explain, peer, circle, causes[part])
     named = {feed for each in people for feed in (each.feed, *each.cause.named)}
     data = {
         "people": people,
         "next_first": part.stop if part.stop < len(causes) else None,
         "choices": chosen,
-        "threads": await asyncio.to_thread(reading.muted_threads, peer, circle),
+        "threads": await asyncio.to_thread(queries.muted_threads, peer, circle),
         "threshold": threshold(len(circle.follows)),
         "faces": await peer.faces(named | chosen.lists | chosen.shown),
     }
@@ -65,11 +65,11 @@ async def show_all(visit: Visit, fault: ApiError | None = None) -> Answer:
 async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
     peer, feed = visit.peer, _feed_at(visit)
-    circle = await reading.own_circle(peer)
+    circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
     cause = circle.cause_of(feed)
-    people = await asyncio.to_thread(reading.explain, peer, circle, [cause] if cause else [])
+    people = await asyncio.to_thread(queries.explain, peer, circle, [cause] if cause else [])
     data = {
         "feed": feed,
         "hidden": people[0] if people else None,
@@ -83,15 +83,15 @@ async def show_person(visit: Visit, fault: ApiError | None = None) -> Answer:
 async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
     peer, feed, part = visit.peer, _feed_at(visit), _part(visit)
-    circle = await reading.own_circle(peer)
+    circle = await queries.own_circle(peer)
     if feed == peer.id:
         return Moved("/moderation")
-    effects = await asyncio.to_thread(reading.effects_of, peer, circle, feed)
-    listed = await asyncio.to_thread(reading.with_reasons, peer, feed, [*effects.items()][part])
+    effects = await asyncio.to_thread(queries.effects_of, peer, circle, feed)
+    listed = await asyncio.to_thread(queries.with_reasons, peer, feed, [*effects.items()][part])
     data = {
         "feed": feed,
         "listed": listed,
-        "count": [*effects.values()].count(reading.NEW),
+        "count": [*effects.values()].count(queries.NEW),
         "next_first": part.stop if part.stop < len(effects) else None,
         "is_subscribed": feed in circle.choices.lists,
         "is_blocked": feed in circle.blocks,
@@ -104,7 +104,7 @@ async def show_list(visit: Visit, fault: ApiError | None = None) -> Answer:
 async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show what goes with somebody's feed, and the forms to block and remove it."""
     peer, feed = visit.peer, _feed_at(visit)
-    await reading.own_circle(peer)  # refuses a public token
+    await queries.own_circle(peer)  # refuses a public token
     if feed == peer.id:
         return Moved("/moderation")
     removal = await peer.storage.preview(feed)
@@ -121,7 +121,7 @@ async def show_removal(visit: Visit, fault: ApiError | None = None) -> Answer:
 async def show_storage(visit: Visit, fault: ApiError | None = None) -> Answer:
     """Show the largest feeds, the limit per feed, and the space that can be given back."""
     peer, part = visit.peer, _part(visit)
-    await reading.own_circle(peer)  # refuses a public token
+    await queries.own_circle(peer)  # refuses a public token
     feeds = await peer.storage.largest(part.stop + 1)
     data = {
         "feeds": feeds[part],

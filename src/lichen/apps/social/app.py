@@ -3,7 +3,7 @@
 from collections import ChainMap
 from collections.abc import Mapping
 
-from lichen.apps.social.holding import UNDO_METHODS, hold_posts
+from lichen.apps.social.holds import UNDO_METHODS, hold_posts
 from lichen.apps.social.rules import first_words
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
@@ -25,11 +25,11 @@ APP = App(
     views=(ThreadsView(), ChannelsView(), VotesView(), SearchView()),
     private_views=(PrivateSearchView(),),
     private_pages=("/search", "/message/{message}"),
-    newest_posts=later("lichen.apps.social.reading.atom:newest_posts"),
+    newest_posts=later("lichen.apps.social.queries.atom:newest_posts"),
     work=hold_posts,
     methods=ChainMap(
         later("lichen.apps.social.service:METHODS"),
-        later("lichen.apps.social.listing:PEOPLE_METHODS"),
+        later("lichen.apps.social.people:PEOPLE_METHODS"),
         later("lichen.apps.social.search.service:SEARCH_METHODS"),
         later("lichen.apps.social.home:HOME_METHODS"),
         UNDO_METHODS,

@@ -6,15 +6,15 @@ from functools import partial
 
 import msgspec
 
-from lichen.apps.social.publishing import Options, Published, acting, folded, publish
-from lichen.apps.social.reading import cards, channels, timeline
-from lichen.apps.social.reading.entries import Entry
-from lichen.apps.social.reading.reasons import ALL, FILTERS
+from lichen.apps.social.api import ALL, FILTERS
+from lichen.apps.social.publish import Options, Published, acting, folded, publish
+from lichen.apps.social.queries import cards, channels, timeline
 from lichen.feed.canonical import JsonValue, parse_json
 from lichen.node.app import Call, Method, answer, to_json
 from lichen.node.errors import ApiError
 from lichen.node.net.runs import encode_for_program
 from lichen.node.peer import Peer
+from lichen.node.posts.entries import Entry
 from lichen.people.circle import circle_of
 from lichen.text.references import channel_meant
 from lichen.words import N_

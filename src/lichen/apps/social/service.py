@@ -9,14 +9,13 @@ import math
 from collections.abc import AsyncIterator, Callable, Mapping
 
 from lichen.apps.social import content as social
-from lichen.apps.social.fields import profile_fields, profile_name
-from lichen.apps.social.posting import post
-from lichen.apps.social.publishing import Options, Published, acting, folded, publish
-from lichen.apps.social.reading import threads
-from lichen.apps.social.reading.entries import Gap
-from lichen.apps.social.reading.reactions import own_vote
-from lichen.apps.social.reading.subjects import later_title
-from lichen.apps.social.revising.service import REVISING_METHODS
+from lichen.apps.social.names import profile_fields, profile_name
+from lichen.apps.social.posts import post
+from lichen.apps.social.publish import Options, Published, acting, folded, publish
+from lichen.apps.social.queries import threads
+from lichen.apps.social.queries.entries import Gap, later_title
+from lichen.apps.social.queries.reactions import own_vote
+from lichen.apps.social.revisions import REVISING_METHODS
 from lichen.apps.social.rules import EXPRESSION_CHARACTERS_MAX, clean_expression
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.message import FeedId, MsgId

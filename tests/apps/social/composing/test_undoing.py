@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.social import holding
+from lichen.apps.social import holds
 from lichen.apps.social.pages import drafts
 from lichen.node.paths import segment_of
 from lichen.node.service import Service
@@ -50,8 +50,8 @@ def test_the_peer_signs_by_itself_what_was_not_undone(
     async def scene(house: Any) -> None:
         assert await house.call("social.undoTime") == {"seconds": 10}
         peer = house.service.peer_for("social")
-        await holding.Hold("", 0, lambda: peer.publish([{"type": "undone"}])).stop()
-        monkeypatch.setattr(holding, "WAIT_S", 0.05)
+        await holds.Hold("", 0, lambda: peer.publish([{"type": "undone"}])).stop()
+        monkeypatch.setattr(holds, "WAIT_S", 0.05)
         path = (await house.post("/write?hold", FORM)).headers["location"]
         while (await house.get(path)).status_code != 303:  # noqa: ASYNC110 (as a browser asks)
             await asyncio.sleep(0.01)
@@ -110,7 +110,7 @@ def test_after_a_restart_it_is_a_draft(visit: Visit) -> None:
     async def before(house: Any) -> None:
         async with at_work(house.service):
             await hold(house)
-            (held,) = holding.holds_of(house.service.peer_for("social")).values()
+            (held,) = holds.holds_of(house.service.peer_for("social")).values()
         assert not held.is_pending
 
     async def after(house: Any) -> None:
@@ -161,7 +161,7 @@ def test_bad_input_is_refused_before_the_wait(
     visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def scene(house: Any) -> None:
-        monkeypatch.setattr(holding, "PENDING_MAX", 1)
+        monkeypatch.setattr(holds, "PENDING_MAX", 1)
         await hold(house)
         for text, warning, told in (
             ("x" * 500_000, "", "characters too long"),

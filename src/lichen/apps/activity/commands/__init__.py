@@ -6,8 +6,8 @@ from lichen.cli.words import _
 COMMANDS = Commands(
     {
         _("Read"): {
-            "activity": ("listing", _("List mentions, replies, reactions and follows.")),
-            "notify": ("notifying", _("Run a program when there is new activity.")),
+            "activity": ("activity", _("List mentions, replies, reactions and follows.")),
+            "notify": ("notify", _("Run a program when there is new activity.")),
         },
     },
 )

@@ -22,7 +22,7 @@ def tag_line(content: Content, _author: str, _names: Naming) -> str:
 
 async def show_lines(session: Session, method: str, options: JsonValue, since: Since) -> None:
     """Write the messages that a method lists, one line each."""
-    from lichen.apps.bookmarks.listing import REASONS  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.apps.bookmarks.lines import REASONS  # noqa: PLC0415 (slow, and not for --help)
 
     async with session.client() as client:
         lines = since.keep([each async for each in client.source(method, options)], "timestamp")

@@ -6,18 +6,18 @@ from lichen.cli.words import _
 COMMANDS = Commands(
     {
         _("Read"): {
-            "home": ("home", _("Show the threads of your people and channels.")),
-            "channels": ("home", _("List channels, or subscribe to one.")),
+            "home": ("threads", _("Show the threads of your people and channels.")),
+            "channels": ("threads", _("List channels, or subscribe to one.")),
             "thread": ("threads", _("Show a thread, replies after what they reply to.")),
-            "history": ("revising", _("Show the earlier texts of a post.")),
-            "search": ("searching", _("Search messages.")),
-            "people": ("listing", _("List whom you follow, your followers and others.")),
+            "history": ("posts", _("Show the earlier texts of a post.")),
+            "search": ("search", _("Search messages.")),
+            "people": ("people", _("List whom you follow, your followers and others.")),
             "names": ("names", _("Show who uses which name for somebody.")),
         },
         _("Write"): {
-            "post": ("writing", _("Publish a text.")),
-            "edit": ("revising", _("Replace the text of your post.")),
-            "delete": ("revising", _("Ask everybody to hide your post or article.")),
+            "post": ("posts", _("Publish a text.")),
+            "edit": ("posts", _("Replace the text of your post.")),
+            "delete": ("posts", _("Ask everybody to hide your post or article.")),
             "follow": ("people", _("Follow a feed.")),
             "unfollow": ("people", _("Unfollow or unblock a feed.")),
             "block": ("people", _("Block a feed.")),

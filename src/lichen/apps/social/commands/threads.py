@@ -1,17 +1,25 @@
-"""``thread``: what people have said to each other."""
+"""``home``, ``channels`` and ``thread``."""
 
 import click
+import msgspec
 
-from lichen.apps.social.commands.home import cause_line
-from lichen.cli.command import OPENS_DATA, command
+from lichen.apps.social.api import FILTERS, Reason
+from lichen.cli.command import OPENS_DATA, command, limit_option, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.folding import tell_missing
 from lichen.cli.ids import MESSAGE, Names, resolve
+from lichen.cli.output import Output
+from lichen.cli.publishing import report_published
 from lichen.cli.rendering import INDENT, show_messages, written_ms
-from lichen.cli.session import Session, member, text_member
+from lichen.cli.session import Session, member, number_member, text_member
 from lichen.cli.since import Since, since_option
-from lichen.cli.terminal import short_id
-from lichen.cli.words import _
+from lichen.cli.terminal import clean_line, short_id
+from lichen.cli.words import WORDS, _
+from lichen.feed.canonical import JsonValue
+from lichen.people.hiding.rules import Cause
+before_option = click.option(
+    "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
+)
 
 
 @command(
@@ -47,3 +55,100 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
                     content["title"] = member(item, "title")
                 await show_messages(session.out, names, [item])
         await tell_missing(session.out, client)
+
+
+
+
+
+
+@command(
+    "home",
+    examples=("lichen home", "lichen home --show nearby", "lichen home --json | jq -r .thread"),
+    exits=OPENS_DATA,
+)
+@click.option(
+    "--show",
+    type=click.Choice(FILTERS, case_sensitive=False),
+    help=_("Whose threads; nearby means friends of friends."),
+)
+@click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
+@limit_option(12)
+@before_option
+@since_option
+async def home_command(session: Session, since: Since, **options: JsonValue) -> None:
+    """Show the threads of people you follow, friends of friends and your channels, and why."""
+    out, options["since"] = session.out, since.ms
+    async with session.client() as client:
+        answer, names = await client.call("social.home", options), Names(client)
+        own = text_member(await client.call("whoami"), "id")
+        for each in _listed(answer, "threads"):
+            out.value(each, out.style(await _reason_line(each, names, own), "dim"))
+            if not out.is_json and (root := member(each, "root")):
+                await show_messages(out, names, [root])
+        _end(out, answer, is_empty=not member(answer, "threads"))
+        await tell_missing(out, client)
+
+
+@command(
+    "channels",
+    examples=("lichen channels", "lichen channels --subscribe bread"),
+    exits=(*OPENS_DATA, Exit.UNREACHABLE),
+)
+@click.option("--subscribe", metavar="NAME", help=_("Show this channel on Home."))
+@click.option("--unsubscribe", metavar="NAME", help=_("End the subscription."))
+@before_option
+async def channels_command(
+    session: Session, subscribe: str | None, unsubscribe: str | None, before: int | None
+) -> None:
+    """List your channels, then the others by their newest post. Subscriptions are public."""
+    if subscribe is not None and unsubscribe is not None:
+        raise usage_error(_("Give either --subscribe or --unsubscribe."))
+    async with session.client() as client:
+        if subscribe is not None or unsubscribe is not None:
+            asked: JsonValue = {"channel": subscribe or unsubscribe, "subscribed": bool(subscribe)}
+            report_published(session.out, await client.call("social.subscribe", asked), "")
+            return
+        answer = await client.call("social.channels", {"before": before})
+        found = [*_listed(answer, "subscribed"), *_listed(answer, "others")]
+        for each in found:
+            posts, name = number_member(each, "posts"), clean_line(text_member(each, "name"))
+            state = "  " + _("subscribed") if member(each, "isSubscribed") else ""
+            session.out.value(each, f"{'99+' if posts > 99 else posts:>4}  #{name}{state}")
+        _end(session.out, answer, is_empty=not found)
+        await tell_missing(session.out, client)
+
+
+async def cause_line(hidden: JsonValue, names: Names) -> str:
+    """Return why a message is hidden."""
+    cause = msgspec.convert(hidden, Cause)
+    return cause.sentence(WORDS).format(people=await _named(cause.named, names))
+
+
+async def _named(feeds: tuple[str, ...], names: Names) -> str:
+    await names.learn(feeds)
+    return ", ".join(map(names.name, feeds))
+
+
+async def _reason_line(thread: JsonValue, names: Names, own: str) -> str:
+    reason, count = msgspec.convert(member(thread, "reason"), Reason), member(thread, "replies")
+    people, by = await _named(reason.feeds, names), await _named(reason.by, names)
+    parts = [reason.sentence(WORDS, own).format(people=people, by=by, channel=f"#{reason.channel}")]
+    if isinstance(count, int) and count:
+        parts.append(WORDS.ngettext("{n} reply", "{n} replies", count).format(n=count))
+    if hidden := member(thread, "hidden"):
+        parts.append(await cause_line(hidden, names))
+    if not member(thread, "root"):
+        parts.append(_("··· {id} is missing").format(id=short_id(text_member(thread, "thread"))))
+    return clean_line(" · ".join(parts))
+
+
+def _end(out: Output, answer: JsonValue, *, is_empty: bool) -> None:
+    out.flush()
+    if before := member(answer, "olderBefore"):
+        out.words(_("For older items add: --before {n}").format(n=before))
+    elif is_empty:
+        out.words(_("Nothing here yet"))
+
+
+def _listed(value: JsonValue, name: str) -> list[JsonValue]:
+    return found if isinstance(found := member(value, name), list) else []

@@ -1,10 +1,7 @@
 """The pages of the social app."""
 
-from lichen.apps.social.naming.pages import NAMING_PAGES
-from lichen.apps.social.pages.composing.searching import search_typed
-from lichen.apps.social.pages.composing.suggesting import suggest
-from lichen.apps.social.pages.composing.undoing import save_wait, settle_held, show_held, show_wait
-from lichen.apps.social.pages.finding import show_search
+from lichen.apps.social.pages.composer import react, save_draft, show_write, write
+from lichen.apps.social.pages.names import NAMING_PAGES
 from lichen.apps.social.pages.people import (
     relate,
     save_profile,
@@ -12,7 +9,10 @@ from lichen.apps.social.pages.people import (
     show_people,
     show_profile,
 )
-from lichen.apps.social.pages.reading import (
+from lichen.apps.social.pages.revisions import REVISING_PAGES
+from lichen.apps.social.pages.search import search_typed, show_search
+from lichen.apps.social.pages.suggestions import suggest
+from lichen.apps.social.pages.threads import (
     choose_channel,
     show_channel,
     show_channels,
@@ -24,15 +24,14 @@ from lichen.apps.social.pages.reading import (
     watch_replies,
     watch_unchecked,
 )
+from lichen.apps.social.pages.undo import save_wait, settle_held, show_held, show_wait
 from lichen.apps.social.pages.welcome import (
     leave_welcome,
-    name_oneself,
+    save_own_name,
     show_retry,
     show_welcome,
     watch_welcome,
 )
-from lichen.apps.social.pages.writing import react, save_draft, show_write, write
-from lichen.apps.social.revising.pages import REVISING_PAGES
 from lichen.node.page import Page, Watch
 
 PAGES: tuple[Page, ...] = (
@@ -62,7 +61,7 @@ PAGES: tuple[Page, ...] = (
     Page("/search", search_typed, "POST"),
     Page("/welcome", show_welcome, retry_invite=show_retry),
     Page("/welcome", leave_welcome, "POST"),
-    Page("/welcome/name", name_oneself, "POST"),
+    Page("/welcome/name", save_own_name, "POST"),
 )
 WATCHES: tuple[Watch, ...] = (
     Watch("social.fresh", watch_fresh),

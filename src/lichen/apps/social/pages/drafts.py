@@ -12,7 +12,7 @@ from collections.abc import Mapping
 
 import msgspec
 
-from lichen.apps.social.holding import holds_of
+from lichen.apps.social.holds import holds_of
 from lichen.feed.refs import is_feed_id, is_msg_id, normalize_channel
 from lichen.node.page import Visit, digest_of
 from lichen.node.paths import segment_of
@@ -130,7 +130,7 @@ def find_draft(visit: Visit, purpose: str) -> Draft | None:
     return next((draft for draft in fitting if word in {None, draft.word}), None)
 
 
-def keep(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
+def save(visit: Visit, place: str, fields: Mapping[str, str]) -> None:
     """Keep what is typed in a form; nothing at all drops the draft. Raises StoreError."""
     if not any(fields.get(name, "").strip() for name in TYPED):
         drop(visit, place)

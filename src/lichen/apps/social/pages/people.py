@@ -8,10 +8,9 @@ from contextlib import suppress
 from typing import get_args
 
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.reacting import reactions_on
-from lichen.apps.social.pages.shared import feed_at, folded, number_in, viewer_of
-from lichen.apps.social.reading import cards, people, profiles, storage, timeline
-from lichen.apps.social.reading.reactions import reactions
+from lichen.apps.social.pages.reactions import reactions_on
+from lichen.apps.social.queries import cards, people, profiles, storage, timeline
+from lichen.apps.social.queries.reactions import reactions
 from lichen.apps.social.service import block, follow, set_profile, unfollow
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -20,6 +19,7 @@ from lichen.node.attachments.pictures import prepare_face
 from lichen.node.errors import ApiError
 from lichen.node.page import Answer, Moved, Shown, Visit
 from lichen.node.paths import segment_of
+from lichen.node.posts.asking import feed_at, number_in
 from lichen.people.circle import Circle, circle_of
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.store.errors import StoreError
@@ -35,8 +35,8 @@ _may_go_back_to = re.compile(
 
 async def show_people(visit: Visit) -> Answer:
     """Show a list of people: one of mine, or one of the person whom the path names."""
-    store, own = visit.peer, viewer_of(visit)
-    await folded(visit)
+    store, own = visit.peer, visit.peer.id
+    await visit.peer.folded()
     kind = KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
     of = feed_at(visit) if "feed" in visit.path else own
     before = number_in(visit, "before")
@@ -62,7 +62,7 @@ async def show_profile(visit: Visit) -> Answer:
     if visit.query.get("kind") in people.KINDS_OF_OTHERS:
         return await show_people(visit)
     store, feed = visit.peer, feed_at(visit)
-    await folded(visit)
+    await visit.peer.folded()
     circle, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = number_in(visit, "before")
     is_replies = visit.query.get("show") == "replies"
@@ -92,7 +92,7 @@ async def show_profile(visit: Visit) -> Answer:
 def _person(
     visit: Visit, feed: FeedId
 ) -> tuple[Circle, profiles.Profile, list[profiles.Lookalike]]:
-    store, own = visit.peer, viewer_of(visit)
+    store, own = visit.peer, visit.peer.id
     circle = circle_of(store, own)
     profile = profiles.open_profile(store, own, feed, circle=circle)
     return circle, profile, profiles.lookalikes(store, own, feed, circle=circle)
@@ -139,8 +139,8 @@ def _moved_back(visit: Visit, feed: FeedId) -> Moved:
 
 async def show_edit(visit: Visit) -> Answer:
     """Show the form for a person's name, words and picture."""
-    store, own, feed = visit.peer, viewer_of(visit), feed_at(visit)
-    await folded(visit)
+    store, own, feed = visit.peer, visit.peer.id, feed_at(visit)
+    await visit.peer.folded()
     profile = await asyncio.to_thread(profiles.open_profile, store, own, feed)
     # For others it is one's own name for them, which is not what they call themselves.
     name = profile.own_name if feed == own else profile.petname
@@ -175,14 +175,14 @@ async def _show_form(
 
 async def save_profile(visit: Visit) -> Answer:
     """Publish what has changed of a person's name, words and picture."""
-    feed, own = feed_at(visit), viewer_of(visit)
+    feed, own = feed_at(visit), visit.peer.id
     form, peer = visit.form, visit.peer
     place = drafts.place_in(visit, feed)
     if form.get("act") == "forget":
         drafts.drop(visit, place)
         return Moved(f"/people/{segment_of(feed)}/edit?anew")
     with suppress(StoreError):
-        drafts.keep(visit, place, form)
+        drafts.save(visit, place, form)
     options: dict[str, JsonValue] = {"id": feed}
     try:
         # A field that was emptied takes back what one said.

@@ -6,9 +6,8 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social.pages import drafts
-from lichen.apps.social.pages.reading import WELCOMED
-from lichen.apps.social.pages.shared import folded, viewer_of
-from lichen.apps.social.reading import profiles
+from lichen.apps.social.pages.threads import WELCOMED
+from lichen.apps.social.queries import profiles
 from lichen.apps.social.service import set_name
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
@@ -56,9 +55,9 @@ async def show_retry(visit: Visit, address: str, fault: ApiError) -> Answer:
 
 
 async def _show(visit: Visit, fault: ApiError | None = None, address: str | None = None) -> Answer:
-    await folded(visit)
+    await visit.peer.folded()
     steps = await read_steps(visit)
-    draft = drafts.find_draft(visit, viewer_of(visit))
+    draft = drafts.find_draft(visit, visit.peer.id)
     faces = await _faces_of(visit, steps)
     joined = joined_in(visit.query, dict(steps.rooms))
     return Shown(
@@ -72,7 +71,7 @@ async def _show(visit: Visit, fault: ApiError | None = None, address: str | None
             "bad_address": address,
             "shown_follows": steps.follows[:FACES_MAX],
             "typed": dict(visit.form) or (draft.fields if draft else {}),
-            "own": viewer_of(visit),
+            "own": visit.peer.id,
             "faces": faces | await visit.peer.faces([joined.peer] if joined else []),
             "reachable": visit.peer.standing().addresses,
         },
@@ -82,7 +81,7 @@ async def _show(visit: Visit, fault: ApiError | None = None, address: str | None
 
 async def read_steps(visit: Visit) -> Steps:
     """Return how far the person is."""
-    peer, own = visit.peer, viewer_of(visit)
+    peer, own = visit.peer, visit.peer.id
     standing = peer.standing()
     near = tuple(visit.peer.neighbours())
     face = (await asyncio.to_thread(profiles.faces, peer, own, [own]))[own]
@@ -116,11 +115,11 @@ async def watch_welcome(visit: Visit) -> JsonValue:
     return {"version": _version_of(steps, await _faces_of(visit, steps))}
 
 
-async def name_oneself(visit: Visit) -> Answer:
+async def save_own_name(visit: Visit) -> Answer:
     """Publish what the person calls themselves."""
-    name, own = visit.form.get("name", ""), viewer_of(visit)
+    name, own = visit.form.get("name", ""), visit.peer.id
     with suppress(StoreError):
-        drafts.keep(visit, own, {"name": name})
+        drafts.save(visit, own, {"name": name})
     try:
         async with visit.peer.lock("social.about"):
             await set_name(visit.peer, {"id": own, "name": name})

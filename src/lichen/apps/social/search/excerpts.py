@@ -10,7 +10,7 @@ from functools import lru_cache
 
 import msgspec
 
-from lichen.apps.social.search.query import Said
+from lichen.apps.social.search.query import Term
 from lichen.apps.social.search.words import folded_with_places, is_dense
 from lichen.text.lines import clean_line
 from lichen.text.reading import blocks_of
@@ -56,7 +56,7 @@ def plain_text(markdown: str) -> str:
     return _BETWEEN.join(filter(None, blocks))
 
 
-def excerpt_of(markdown: str, said: Sequence[Said]) -> Excerpt:
+def excerpt_of(markdown: str, said: Sequence[Term]) -> Excerpt:
     """Return the part of a text around the first word that was looked for; else its beginning."""
     text = plain_text(markdown)
     first = _start(text, _place_of(text, said)) if len(text) > EXCERPT_CHARACTERS else 0
@@ -65,7 +65,7 @@ def excerpt_of(markdown: str, said: Sequence[Said]) -> Excerpt:
     # A sign on each side shows whether a word begins and ends there.
     begin = max(0, first - 1)
     places = [
-        (begin + one, begin + other) for one, other in find_said(text[begin : last + 1], said)
+        (begin + one, begin + other) for one, other in find_terms(text[begin : last + 1], said)
     ]
     shift = len(before) - first
     return Excerpt(
@@ -78,16 +78,16 @@ def excerpt_of(markdown: str, said: Sequence[Said]) -> Excerpt:
     )
 
 
-def _place_of(text: str, said: Sequence[Said]) -> int:
+def _place_of(text: str, said: Sequence[Term]) -> int:
     """Return where the words stand first: as they were written if they do, else folded."""
     found = [match.start() for one in said if (match := _plain_pattern(one).search(text))]
     if found:
         return min(found)
-    places = find_said(text, said)
+    places = find_terms(text, said)
     return places[0][0] if places else 0
 
 
-def find_said(text: str, said: Sequence[Said]) -> list[tuple[int, int]]:
+def find_terms(text: str, said: Sequence[Term]) -> list[tuple[int, int]]:
     """Return where in a text the words stand, in order, none over another."""
     if not said:
         return []
@@ -106,14 +106,14 @@ def find_said(text: str, said: Sequence[Said]) -> list[tuple[int, int]]:
 
 
 @lru_cache(maxsize=200)
-def _plain_pattern(said: Said) -> re.Pattern[str]:
+def _plain_pattern(said: Term) -> re.Pattern[str]:
     """Return what finds words in a text that is not folded."""
     begin = "" if is_dense(said.text) else r"(?<![^\W_])"
     return re.compile(begin + _pattern(said).pattern, re.IGNORECASE)
 
 
 @lru_cache(maxsize=200)
-def _pattern(said: Said) -> re.Pattern[str]:
+def _pattern(said: Term) -> re.Pattern[str]:
     """Return what finds words in a folded text, much as the tokenizer does."""
     parts = [part for part in re.split(r"[\W_]+", said.text) if part]
     core = (r"[\W_]*" if is_dense(said.text) else r"[\W_]+").join(map(re.escape, parts))

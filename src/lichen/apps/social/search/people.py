@@ -1,11 +1,11 @@
 """Whom a name means, and which channels begin so: what stands beside the messages found."""
 
-from lichen.apps.social.reading.entries import read_entry
-from lichen.apps.social.search.excerpts import find_said
-from lichen.apps.social.search.query import Query, Said, matching
+from lichen.apps.social.search.excerpts import find_terms
+from lichen.apps.social.search.query import Query, Term, match_expression
 from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
+from lichen.node.posts.entries import read_entry
 from lichen.people.abouts import parse_about
 from lichen.people.circle import Circle, circle_of
 from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
@@ -44,11 +44,11 @@ def people_called(
 
     Blocked people are among them: only what they wrote is hidden.
     """
-    said = Said(searched_text(text), is_beginning=True)
+    said = Term(searched_text(text), is_beginning=True)
     if not said.text:
         return {}
     near = circle or circle_of(store, viewer)
-    match = matching(Query(all_of=((said,),)), {})
+    match = match_expression(Query(all_of=((said,),)), {})
     numbers = [
         number
         for (number,) in store.views.read(
@@ -63,7 +63,7 @@ def people_called(
         for about in abouts
         if about is not None
         and is_feed_id(about.subject)
-        and find_said(dict(about.fields).get("name") or "", [said])
+        and find_terms(dict(about.fields).get("name") or "", [said])
     )
     if len(numbers) == CLAIMS_MAX:
         # Whom one follows is found however many others are called so.
@@ -72,12 +72,12 @@ def people_called(
         subject: None
         for more in (private_names(store, viewer), introduced(store, "name"))
         for subject, name in more.items()
-        if is_feed_id(subject) and find_said(name, [said])
+        if is_feed_id(subject) and find_terms(name, [said])
     }
     fitting = {
         FeedId(subject): names[0].text
         for subject, names in ranked_names(store, near, subjects).items()
-        if any(find_said(each.text, [said]) and answers_to(names, each.text) for each in names)
+        if any(find_terms(each.text, [said]) and answers_to(names, each.text) for each in names)
     }
     ranked = sorted(fitting.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
     return dict(ranked[:PEOPLE_MAX])

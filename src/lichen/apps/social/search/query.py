@@ -4,7 +4,7 @@
 
 Words stand beside each other and all of them must be there; ``OR`` joins its two neighbours more
 closely than that; a minus sign excludes. Nothing here is FTS5's syntax, and nothing that is typed
-reaches FTS5 as syntax: ``matching`` quotes what was read. Pure: what time it is, is an argument.
+reaches FTS5 as syntax: ``match_expression`` quotes what was read. Pure: what time it is, is an argument.
 """
 
 import datetime as dt
@@ -45,7 +45,7 @@ _PART = re.compile(
 )
 
 
-class Said(msgspec.Struct, frozen=True):
+class Term(msgspec.Struct, frozen=True):
     """A word or several in a row, folded; ``is_beginning``: the last is the beginning of a word."""
 
     text: str
@@ -59,7 +59,7 @@ class Facet(msgspec.Struct, frozen=True):
     value: str
 
 
-Part = Said | Facet
+Part = Term | Facet
 
 
 class Query(msgspec.Struct, frozen=True):
@@ -81,9 +81,9 @@ class Query(msgspec.Struct, frozen=True):
         return self == Query(order=self.order)
 
     @property
-    def said(self) -> tuple[Said, ...]:
+    def said(self) -> tuple[Term, ...]:
         """Return the words that are looked for, for marking them."""
-        return tuple(part for group in self.all_of for part in group if isinstance(part, Said))
+        return tuple(part for group in self.all_of for part in group if isinstance(part, Term))
 
     def people(self) -> Iterator[str]:
         """Yield what was typed for people, each once."""
@@ -93,7 +93,7 @@ class Query(msgspec.Struct, frozen=True):
         )
 
 
-class Complaint(msgspec.Struct, frozen=True):
+class InvalidQuery(msgspec.Struct, frozen=True):
     """What cannot be answered as it was typed, and what to do."""
 
     message: Phrase
@@ -103,7 +103,7 @@ class Complaint(msgspec.Struct, frozen=True):
 class _Unclear(Exception):  # noqa: N818 (it says what is the matter)
     def __init__(self, message: Phrase, hint: Phrase) -> None:
         super().__init__(message)
-        self.complaint = Complaint(message, hint)
+        self.complaint = InvalidQuery(message, hint)
 
 
 class _Reading:
@@ -141,10 +141,10 @@ class _Reading:
         )
 
 
-def parse_query(text: str, now: dt.datetime) -> Query | Complaint:
+def parse_query(text: str, now: dt.datetime) -> Query | InvalidQuery:
     """Read a question. ``now``: the time of day where the reader is, without a zone."""
     if len(text) > QUERY_CHARACTERS_MAX:
-        return Complaint(
+        return InvalidQuery(
             N_("This is too long to search for."),
             N_("Keep only a few distinctive words."),
         )
@@ -160,7 +160,7 @@ def parse_query(text: str, now: dt.datetime) -> Query | Complaint:
     return query
 
 
-def can_fit(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
+def can_match(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
     """Tell whether anything can fit: not where a group asks for nothing but people unknown here.
 
     ``people``: whom each of ``query.people()`` means. Whoever means nobody is found nowhere, and
@@ -169,8 +169,8 @@ def can_fit(query: Query, people: Mapping[str, Sequence[FeedId]]) -> bool:
     return all(any(any(_quoted(part, people)) for part in group) for group in query.all_of)
 
 
-def matching(query: Query, people: Mapping[str, Sequence[FeedId]]) -> str | None:
-    """Return a question that ``can_fit`` in FTS5's language, None without words and facets."""
+def match_expression(query: Query, people: Mapping[str, Sequence[FeedId]]) -> str | None:
+    """Return a question that ``can_match`` in FTS5's language, None without words and facets."""
     groups = [
         "(" + " OR ".join(word for part in group for word in _quoted(part, people)) + ")"
         for group in query.all_of
@@ -183,7 +183,7 @@ def matching(query: Query, people: Mapping[str, Sequence[FeedId]]) -> str | None
 
 
 def _quoted(part: Part, people: Mapping[str, Sequence[FeedId]]) -> Iterator[str]:
-    if isinstance(part, Said):
+    if isinstance(part, Term):
         yield f'"{part.text}"' + (" *" if part.is_beginning else "")
     elif part.kind in PEOPLE:
         facet = words.author_facet if part.kind == "author" else words.mention_facet
@@ -252,7 +252,7 @@ def _read_said(reading: _Reading, text: str, is_beginning: bool, is_excluded: bo
             N_("{text}* matches too many words.", text=text.strip()),
             N_("Type at least {least} letters before the *.", least=BEGINNING_LETTERS_MIN),
         )
-    reading.add(Said(said, is_beginning), is_excluded=is_excluded)
+    reading.add(Term(said, is_beginning), is_excluded=is_excluded)
 
 
 def _read_person(kind: str) -> Callable[[_Reading, str, bool], None]:

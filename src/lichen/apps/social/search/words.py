@@ -23,7 +23,7 @@ from lichen.people.abouts import link_of
 from lichen.text.references import channels_meant, without_references
 
 TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
-"""FTS5's part in it; what it calls a letter is what ``is_sayable`` looks for."""
+"""FTS5's part in it; what it calls a letter is what ``has_tokens`` looks for."""
 TEXT_MEMBERS = (
     "title",
     "name",
@@ -63,7 +63,7 @@ def searched_text(text: str) -> str:
     """Return typed words as they are looked for; empty where none of them is in any text."""
     # A quotation mark would end FTS5's own, and NUL its text; they are no part of any word.
     folded = fold_text(without_references(text)).replace('"', " ").replace("\0", " ")
-    return " ".join(folded.lower().split()) if is_sayable(folded) else ""
+    return " ".join(folded.lower().split()) if has_tokens(folded) else ""
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
@@ -136,7 +136,7 @@ IMAGE = f"{_FACET}i"
 """The word for whatever shows a picture."""
 
 
-def is_sayable(text: str) -> bool:
+def has_tokens(text: str) -> bool:
     """Tell whether a folded text holds anything that the tokenizer makes words of."""
     return any(unicodedata.category(sign)[0] in "LMN" for sign in text)
 

@@ -1,0 +1,60 @@
+"""The page ``/names?id=ID``. It keeps no draft, because drafts of this app are not encrypted."""
+
+from urllib.parse import urlencode
+
+from lichen.apps.social.names import USERS_MAX, all_names, parse_subject, set_private_name
+from lichen.apps.social.service import set_profile
+from lichen.feed.pasted import clean_pasted
+from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Page, Shown, Visit
+from lichen.words import N_
+
+
+async def show_names(visit: Visit, fault: ApiError | None = None) -> Answer:
+    """Show who uses which name for a subject, and the forms to give one."""
+    subject = _subject(visit)
+    names = await all_names(visit.peer, subject)
+    feeds = {feed for name in names for feed in name.by[:USERS_MAX]}
+    given = {name.source: name.text for name in names}
+    return Shown(
+        "social/names.html",
+        {
+            "subject": subject,
+            "names": names,
+            "users_max": USERS_MAX,
+            "private": visit.form.get("private", given.get("private", "")),
+            "public": visit.form.get("public", given.get("mine", "")),
+            "is_secret": _is_secret(visit, subject),
+            "fault": fault,
+            "faces": await visit.peer.faces(feeds | {subject} if is_feed_id(subject) else feeds),
+        },
+        400 if fault else 200,
+    )
+
+
+async def give_name(visit: Visit) -> Answer:
+    """Give a subject a private or a public name; an empty field takes it back."""
+    subject = _subject(visit)
+    field = "private" if "private" in visit.form or _is_secret(visit, subject) else "public"
+    if field not in visit.form:
+        raise ApiError("usage", N_("This form could not be read."))
+    act = set_private_name if field == "private" else set_profile
+    try:
+        async with visit.peer.lock("social.about"):
+            await act(visit.peer, {"id": subject, "name": visit.form[field].strip() or None})
+    except ApiError as fault:
+        return await show_names(visit, fault)
+    return Moved(f"/names?{urlencode({'id': subject})}")
+
+
+def _subject(visit: Visit) -> str:
+    return parse_subject(clean_pasted(visit.query.get("id", visit.peer.id)))
+
+
+def _is_secret(visit: Visit, subject: str) -> bool:
+    """Tell whether a public name would show that the owner can read a private message."""
+    return is_msg_id(subject) and visit.peer.private.get(subject) is not None
+
+
+NAMING_PAGES = (Page("/names", show_names), Page("/names", give_name, "POST"))

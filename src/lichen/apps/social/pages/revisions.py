@@ -1,0 +1,88 @@
+"""The pages to edit a post, to read its history, and to delete a message."""
+
+import asyncio
+
+from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
+from lichen.feed.revisions import DELETION, EDIT
+from lichen.node.page import Answer, Moved, Page, Shown, Visit
+from lichen.node.paths import segment_of
+from lichen.node.posts.asking import Options, find_entry, message_at, number_in
+from lichen.node.posts.entries import Entry
+from lichen.node.posts.forms import TextForm, Typed
+
+
+async def show_editing(visit: Visit) -> Answer:
+    """Show the form with the draft of an edit, else with the current text."""
+    entry, form = await _open(visit)
+    check_revisable(visit.peer, entry, EDIT)
+    return await _show_form(form, form.open())
+
+
+async def send_edit(visit: Visit) -> Answer:
+    """Preview, publish or discard an edit."""
+    entry, form = await _open(visit)
+
+    async def publish(options: Options) -> str:
+        await edit(visit.peer, {**options, "id": entry.key})
+        return _in_thread(entry)
+
+    sent = await form.send(publish, _in_thread(entry))
+    return sent if isinstance(sent, Moved) else await _show_form(form, sent)
+
+
+async def save_edit(visit: Visit) -> Answer:
+    """Keep what is typed so far."""
+    _entry, form = await _open(visit)
+    return form.save()
+
+
+async def show_deleting(visit: Visit) -> Answer:
+    """Say what deleting does, and ask."""
+    entry = await find_entry(visit.peer, message_at(visit))
+    check_revisable(visit.peer, entry, DELETION)
+    return Shown("social/revising/delete.html", {"entry": entry})
+
+
+async def send_deletion(visit: Visit) -> Answer:
+    """Delete a message, and the drafts of its edits."""
+    entry, form = await _open(visit)
+    await delete(visit.peer, {"id": entry.key})
+    for word in form.drafts():
+        form.drop(word)
+    return Moved(_in_thread(entry))
+
+
+async def show_history(visit: Visit) -> Answer:
+    """Show the texts that a post had."""
+    entry, before = await find_entry(visit.peer, message_at(visit)), number_in(visit, "before")
+    data = {
+        "entry": entry,
+        "before": before,
+        "versions": await asyncio.to_thread(versions_of, visit.peer, entry, before),
+        "faces": await visit.peer.faces([entry.feed]),
+    }
+    return Shown("social/revising/history.html", data)
+
+
+async def _open(visit: Visit) -> tuple[Entry, TextForm]:
+    entry = await find_entry(visit.peer, message_at(visit))
+    return entry, TextForm(visit, f"edit-{segment_of(entry.key)}", {"text": entry.text})
+
+
+async def _show_form(form: TextForm, typed: Typed) -> Shown:
+    data = await form.shown(typed) | {"path": f"/message/{form.visit.path['message']}/edit"}
+    return Shown("social/revising/edit.html", data, 400 if typed.fault else 200)
+
+
+def _in_thread(entry: Entry) -> str:
+    return f"/thread/{segment_of(entry.key)}#m-{segment_of(entry.key)}"
+
+
+REVISING_PAGES = (
+    Page("/message/{message}/edit", show_editing),
+    Page("/message/{message}/edit", send_edit, "POST"),
+    Page("/message/{message}/edit/draft", save_edit, "POST"),
+    Page("/message/{message}/delete", show_deleting),
+    Page("/message/{message}/delete", send_deletion, "POST"),
+    Page("/message/{message}/history", show_history),
+)

@@ -1,0 +1,200 @@
+"""The search page: one field for words, names, channels and ids."""
+
+import asyncio
+import re
+from contextlib import suppress
+from urllib.parse import quote
+
+import msgspec
+
+from lichen.apps.social.queries.entries import named_by
+from lichen.apps.social.search.people import ID_LETTERS_MIN, channels_beginning, people_called
+from lichen.apps.social.search.query import (
+    ALIASES,
+    BEGINNING_LETTERS_MIN,
+    EXAMPLES,
+    OPERATORS,
+    InvalidQuery,
+)
+from lichen.apps.social.search.service import VIEWS, SearchResult, search_messages
+from lichen.feed.message import FeedId
+from lichen.feed.refs import (
+    RefError,
+    extract_ref,
+    is_blob_id,
+    is_feed_id,
+    is_msg_id,
+    normalize_channel,
+)
+from lichen.feed.uris import from_uri
+from lichen.node.page import Answer, Moved, Shown, Visit
+from lichen.node.paths import segment_of
+from lichen.people.circle import circle_of
+from lichen.people.names import feeds_named
+
+QUERY_CHARACTERS_MAX = 500
+FOUND_MAX = 50
+PEOPLE_SHOWN = 8
+"""People beside messages found; the box finds the others when more of a name is typed."""
+OTHER_SIGIL = {"feed": "%", "msg": "@"}
+SLOW_S_MAX = 4.0
+"""After so long a page says that it takes long, and offers to wait."""
+WAIT_S_MAX = 60.0
+"""How long a page waits for whoever said so."""
+
+_OPERATOR = re.compile(rf"(?:^|\s)-?(?:{'|'.join((*OPERATORS, *ALIASES))}):", re.IGNORECASE)
+_UNFINISHED = re.compile(
+    rf'(?:^|\s)(?!OR$)\w[^\s:"*]*(?<=[^\s!-/:-@\[-`{{-~]{{{BEGINNING_LETTERS_MIN}}})\Z'
+)
+"""A last word that is no operator, no id and not excluded, and does not end in a sign."""
+
+
+async def show_search(visit: Visit) -> Answer:
+    """Go to what a whole id means, else list what fits."""
+    query = visit.query.get("q", "").strip()[:QUERY_CHARACTERS_MAX]
+    place = None if _is_question(query) else direct_path(query)
+    if place is not None:
+        return Moved(place)
+    after = visit.query.get("after", "")
+    data: dict[str, object] = {
+        "query": query,
+        "after": after,
+        "asked": None,
+        "complaint": None,
+        "is_slow": False,
+        "examples": EXAMPLES,
+        "views": VIEWS,
+        "people": {},
+        "channels": [],
+        "messages": [],
+    }
+    if query:
+        found = await _answer_question(visit, query, after)
+        if found is None:
+            data["is_slow"] = True
+        elif isinstance(found, InvalidQuery):
+            data["complaint"] = found
+        else:
+            data["asked"] = found
+        if not after:
+            # Whose id begins so is known once the contacts are indexed; a page is soon.
+            with suppress(TimeoutError):
+                data |= await asyncio.wait_for(_beside(visit, query), SLOW_S_MAX)
+    return Shown("social/search.html", data | await _about_people(visit, data))
+
+
+def direct_path(query: str) -> str | None:
+    """Return the path of what a whole id, an ``ssb:`` address, a link or a #channel means."""
+    if query.startswith("#"):
+        channel = normalize_channel(query)
+        return None if channel is None else f"/channel/{quote(channel, safe='')}"
+    ref: str | None = query
+    if query.startswith("ssb:"):
+        try:
+            ref = from_uri(query)
+        except RefError:
+            return None
+    elif not (is_feed_id(query) or is_msg_id(query) or is_blob_id(query)):
+        ref = extract_ref(query)
+    if ref is None:
+        return None
+    kinds = ((is_feed_id, "people"), (is_msg_id, "thread"), (is_blob_id, "blob"))
+    for is_kind, place in kinds:
+        if is_kind(ref):
+            return f"/{place}/{segment_of(ref)}"
+    return None
+
+
+def _is_question(query: str) -> bool:
+    """Tell whether a text asks for more than a place, although it may hold an id or a channel."""
+    return _OPERATOR.search(query) is not None or (query.startswith("#") and len(query.split()) > 1)
+
+
+async def _answer_question(
+    visit: Visit, query: str, after: str
+) -> SearchResult | InvalidQuery | None:
+    """Return what fits; None if that takes too long."""
+    patience_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
+    asking = search_messages(visit.peer, query, after=after, shows_hidden="hidden" in visit.query)
+    try:
+        return await asyncio.wait_for(asking, patience_s)
+    except TimeoutError:
+        return None
+
+
+async def _beside(visit: Visit, query: str) -> dict[str, object]:
+    """Return the people, channels and ids that begin like what was typed."""
+    if _is_question(query):
+        return {}
+    return {
+        "people": await _people_called(visit, query),
+        "channels": await asyncio.to_thread(channels_beginning, visit.peer, query),
+        "messages": await _beginning(visit, query, "msg"),
+    }
+
+
+async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
+    """Return the people in whose name a word begins so, nearest first; then others called so.
+
+    At last those whose key begins so.
+    """
+    store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
+    found = await asyncio.to_thread(people_called, store, viewer, name)
+    if len(found) < PEOPLE_SHOWN:
+        # Some names have no words in them.
+        found = {**found, **await asyncio.to_thread(feeds_named, store, viewer, name)}
+    for feed in await _beginning(visit, query, "feed"):
+        found.setdefault(FeedId(feed), "")
+    return dict(list(found.items())[:PEOPLE_SHOWN])
+
+
+async def _beginning(visit: Visit, query: str, kind: str) -> list[str]:
+    """Return the ids of a kind that begin so."""
+    # A whole address leads straight to a page; one that is none is the beginning of nothing.
+    if query.startswith(("ssb:", OTHER_SIGIL[kind])):
+        return []
+    if len(query) < ID_LETTERS_MIN and query[:1] not in OTHER_SIGIL.values():
+        return []
+    return (await visit.peer.ids_beginning(query, kind))[:FOUND_MAX]
+
+
+async def _about_people(visit: Visit, data: dict[str, object]) -> dict[str, object]:
+    """Return the faces of those who were found, and why some of them are hidden."""
+    people = data["people"]
+    assert isinstance(people, dict), "people are listed by id"
+    named = set(people)
+    asked = data["asked"]
+    if isinstance(asked, SearchResult):
+        named |= {found.entry.feed for found in asked.answer.found}
+    circle = circle_of(visit.peer, visit.peer.id)
+    causes = {feed: why for feed in named if (why := circle.cause_of(feed))}
+    return {
+        "causes": causes,
+        "shows_hidden": "hidden" in visit.query,
+        "may_hide": bool(circle.hidden)
+        and isinstance(asked, SearchResult)
+        and not asked.query.is_private,
+        "faces": await visit.peer.faces(named | named_by(causes.values())),
+    }
+
+
+
+
+
+
+async def search_typed(visit: Visit) -> Answer:
+    """Show what fits the field ``q`` so far. A whole id leads on, as it does on the page."""
+    typed = visit.form.get("q", "").lstrip()[: QUERY_CHARACTERS_MAX - 1]
+    if len(typed.split()) == 1:
+        typed = typed.removeprefix("#")
+    is_open = (
+        _UNFINISHED.search(typed)
+        and typed.count('"') % 2 == 0
+        and not direct_path(typed.split()[-1])
+    )
+    asked = msgspec.structs.replace(visit, query={"q": f"{typed}*" if is_open else typed})
+    answer = await show_search(asked)
+    if not (is_open and isinstance(answer, Shown)):
+        return answer
+    channels = await asyncio.to_thread(channels_beginning, visit.peer, typed)
+    return msgspec.structs.replace(answer, data={**answer.data, "channels": channels})

@@ -1,0 +1,111 @@
+"""Suggestions for ``@``, ``#`` and ``:`` in any composer.
+
+The word comes in a form, never in an address, for it may be of a private text. Nothing is kept,
+and no other peer is asked for a picture.
+"""
+
+import asyncio
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+
+import msgspec
+
+from lichen.apps.social.queries.channels import shown_channels
+from lichen.apps.social.search.people import channels_beginning, people_called
+from lichen.feed.message import FeedId
+from lichen.node.page import Answer, Sent, Visit
+from lichen.node.paths import feed_of, segment_of
+from lichen.people import choosing
+from lichen.people.circle import circle_of
+from lichen.people.faces import faces
+from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.text.emoji import emoji_beginning
+from lichen.text.lines import clean_line
+from lichen.text.reading import links_in
+
+SUGGESTIONS_MAX = 6
+"""So many fit above the keyboard of a phone."""
+PRESENT_MAX = 200
+"""People of the page who are offered first: more than a thread shows at once."""
+ID_CHARACTERS = 8
+
+_MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
+
+
+class Suggestion(msgspec.Struct, frozen=True):
+    """``text`` replaces what was typed; the rest is for the list only."""
+
+    text: str
+    label: str
+    hint: str = ""
+    image: str = ""
+
+
+async def suggest(visit: Visit) -> Answer:
+    """Answer the field ``typed`` with a JSON list; ``present`` names the people of the page."""
+    typed = clean_line(visit.form.get("typed", ""), NAME_CHARACTERS_MAX)
+    find = {"@": _people, "#": _channels, ":": _emoji}.get(typed[:1])
+    fitting = islice(find(visit, typed[1:]) if find else (), SUGGESTIONS_MAX)
+    body = await asyncio.to_thread(lambda: msgspec.json.encode(list(fitting)))
+    return Sent(body, "application/json", {"cache-control": "no-store"})
+
+
+def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
+    peer, words = visit.peer, visit.words
+    circle = circle_of(peer, peer.id)
+    found = choosing.people_called(peer, peer.id, typed, first=list(_present(visit)))
+    if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
+        found += people_called(peer, peer.id, typed, circle=circle)
+    left_out = {peer.id, *circle.hidden}
+    feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
+    seen = faces(peer, peer.id, feeds, circle=circle)
+    for feed in feeds:
+        face, name = seen[feed], _public_name(visit, feed)
+        hints = [f"{feed[:ID_CHARACTERS]}…"]
+        if face.looks_like:
+            hints.insert(0, words.gettext("look-alike"))
+        if feed not in circle.follows:
+            hints.append(words.gettext("not followed"))
+        if face.name not in {name, None}:
+            hints.append(words.gettext("written as @{name}").format(name=name))
+        image = f"/face/{segment_of(feed)}.svg"
+        if face.image is not None and peer.blobs.size(face.image) is not None:
+            image = f"/blob/{segment_of(face.image)}"
+        label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
+        yield Suggestion(f"[@{label}]({feed})", face.name or name, " · ".join(hints), image)
+
+
+def _present(visit: Visit) -> Iterator[FeedId]:
+    for segment in visit.form.get("present", "").split()[:PRESENT_MAX]:
+        with suppress(ValueError):
+            yield feed_of(segment)
+
+
+def _public_name(visit: Visit, feed: FeedId) -> str:
+    """Return their own name, else the one that the viewer published, else a part of the id.
+
+    Not the name that pages show: that may be a private one.
+    """
+    rows = visit.peer.views.read(
+        "SELECT author, value FROM abouts"
+        " WHERE subject = ?1 AND field = 'name' AND author IN (?1, ?2)",
+        (feed, visit.peer.id),
+    )
+    names = {author: clean_line(str(value or ""), NAME_CHARACTERS_MAX) for author, value in rows}
+    return (names.get(feed) or names.get(visit.peer.id) or feed[:ID_CHARACTERS]).removeprefix("@")
+
+
+def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
+    peer = visit.peer
+    for each in shown_channels(peer, circle_of(peer, peer.id), channels_beginning(peer, typed)):
+        tag = f"#{each.name}"
+        # A stranger's channel may have a name that is something else in a text.
+        if tag.isprintable() and [link.target.to for link in links_in(tag)] == [each.name]:
+            yield Suggestion(tag, tag)
+
+
+def _emoji(_visit: Visit, typed: str) -> Iterator[Suggestion]:
+    for sign, name in emoji_beginning(typed).items():
+        yield Suggestion(sign, sign, f":{name}:")

@@ -1,0 +1,145 @@
+"""The pages of a post that is held: undo it, publish it now, see what became of it."""
+
+import math
+import time
+from contextlib import suppress
+from typing import Literal
+
+import msgspec
+
+from lichen.apps.social import holds
+from lichen.apps.social.pages import drafts, duplicates
+from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.node.attachments.attaching import share_files
+from lichen.node.errors import ApiError
+from lichen.node.page import Answer, Moved, Shown, Visit, digest_of
+from lichen.node.paths import segment_of
+from lichen.store.errors import StoreError
+from lichen.store.log import Stored
+
+WAITS_OFFERED_S = (0, 5, 10, 30, 60, holds.WAIT_S_MAX)
+
+
+class Held(msgspec.Struct, frozen=True):
+    """What a page says of a post that was held. ``path`` leads to the post, or to its draft.
+
+    One that ``failed`` without a ``fault`` was held before the peer started.
+    """
+
+    word: str
+    state: Literal["waiting", "published", "failed", "undone", "unknown"]
+    path: str = ""
+    draft: drafts.Draft | None = None
+    fault: ApiError | None = None
+    left_s: int = 0
+    due: str = ""
+    text: str = ""
+
+
+def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -> str:
+    """Hold the post of a form, unless it is held; return its word. Raises ApiError.
+
+    Its draft gets a place of its own, so that the form can be used for another text meanwhile.
+    """
+    peer, gist, text = visit.peer, duplicates.fingerprint_of(visit.form, root), str(content["text"])
+    if word := duplicates.find_held(visit, root):
+        return word
+    holds.reserve_hold(peer)
+    # Not random: the same form, sent again after a restart, takes over the draft that it left.
+    word = digest_of((gist, visit.form.get("once"), visit.form.get("draft")))
+    place = f"{root or drafts.NEW} {word}"
+    drafts.save(visit, place, {**visit.form, drafts.HELD: str(peer.log.received(peer.id))})
+
+    async def sign() -> Stored:
+        (stored,) = await peer.publish([content])
+        with suppress(StoreError):  # it is published, and must not be shown as failed
+            share_files(peer.blobs, text)
+        with suppress(StoreError):
+            drafts.drop(visit, place)
+        return stored
+
+    holds.holds_of(peer)[word] = holds.Hold(gist, holds.wait_of(peer), sign, text)
+    return word
+
+
+def held_posts(visit: Visit) -> list[Held]:
+    """Return the posts that wait, and those that failed and were not touched since."""
+    marked = [each for each in drafts.all_drafts(visit) if drafts.HELD in each.fields]
+    return [_held(visit, each.word, each) for each in marked[: holds.PENDING_MAX]]
+
+
+def path_of_post(key: MsgId) -> str:
+    """Return the path of a post in its thread."""
+    return f"/thread/{segment_of(key)}#m-{segment_of(key)}"
+
+
+def _held(visit: Visit, word: str, draft: drafts.Draft | None) -> Held:
+    hold = holds.holds_of(visit.peer).get(word)
+    if hold is not None and hold.stored is not None:
+        return Held(word, "published", path_of_post(hold.stored.key))
+    if hold is not None and hold.is_pending:
+        due = time.strftime("%H:%M:%S", time.localtime(hold.due_s))
+        return Held(
+            word, "waiting", draft=draft, left_s=math.ceil(hold.left_s), due=due, text=hold.text
+        )
+    if draft is None:
+        return Held(word, "unknown")
+    if drafts.HELD not in draft.fields:
+        return Held(word, "undone", draft.path, draft)
+    # The peer may have been killed after it signed and before it dropped the draft.
+    sent = msgspec.structs.replace(visit, form={**draft.fields, "since": draft.fields[drafts.HELD]})
+    if key := duplicates.find_published(
+        sent, MsgId(draft.purpose) if is_msg_id(draft.purpose) else None
+    ):
+        with suppress(StoreError):
+            drafts.drop(visit, draft.place)
+        return Held(word, "published", path_of_post(key))
+    return Held(word, "failed", draft.path, draft, hold.fault if hold else None)
+
+
+def _held_at(visit: Visit) -> Held:
+    word = visit.path["word"]
+    draft = next((each for each in drafts.all_drafts(visit) if each.word == word), None)
+    return _held(visit, word, draft)
+
+
+async def show_held(visit: Visit) -> Answer:
+    """Show a post that was held; go to it once it is published, unless ``?stay`` is asked for."""
+    held = _held_at(visit)
+    if held.state == "published" and not {"stay", "late"} & visit.query.keys():
+        return Moved(held.path)
+    data = {"held": held, "is_late": "late" in visit.query}
+    return Shown("social/composing/held.html", data, 404 if held.state == "unknown" else 200)
+
+
+async def settle_held(visit: Visit) -> Answer:
+    """Publish a held post now, with ``act=now``; else go back to its draft."""
+    is_now = visit.form.get("act") == "now"
+    if hold := holds.holds_of(visit.peer).get(visit.path["word"]):
+        await (hold.hurry() if is_now else hold.stop())
+    held = _held_at(visit)
+    if held.state == "unknown":
+        return await show_held(visit)
+    if is_now:
+        return Moved(f"/write/held/{held.word}")
+    if held.draft is None:
+        return Moved(f"/write/held/{held.word}?late")
+    with suppress(StoreError):
+        drafts.save(visit, held.draft.place, {**held.draft.fields, drafts.HELD: ""})
+    return Moved(held.path.replace("?", "?undone&"))
+
+
+async def show_wait(visit: Visit) -> Answer:
+    """Show how long posts are held."""
+    wait_s = holds.wait_of(visit.peer)
+    offered = sorted({*WAITS_OFFERED_S, wait_s})
+    data = {"wait_s": wait_s, "offered": offered, "is_saved": "saved" in visit.query}
+    return Shown("social/composing/wait.html", data)
+
+
+async def save_wait(visit: Visit) -> Answer:
+    """Set how long posts are held."""
+    holds.set_wait(visit.peer, duplicates.number_of(visit.form, "seconds"))
+    return Moved("/settings/writing?saved")

@@ -1,0 +1,286 @@
+"""Cards: threads as a timeline shows them, for one viewer.
+
+A card has the root, the last replies in reading order, and counts; what is hidden is left out
+and counted apart.
+"""
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import islice
+
+import msgspec
+
+from lichen.apps.social.api import Reason
+from lichen.apps.social.queries.entries import Gap, causes_of, named_by, person_in, titled
+from lichen.apps.social.rules import sort_thread
+from lichen.apps.social.view import BEGINS
+from lichen.feed.message import FeedId, MsgId
+from lichen.node.posts.entries import Entry, order_of, read_entry
+from lichen.people.circle import Circle, as_hex
+from lichen.people.hiding.rules import NAMED_MAX, Cause
+from lichen.store.log import Stored, message_mark
+from lichen.store.records import Records
+
+CARDS_MAX = 100
+"""Cards of one page."""
+PAGE_BYTES_MAX = 74_000
+"""Estimated bytes of HTML for the cards of a web page; with its frame it stays under 100 kB."""
+MESSAGE_MARKUP_BYTES = 1_700
+"""Bytes of HTML that a message takes beyond its signed size: author, time and buttons."""
+REPLIES_SHOWN = 2
+"""Replies at the end of a thread that its card shows."""
+REPLIES_SORTED_MAX = 60
+"""Newest replies among which the last in reading order are looked for: whole threads, mostly."""
+CARD_ROWS_MAX = 1_000
+"""Newest posts of a thread that its card looks at; beyond, only their number is asked for."""
+THREADS_LOOKED_AT_MAX = 400
+"""Threads looked at for one page: a muted word may hide nearly all."""
+
+Found = tuple[bytes, int]
+"""The mark of a thread, and the newest message that lifts it."""
+
+
+class Card(msgspec.Struct, frozen=True):
+    """A thread on a timeline. ``newest_no`` is the message that put it where it stands.
+
+    Counts are of posts: ``reply_count`` without the hidden ones, which are ``hidden_count``
+    for ``causes``; ``unread_count`` without the viewer's own, the root included.
+    ``thread_no`` is the newest post of all: what to mark the thread read to.
+    """
+
+    thread: MsgId
+    root: Entry | Gap
+    reason: Reason
+    replies: tuple[Entry, ...]
+    reply_count: int
+    hidden_count: int
+    unread_count: int
+    read_to_no: int
+    newest_no: int
+    thread_no: int
+    causes: tuple[Cause, ...] = ()
+
+
+class Timeline(msgspec.Struct, frozen=True):
+    """A page of cards. ``older_before``: where the next page goes on, None after the last.
+
+    ``newest_no`` is what ``count_fresh`` counts from; 0 where there is nothing.
+    """
+
+    cards: tuple[Card, ...]
+    older_before: int | None
+    newest_no: int
+
+
+class Row(msgspec.Struct, frozen=True):
+    """A post of a thread, as a card looks at it."""
+
+    received_no: int
+    feed: FeedId
+    is_root: bool
+
+
+class Sketch(msgspec.Struct, frozen=True):
+    """A card of which only the rows of the view are read.
+
+    ``root``: the message, or its number where a row tells that; its id if it is not here.
+    """
+
+    mark: bytes
+    newest_no: int
+    root: Stored | int | MsgId
+    root_feed: FeedId | None
+    rows: tuple[Row, ...]
+    replies: tuple[Row, ...]
+
+
+Why = Callable[[Circle, Sketch], Reason]
+"""What says why a card is there."""
+
+
+def make_page(
+    store: Records, circle: Circle, found: Iterator[Found], limit: int, why: Why
+) -> Timeline:
+    """Make cards of the first visible threads, and say where the next page goes on."""
+    limit = max(1, min(limit, CARDS_MAX))
+    chosen: list[Sketch] = []
+    looked_at, older_before = 0, None
+    # One more than is shown tells whether there is a next page.
+    while len(chosen) <= limit and (some := list(islice(found, limit + 1 - len(chosen)))):
+        chosen += _sketches(store, circle, some)
+        looked_at += len(some)
+        if looked_at >= THREADS_LOOKED_AT_MAX:
+            older_before = some[-1][1]
+            break
+    sketches = chosen[:limit]
+    numbers = [row.received_no for sketch in sketches for row in sketch.replies]
+    numbers += [sketch.root for sketch in sketches if isinstance(sketch.root, int)]
+    messages = {stored.received_no: stored for stored in store.log.at_numbers(numbers)}
+    cards = tuple(
+        _card(store, circle, sketch, root, messages, why)
+        for sketch in sketches
+        if (root := messages.get(sketch.root) if isinstance(sketch.root, int) else sketch.root)
+    )
+    return Timeline(
+        cards,
+        older_before=sketches[-1].newest_no if len(chosen) > limit else older_before,
+        newest_no=cards[0].newest_no if cards else 0,
+    )
+
+
+def muted_among(store: Records, circle: Circle, marks: Sequence[bytes]) -> set[bytes]:
+    """Return those of some threads that are muted, or begin with a muted word."""
+    muted = set(circle.muted_marks.intersection(marks))
+    if circle.choices.words:
+        roots = map(read_entry, store.log.with_marks(marks).values())
+        muted.update(map(message_mark, causes_of(circle, roots)))
+    return muted
+
+
+def _sketches(store: Records, circle: Circle, found: Sequence[Found]) -> Iterator[Sketch]:
+    """Look at the posts of threads; leave out the threads that are hidden."""
+    muted = muted_among(store, circle, [mark for mark, _ in found])
+    found = [each for each in found if each[0] not in muted]
+    rows: dict[bytes, list[Row]] = {mark: [] for mark, _ in found}
+    for mark, number, whose, role in store.views.read(
+        "SELECT thread, received_no, feed, role FROM json_each(?) t"
+        " CROSS JOIN social_threads ON thread = unhex(t.value) AND is_post = 1"
+        # Of a thread with very many posts only the newest are looked at.
+        " AND received_no >= ifnull((SELECT received_no FROM social_threads"
+        "  WHERE thread = unhex(t.value) AND is_post = 1"
+        "  ORDER BY received_no DESC LIMIT 1 OFFSET ?), 0)"
+        " ORDER BY t.key, received_no DESC",
+        (as_hex(rows), CARD_ROWS_MAX - 1),
+    ):
+        assert isinstance(mark, bytes), "the column holds marks"
+        assert isinstance(number, int), "the column holds integers"
+        assert isinstance(whose, int), "the column holds marks"
+        if (feed := store.log.feed_of(whose)) is not None:
+            rows[mark].append(Row(number, feed, role == BEGINS))
+    begun = {mark: row for mark, of_thread in rows.items() for row in of_thread if row.is_root}
+    # Side threads, and what others answer that is no post, do not begin with a row of their own.
+    others = store.log.with_marks([mark for mark in rows if mark not in begun])
+    for mark, newest_no in found:
+        row, other = begun.get(mark), others.get(mark)
+        root_feed = row.feed if row else other.feed if other else None
+        root = row.received_no if row else other or _root_named(store, mark, newest_no)
+        if root is None or root_feed in circle.hidden:
+            continue
+        visible = (r for r in rows[mark] if not r.is_root and r.feed not in circle.hidden)
+        yield Sketch(
+            mark,
+            newest_no,
+            root,
+            root_feed,
+            tuple(rows[mark]),
+            tuple(islice(visible, REPLIES_SORTED_MAX)),
+        )
+
+
+def _root_named(store: Records, mark: bytes, number: int) -> MsgId | None:
+    """Return the thread with a mark that a message says it is in; None if that was cut since."""
+    places = [read_entry(stored).place for stored in store.log.at_numbers([number])]
+    named = (thread for place in places for thread in (place.root, place.fork))
+    return next((each for each in named if each and message_mark(each) == mark), None)
+
+
+def _card(
+    store: Records,
+    circle: Circle,
+    sketch: Sketch,
+    root: Stored | MsgId,
+    messages: Mapping[int, Stored],
+    why: Why,
+) -> Card:
+    rows = sketch.rows
+    thread = root.key if isinstance(root, Stored) else root
+    read_to_no = store.read_to(thread)
+    # A reply may have been cut off the log since.
+    last = [stored for row in sketch.replies if (stored := messages.get(row.received_no))]
+    worded = causes_of(circle, map(read_entry, last)) if circle.choices.words else {}
+    causes = [circle.cause_of(row.feed) for row in rows if row.feed in circle.hidden]
+    hidden = len(causes) + len(worded)
+    replies = sum(not row.is_root for row in rows)
+    if len(rows) == CARD_ROWS_MAX:
+        replies = _count_replies(store, sketch)
+    return Card(
+        thread=thread,
+        root=titled(store, read_entry(root)) if isinstance(root, Stored) else Gap(root),
+        reason=why(circle, sketch),
+        replies=_last_replies({each.key: each for each in last if each.key not in worded}),
+        reply_count=replies - hidden,
+        hidden_count=hidden,
+        unread_count=sum(
+            row.received_no > read_to_no
+            and row.feed != circle.viewer
+            and row.feed not in circle.hidden
+            for row in rows
+        ),
+        read_to_no=read_to_no,
+        newest_no=sketch.newest_no,
+        thread_no=rows[0].received_no if rows else sketch.newest_no,
+        causes=tuple(dict.fromkeys([*filter(None, causes), *worded.values()]))[:NAMED_MAX],
+    )
+
+
+def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
+    """Read the replies that are shown: the last in reading order."""
+    if len(candidates) < 2:
+        return tuple(map(read_entry, candidates.values()))
+    in_order = sort_thread(map(order_of, candidates.values()))
+    return tuple(read_entry(candidates[each.key]) for each in in_order[-REPLIES_SHOWN:])
+
+
+def _count_replies(store: Records, sketch: Sketch) -> int:
+    """Count the replies of a thread with more posts than a card looks at."""
+    ((count,),) = store.views.read(
+        "SELECT count(*) FROM social_threads WHERE thread = ? AND is_post = 1 AND role > 0",
+        (sketch.mark,),
+    )
+    assert isinstance(count, int), "a count is a number"
+    return count
+
+
+def fitted(timeline: Timeline) -> Timeline:
+    """Return the first cards that fit a web page, at least one; the next page has the others."""
+    size = 0
+    for place, card in enumerate(timeline.cards):
+        entries = (each for each in (card.root, *card.replies) if isinstance(each, Entry))
+        size += sum(MESSAGE_MARKUP_BYTES + len(entry.stored.data) for entry in entries)
+        if place and size > PAGE_BYTES_MAX:
+            kept = timeline.cards[:place]
+            return Timeline(kept, kept[-1].newest_no, timeline.newest_no)
+    return timeline
+
+
+def causes_on(circle: Circle, timeline: Timeline) -> dict[MsgId, Cause]:
+    """Return what a circle would hide of a page that shows everything."""
+    causes: dict[MsgId, Cause] = {}
+    for card in timeline.cards:
+        if muted := circle.cause_of(None, thread=card.thread):
+            causes[card.thread] = muted
+        causes |= causes_of(circle, (card.root, *card.replies))
+    return causes
+
+
+def people_of(timeline: Timeline) -> frozenset[FeedId]:
+    """Return every feed that a page of cards names: authors, repliers, those mentioned."""
+    people: set[FeedId] = set()
+    for card in timeline.cards:
+        people.update(card.reason.feeds, card.reason.by, named_by(card.causes))
+        people.update(
+            feed
+            for entry in (card.root, *card.replies)
+            if isinstance(entry, Entry)
+            for feed in named_in(entry)
+        )
+    return frozenset(people)
+
+
+def named_in(entry: Entry) -> Iterator[FeedId]:
+    """Yield the feeds that an entry names: its author, whom it is about, and whom it mentions."""
+    yield entry.feed
+    if person := person_in(entry):
+        yield person
+    for mention in entry.mentions:
+        if mention.link.startswith("@"):
+            yield FeedId(mention.link)

@@ -1,0 +1,90 @@
+"""The items of a thread: messages, gaps and runs of hidden messages."""
+
+from collections.abc import Collection, Iterable, Iterator
+from itertools import chain, groupby
+
+import msgspec
+
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import is_feed_id
+from lichen.node.posts.entries import Entry
+from lichen.node.posts.entries import order_of
+from lichen.node.posts.entries import read_entry
+from lichen.people.abouts import link_of
+from lichen.people.circle import Circle
+from lichen.people.hiding.rules import Cause
+from lichen.store.records import Records
+from lichen.store.views.queries import Page
+ABOUT_PAGES = (Page(limit=100), Page(limit=10, newest_first=False))
+"""Where a title is looked for: the newest messages about a root, then the first ones, since each
+guest of a gathering adds one."""
+
+
+class Gap(msgspec.Struct, frozen=True):
+    """A message that others refer to and that is not in the log."""
+
+    key: MsgId
+
+
+class Hidden(msgspec.Struct, frozen=True):
+    """Messages in a row that are not shown, for the viewer blocks who wrote them."""
+
+    count: int
+    feeds: tuple[FeedId, ...]
+
+
+Item = Entry | Gap | Hidden
+"""What stands at one place of a thread."""
+
+
+
+
+def causes_of(circle: Circle, items: Iterable[Item]) -> dict[MsgId, Cause]:
+    """Return which of some messages are hidden by author or word, and why."""
+    entries = (each for each in items if isinstance(each, Entry))
+    return {one.key: why for one in entries if (why := circle.cause_of(one.feed, one.content))}
+
+
+def fold_hidden(items: Iterable[Entry | Gap], hidden: Collection[MsgId]) -> Iterator[Item]:
+    """Yield the items, with hidden messages in a row as one."""
+    for is_hidden, run in groupby(items, lambda item: item.key in hidden):
+        if is_hidden:
+            feeds = [each.feed for each in run if isinstance(each, Entry)]
+            yield Hidden(len(feeds), tuple(dict.fromkeys(feeds)))
+        else:
+            yield from run
+
+
+def named_by(causes: Iterable[Cause]) -> set[FeedId]:
+    """Return the people that the sentences of causes name."""
+    return {feed for cause in causes for feed in cause.named}
+
+
+
+
+
+
+def person_in(entry: Entry) -> FeedId | None:
+    """Return whom a follow, block or name is about."""
+    if entry.type not in {"contact", "about"}:
+        return None
+    subject = link_of(entry.content.get(entry.type))
+    return subject if is_feed_id(subject) else None
+
+
+def later_title(store: Records, root: Entry) -> str:
+    """Return the title that the author gave a message in an ``about``, as for a gathering."""
+    if root.type in {"post", None} or root.change == "deleted":
+        return ""
+    abouts = (store.views.by_link(root.key, page, rel="about") for page in ABOUT_PAGES)
+    own = (read_entry(each) for each in chain.from_iterable(abouts) if each.feed == root.feed)
+    titles = (each.content.get("title") for each in own if each.type == "about")
+    return next((title for title in titles if isinstance(title, str) and title), "")
+
+
+def titled(store: Records, root: Entry) -> Entry:
+    """Return a root with its current title in its content."""
+    title = later_title(store, root)
+    return (
+        msgspec.structs.replace(root, content={**root.content, "title": title}) if title else root
+    )

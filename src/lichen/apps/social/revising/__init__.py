@@ -1,1 +1,0 @@
-"""Editing and deleting own messages, and the history of a post."""
